@@ -120,7 +120,7 @@ class ChaosPlan:
             )
 
     def scenario_property_overrides(self) -> dict[str, str]:
-        """Return the chaos test's settings, such as the thread count and seed, as properties for a user's workload
+        """Return the chaos test's settings, such as the thread count and seed, as properties for a user's scenario
         script."""
         given = (("recordcount", self._records), ("history", self._history))
         return self._common_properties | {name: str(value) for name, value in given if value}

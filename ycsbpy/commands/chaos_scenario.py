@@ -1,4 +1,4 @@
-"""Supports users' workload scripts in ``ycsbpy chaos``: validates the script, and runs its data checks after the
+"""Supports users' scenario scripts in ``ycsbpy chaos``: validates the script, and runs its data checks after the
 test."""
 
 from __future__ import annotations

@@ -35,7 +35,7 @@ class Origin(StrEnum):
     AUTOMATIC_BATCH_SIZE = "the size of the load"
     """A ``batch.size`` that was chosen automatically."""
     DETECTED_FROM_TABLES = "the contents of the tables"
-    """Marks a size parameter that the workload script detected by inspecting the existing tables."""
+    """Marks a size parameter that the scenario script detected by inspecting the existing tables."""
     MULTIPART_LOAD_DEFAULT = "a load in parts"
     """The setting was chosen automatically because the table is loaded in parts, by several ``ycsbpy load``
     commands."""

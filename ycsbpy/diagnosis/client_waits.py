@@ -54,7 +54,7 @@ def is_builtin_scenario(summary: Summary) -> bool:
 
 
 def thread_time_fraction_in_scenario_code(summary: Summary) -> float:
-    """Return the fraction of a client thread's time that was spent in the benchmark script's own Python code.
+    """Return the fraction of a client thread's time that was spent in the scenario script's own Python code.
 
     Return 0 if the script did not noticeably delay the other clients on its thread.
     """

@@ -51,7 +51,7 @@ MAX_BACKOFFS_MS = tuple(retry**2 for retry in range(1, 11))
 """The maximum random backoff before each retry of a scenario's transaction. Further retries use the last value."""
 
 ISOLATION_LEVELS = ("read uncommitted", "read committed", "repeatable read", "serializable")
-"""The SQL isolation levels that a benchmark script can request for a transaction."""
+"""The SQL isolation levels that a scenario script can request for a transaction."""
 
 LOCK_HEARTBEAT_INTERVAL_S = 10.0
 """The heartbeat interval of a transaction with pessimistic locks. The locks expire after two intervals."""

@@ -80,9 +80,9 @@ class JobToValidate:
     """Whether the workload is a Python script with custom queries (a scenario), rather than standard YCSB
     operations."""
     scenario_tables: Sequence[str] = ()
-    """The names of the tables that the benchmark script declares with ``tables=``."""
+    """The names of the tables that the scenario script declares with ``tables=``."""
     transaction_option_values: Sequence[bool | str] = ()
-    """The transaction modes that the benchmark script uses, such as ``"serializable"``, or ``True`` for the default
+    """The transaction modes that the scenario script uses, such as ``"serializable"``, or ``True`` for the default
     mode."""
     resumes_load: bool = False
     """Whether the job continues a load (``--resume``), and so may write some records again."""

@@ -1,4 +1,4 @@
-"""The interface for inspecting and dropping the tables that a benchmark script creates.
+"""The interface for inspecting and dropping the tables that a scenario script creates.
 
 A "table" is a collection on MongoDB, and a key prefix on Redis. Each method has a timeout, and raises ``ClusterError``
 if the database fails.
@@ -76,14 +76,14 @@ class ObjectsNamedInDdl(NamedTuple):
 
 
 class ScenarioOwnedObjects(NamedTuple):
-    """The tables, views and other database objects that a benchmark script's setup code has created."""
+    """The tables, views and other database objects that a scenario script's setup code has created."""
 
     tables: Sequence[str]
-    """The names of the tables that the benchmark script has created."""
+    """The names of the tables that the scenario script has created."""
     other_schema_objects: Sequence[DatabaseObject]
     """The views, types and other objects that the load created, apart from those in ``Scenario(tables=…)``."""
     objects_script_may_recreate: Sequence[DatabaseObject]
-    """The objects, such as scratch tables, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
+    """The objects, such as scratch tables, that the scenario script may recreate. ycsbpy's automatic cleanup skips
     them."""
     created_by_before_run_hook: Sequence[DatabaseObject] = ()
     """The database objects that the benchmark's setup code created at the start of this run. ``ycsbpy drop`` keeps
@@ -91,7 +91,7 @@ class ScenarioOwnedObjects(NamedTuple):
 
 
 class DdlHookKind(StrEnum):
-    """The functions of a benchmark script that may run DDL. ``SCHEMA`` is the one that creates the tables before a
+    """The functions of a scenario script that may run DDL. ``SCHEMA`` is the one that creates the tables before a
     load."""
 
     SCHEMA = auto()
@@ -106,28 +106,28 @@ class DdlHookKind(StrEnum):
 
 @dataclass(slots=True)
 class ScriptDdlPermissions:
-    """The information needed to check a benchmark script's DDL, mainly which objects it may drop, truncate or
+    """The information needed to check a scenario script's DDL, mainly which objects it may drop, truncate or
     replace."""
 
     hook_running_the_ddl: DdlHookKind
     declared_tables: Sequence[str]
-    """The names of all tables that the benchmark script lists in ``Scenario(tables=…)``."""
+    """The names of all tables that the scenario script lists in ``Scenario(tables=…)``."""
     tables_created_by_script: Sequence[str]
-    """The names of the tables that the benchmark script has created."""
+    """The names of the tables that the scenario script has created."""
     objects_created_by_script: Sequence[DatabaseObject]
-    """The views, functions and other database objects that the benchmark script has created in addition to its main
+    """The views, functions and other database objects that the scenario script has created in addition to its main
     tables."""
     objects_script_may_recreate: Sequence[DatabaseObject]
-    """The objects, such as scratch tables, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
+    """The objects, such as scratch tables, that the scenario script may recreate. ycsbpy's automatic cleanup skips
     them."""
     show_message: Callable[[str], None]
     preexisting_table_ids: Collection[str] = ()
-    """The server's internal ids of the user's tables, read before the benchmark script runs its DDL."""
+    """The server's internal ids of the user's tables, read before the scenario script runs its DDL."""
     user_tables_with_name_clash: set[str] = field(default_factory=set)
     """The user's existing tables that have the same name as a table that the scenario tried to create. Writes to them
     are rejected as accidental."""
     may_remove_user_objects: bool = False
-    """Whether the benchmark script may drop or truncate objects that it did not create. Always false during a data
+    """Whether the scenario script may drop or truncate objects that it did not create. Always false during a data
     load."""
     hint_for_rejected_sql: str = ""
     """Advice to append to the error message when an SQL statement is rejected as unsafe, such as which flag overrides
@@ -152,7 +152,7 @@ class ScriptDdlPermissions:
 
 
 class DestructiveStatementGuard:
-    """The base class for validators that keep a benchmark script's DDL from destroying the user's data.
+    """The base class for validators that keep a scenario script's DDL from destroying the user's data.
 
     The SQL subclass checks each statement, and tracks the created objects. Non-SQL databases use this class as a no-op.
     """
@@ -180,7 +180,7 @@ class DestructiveStatementGuard:
         return ""
 
     async def list_objects_created_by_script(self, *, has_failed: bool) -> ScenarioOwnedObjects:
-        """Return the tables and other database objects that the benchmark script has created.
+        """Return the tables and other database objects that the scenario script has created.
 
         Call this after the script's setup function has ended. Set ``has_failed`` if that function raised an exception.
         """
@@ -192,7 +192,7 @@ class DestructiveStatementGuard:
 
 
 ACTIVE_DESTRUCTIVE_SQL_GUARD: ContextVar[DestructiveStatementGuard | None] = ContextVar("guard", default=None)
-"""The validator that rejects destructive statements while a benchmark script's setup or cleanup code runs; otherwise
+"""The validator that rejects destructive statements while a scenario script's setup or cleanup code runs; otherwise
 ``None``."""
 
 
@@ -229,7 +229,7 @@ class CommittedBatchLog:
 
 
 class ScenarioTableManager(ABC):
-    """The database-specific interface for finding, inspecting and dropping the tables that a benchmark script
+    """The database-specific interface for finding, inspecting and dropping the tables that a scenario script
     creates."""
 
     word_for_table: ClassVar[str] = "table"
@@ -358,7 +358,7 @@ class ScenarioTableManager(ABC):
         return False
 
     async def drop_key_value_table(self, table: str) -> None:  # noqa: B027  optional
-        """Drop the table that backs a benchmark script's ``get`` and ``put`` calls. Check with ``has_key_value_table``
+        """Drop the table that backs a scenario script's ``get`` and ``put`` calls. Check with ``has_key_value_table``
         first that ``table`` is such a table."""
 
     async def why_not_durable(self, names: Sequence[str]) -> str:

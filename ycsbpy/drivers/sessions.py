@@ -1,4 +1,4 @@
-"""The session interface through which benchmark scripts use databases such as MySQL and Redis.
+"""The session interface through which scenario scripts use databases such as MySQL and Redis.
 
 Each benchmark operation gets a ``Session`` from the driver's ``SessionFactory``. Each driver subclasses ``Session``,
 and implements the methods that its database supports. The other methods raise an error that suggests an alternative.
@@ -161,20 +161,20 @@ class Session(KeyValueApi):
 
 
 class SessionFactory(ABC):
-    """Creates the database sessions that a benchmark script uses, and keeps statistics on the SQL statements or
+    """Creates the database sessions that a scenario script uses, and keeps statistics on the SQL statements or
     commands that they send."""
 
     call_timeout_s: float
     """The timeout of one call, and of a transaction including its retries."""
     statement_counters: StatementCountersByText
     script_declares_own_tables = False
-    """Whether the benchmark script declares its own tables with ``tables=``.
+    """Whether the scenario script declares its own tables with ``tables=``.
 
     On an SQL server, this disables key-value calls such as ``db.get``. Those calls need an extra table, which ycsbpy's
     metadata cannot track alongside the declared tables.
     """
     skips_row_decoding = False
-    """Whether to return result rows as empty tuples. This saves decoding them if the benchmark script never reads their
+    """Whether to return result rows as empty tuples. This saves decoding them if the scenario script never reads their
     values."""
     txn_survives_expected_errors = False
     """Whether a transaction can continue after one of its statements fails.

@@ -55,7 +55,7 @@ async def run_sweep(
     ``path``.
 
     Runs that already have a report in the folder are skipped, so a second call resumes the work. Execution ends early
-    if bugs in the benchmark script leave nothing to measure.
+    if bugs in the scenario script leave nothing to measure.
 
     ``is_temporary`` means that the work will never be resumed, so its tables are dropped even after an interruption.
 
@@ -215,7 +215,7 @@ class _SweepRunner:
 
 
 def _settings_that_affect_scenario(case: SweepCase) -> tuple[str, ...]:
-    """Return a key for grouping the runs that would all hit the same bug in a benchmark script.
+    """Return a key for grouping the runs that would all hit the same bug in a scenario script.
 
     The key ignores settings such as the client count, rate and duration.
     """

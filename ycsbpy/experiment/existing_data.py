@@ -35,7 +35,7 @@ class PreloadedTableInfo(NamedTuple):
     has_needed_records: bool = False
     """Whether the existing tables have the records that the benchmark run needs."""
     has_hardcoded_table_names: bool = False
-    """Whether the benchmark script hard-codes its table names, so that fresh data cannot be loaded under other
+    """Whether the scenario script hard-codes its table names, so that fresh data cannot be loaded under other
     names."""
 
 
@@ -67,7 +67,7 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Pr
 
 
 def check_table_names_unused(case: SweepCase, config: Config) -> None:
-    """Raise ``UsageError`` if the table names that a benchmark script hard-codes are already taken in the database."""
+    """Raise ``UsageError`` if the table names that a scenario script hard-codes are already taken in the database."""
     existing = "the tables" if _has_tables_not_listed_in_script(case, config) else ""
     if case.hardcoded_table_names:
         existing = query_table(

@@ -58,7 +58,7 @@ def default_output_folder(plan: SweepPlan) -> Path:
 
 
 def _settings_checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
-    """Hash a run's settings and benchmark script as ycsbpy 0.6 did, so that results saved by that version are
+    """Hash a run's settings and scenario script as ycsbpy 0.6 did, so that results saved by that version are
     recognised."""
     if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_script_checksum_v0_6:
         return plan.hash_case_settings(case)
@@ -80,7 +80,7 @@ def _settings_checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
 
 
 def _settings_checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
-    """Hash a run's settings and benchmark script as ycsbpy 0.4 did, so that results saved by that version are
+    """Hash a run's settings and scenario script as ycsbpy 0.4 did, so that results saved by that version are
     recognised."""
     if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_script_checksum_v0_4:
         return plan.hash_case_settings(case)
@@ -92,7 +92,7 @@ def _settings_checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
 def _settings_checksum_before_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Hash a run's settings as ycsbpy versions before 0.4 did, so that their saved results are recognised.
 
-    Those versions (see commit b6362a7) masked more settings as secrets, and ignored a benchmark script's imports.
+    Those versions (see commit b6362a7) masked more settings as secrets, and ignored a scenario script's imports.
     """
     config, scenario_checksum = case.config, None
     if case.builtin_scenario_version is not None:

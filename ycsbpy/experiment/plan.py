@@ -162,7 +162,7 @@ class SweepCase:
 
     @property
     def builtin_scenario_version(self) -> BuiltinScenarioVersion | None:
-        """Version information about the built-in benchmark script in use, such as its source checksum; ``None`` for
+        """Version information about the built-in scenario script in use, such as its source checksum; ``None`` for
         other workloads."""
         return builtin_scenario_version(self.config.source) if isinstance(self.config, ScenarioConfig) else None
 
@@ -252,7 +252,7 @@ class SweepCase:
 
     @cached_property
     def may_create_undeclared_tables(self) -> bool:
-        """Whether the benchmark script runs its own DDL without listing the names of the tables that it creates."""
+        """Whether the scenario script runs its own DDL without listing the names of the tables that it creates."""
         if self.hardcoded_table_names or not make_data_lifecycle(self.config).runs_custom_ddl:
             return False
         return make_database(self.database, self.config).capabilities.create_table_manager is not None
@@ -382,7 +382,7 @@ class SweepPlan:
     def hash_settings_and_script(
         self, case: SweepCase, settings: Mapping[str, str], scenario_checksum: str | None
     ) -> str:
-        """Hash a run's settings together with its benchmark script's checksum. A saved result is reused only if this
+        """Hash a run's settings together with its scenario script's checksum. A saved result is reused only if this
         hash matches."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
         return short_hash(
@@ -536,7 +536,7 @@ def _serialize_settings_with_secrets(case: SweepCase) -> str:
 
 
 def _secret_data_generation_params(config: Config) -> tuple[object, ...]:
-    """Return the values of the secret parameters, such as an encryption key, that a benchmark script uses to generate
+    """Return the values of the secret parameters, such as an encryption key, that a scenario script uses to generate
     its data."""
     if not isinstance(config, ScenarioConfig):
         return ()

@@ -248,7 +248,7 @@ def _describe_tables(case: SweepCase, table: str) -> str:
     """Return the words for a run's tables in a progress message, such as "table sweep_1" in "dropping the table
     sweep_1".
 
-    If a benchmark script creates its own tables, ``table`` is not their name, so return "scenario's tables".
+    If a scenario script creates its own tables, ``table`` is not their name, so return "scenario's tables".
     """
     return (
         "scenario's tables"

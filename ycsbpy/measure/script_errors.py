@@ -1,4 +1,4 @@
-"""Detects bugs in the user's workload script, so that a command can stop early and show them.
+"""Detects bugs in the user's scenario script, so that a command can stop early and show them.
 
 Failures caused by such bugs are flagged in the error counts (``ErrorCount.is_mistake``). Detection needs only these
 counts, so it works for every database and for the merged results of several workers.

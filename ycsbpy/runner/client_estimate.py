@@ -230,7 +230,7 @@ class TooFewClientsDetector:
 
 
 def _may_have_expensive_operations(summary: Summary) -> bool:
-    """Whether the operations in a user's workload script may be inherently slow, because of locks, scans or many
+    """Whether the operations in a user's scenario script may be inherently slow, because of locks, scans or many
     database calls.
 
     A live "too few clients" warning could be wrong for such operations, so that judgement is left to the final report.

@@ -93,7 +93,7 @@ class PhasePlan:
     clients_in_all_processes: int = 0
     """The total client count of all shards; 0 if the phase is not sharded."""
     load_step_sizes: tuple[DataLoadStepPlan, ...] = ()
-    """The record count and batch size of each data-loading function in the user's workload script. Empty unless such a
+    """The record count and batch size of each data-loading function in the user's scenario script. Empty unless such a
     script is loading data."""
     aborts_if_table_empty: bool = False
     """Whether to abort the phase if the table appears to be empty, because all lookups so far returned "not found".

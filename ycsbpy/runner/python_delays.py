@@ -249,7 +249,7 @@ def _total_response_queue_time_ns(adapter: NativeEngineAdapter | None) -> int:
 def _user_code_location(frame: FrameType | None) -> str:
     """Return the line of user code that a stack is executing, like ``files.py:12``; empty if there is none.
 
-    If the user's code has called a library, the result is the line of that call. Built-in benchmark scripts do not
+    If the user's code has called a library, the result is the line of that call. Built-in scenario scripts do not
     count as user code, because they never block the event loop.
     """
     frames = []

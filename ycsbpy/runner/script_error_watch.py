@@ -1,4 +1,4 @@
-"""Decides whether to abort a benchmark because of a bug in the user's workload script.
+"""Decides whether to abort a benchmark because of a bug in the user's scenario script.
 
 To avoid false alarms, operations that are still running are assumed to succeed. Failures tend to finish first, so
 counting only finished operations would overstate the failure rate.

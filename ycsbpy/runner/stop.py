@@ -37,7 +37,7 @@ INCOMPLETE_STEP = "an incomplete step"
 MISSING_RECORDS = "missing records"
 """The stop reason when the table appears to be empty."""
 MISTAKE = "a mistake in the scenario"
-"""The stop reason when operations fail because of a bug in the workload script."""
+"""The stop reason when operations fail because of a bug in the scenario script."""
 
 
 class StopSignal:

@@ -1,4 +1,4 @@
-"""Gives each built-in benchmark script a fixed checksum, so that editing its file does not invalidate saved results.
+"""Gives each built-in scenario script a fixed checksum, so that editing its file does not invalidate saved results.
 
 A saved result identifies its script by a checksum, which is normally computed from the file. For built-in scripts, it
 is declared here instead.
@@ -84,7 +84,7 @@ BUILTIN_SCENARIO_VERSIONS = {
 
 
 def builtin_scenario_version(source: ScenarioSourceFile | Scenario) -> BuiltinScenarioVersion | None:
-    """Return the version information for a built-in benchmark script, such as ``tpcc``. Return ``None`` for a user's
+    """Return the version information for a built-in scenario script, such as ``tpcc``. Return ``None`` for a user's
     script, even if it is a copy of a built-in one."""
     path = Path(getattr(source, "path", ""))
     if path.stem in BUILTIN_SCENARIO_VERSIONS and builtin_scenario_paths().get(path.stem) == path:
@@ -93,7 +93,7 @@ def builtin_scenario_version(source: ScenarioSourceFile | Scenario) -> BuiltinSc
 
 
 def benchmark_name_for_checksum(checksum: str) -> str | None:
-    """Return the name of the built-in benchmark script with this checksum, such as ``tpcc``, or ``None`` if there is
+    """Return the name of the built-in scenario script with this checksum, such as ``tpcc``, or ``None`` if there is
     none."""
     names = (
         name

@@ -26,7 +26,7 @@ _FIRST_PROGRESS_DELAY_S = 10.0
 
 
 async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, notify: Callable[[str], None]) -> str:
-    """Run the data consistency checks in a user's workload script, and return a one-line summary.
+    """Run the data consistency checks in a user's scenario script, and return a one-line summary.
 
     Raises:
 

@@ -16,7 +16,7 @@ TOTAL_CLIENT_COUNT = ContextVar("all_clients", default=0)
 
 @contextmanager
 def override_client_count(count: int) -> Iterator[None]:
-    """Temporarily override the number of clients (``threadcount``) that the user's workload script receives.
+    """Temporarily override the number of clients (``threadcount``) that the user's scenario script receives.
 
     Scripts rely on each client's index being below ``threadcount``. That must hold even if more clients run than were
     configured, as in a search for the maximum throughput.

@@ -92,7 +92,7 @@ class ScenarioConfig(DataLoadingConfig):
         return _decide_which_ops_use_transactions(traits.without_unused_load_functions(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
-        """Whether a setting's value is a default from the workload script or from the data size, rather than the user's
+        """Whether a setting's value is a default from the scenario script or from the data size, rather than the user's
         choice."""
         return is_setting_source_one_of(self.origin(name), Origin.SCENARIO, Origin.AUTOMATIC_BATCH_SIZE)
 
@@ -155,7 +155,7 @@ class ScenarioConfig(DataLoadingConfig):
         return replace(config, warnings=tuple(dict.fromkeys(warnings)))._with_batch_size_if_loading(command)  # noqa: SLF001  of the same class
 
     def _unused_parameter_warnings(self) -> list[str]:
-        """Return a warning for each parameter that the user set but that the workload script will not use."""
+        """Return a warning for each parameter that the user set but that the scenario script will not use."""
         scenario = self.scenario
         check_inputs = scenario._argument_names(scenario.checks.values())  # noqa: SLF001  ours
         return [
@@ -320,7 +320,7 @@ def _with_computed_operation_mix(config: Config, scenario: Scenario) -> Config:
 
 
 def _decide_which_ops_use_transactions(scenario: Scenario, config: Config) -> Scenario:
-    """Return the workload script's definition, with each ``transaction=`` callback replaced by its result. These
+    """Return the scenario script's definition, with each ``transaction=`` callback replaced by its result. These
     callbacks let a setting decide whether an operation runs in a transaction."""
     chosen = {
         name: replace(

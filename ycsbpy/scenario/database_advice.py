@@ -1,4 +1,4 @@
-"""Suggests other databases when a workload script cannot run on the chosen one, such as an SQL script on TiKV."""
+"""Suggests other databases when a scenario script cannot run on the chosen one, such as an SQL script on TiKV."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The ``Db`` object, through which a user's workload script calls the database. It tracks the outcome of each call.
+"""The ``Db`` object, through which a user's scenario script calls the database. It tracks the outcome of each call.
 
 The performance-critical methods are in Cython (``ext/bindings/db.pxi``).
 """
@@ -63,7 +63,7 @@ class MissingAwaitError(UsageError):
 
 @dataclass(frozen=True, slots=True)
 class TableHandle:
-    """A database client, together with the transaction settings for a workload script.
+    """A database client, together with the transaction settings for a scenario script.
 
     - ``backend``: a key-value client that all clients share, or a factory for per-client sessions.
     - ``has_session_per_client``: whether ``backend`` is a session factory.

@@ -104,7 +104,7 @@ async def _no_op_load_function(_db: object, _draw: object) -> None:
 
 
 _NO_OP_DATA_LOADER = RegisteredFunction("no_load_step", _no_op_load_function, ())
-"""A no-op data-loading function. It is used if a workload script defines none, so that ``ycsbpy load`` still creates
+"""A no-op data-loading function. It is used if a scenario script defines none, so that ``ycsbpy load`` still creates
 the tables."""
 
 

@@ -43,7 +43,7 @@ def dry_run_lines(
     supported_apis: Collection[str],
     check_command: CommandCheck | None,
 ) -> Iterator[str]:
-    """Simulate a workload script, and yield the lines that ``--dry-run`` prints.
+    """Simulate a scenario script, and yield the lines that ``--dry-run`` prints.
 
     ``commands`` contains ``"load"``, ``"run"`` or both. ``supported_apis`` lists what the real database accepts:
     ``"keys"`` (get and put), ``"sql"``, or ``"command"`` (Redis or MongoDB commands).

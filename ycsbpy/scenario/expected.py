@@ -44,7 +44,7 @@ _NON_SERVER_ERRORS = frozenset(
         *("cancelled", "interrupted", "transaction_ended"),
     }
 )
-"""The names of errors that arise in the client, such as timeouts. A workload script may not declare these harmless.
+"""The names of errors that arise in the client, such as timeouts. A scenario script may not declare these harmless.
 
 They must be listed by name, because a timed-out read and a read that the server rejected both have the outcome
 ``FAILED``.

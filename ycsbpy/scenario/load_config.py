@@ -44,7 +44,7 @@ class DataLoadingConfig(ConfigWithWorkload):
 
     @abstractmethod
     def adapt_scenario_to_this_config(self, scenario: Scenario) -> Scenario:
-        """Return the user's workload script, specialized for this configuration.
+        """Return the user's scenario script, specialized for this configuration.
 
         For example, the settings may turn off an operation's transaction, or remove the step that creates the tables.
         """
@@ -70,7 +70,7 @@ class DataLoadingConfig(ConfigWithWorkload):
         return len(self.scenario.load_steps) > 1 or self.has_after_load_hooks
 
     def has_explicit_batch_size(self) -> bool:
-        """Whether ``batch.size`` was set explicitly, by the user or the workload script, rather than chosen
+        """Whether ``batch.size`` was set explicitly, by the user or the scenario script, rather than chosen
         automatically."""
         return self.origin("batch.size") is not Origin.AUTOMATIC_BATCH_SIZE and not is_setting_from_resumed_load(
             self.origin("batch.size")
@@ -107,7 +107,7 @@ class DataLoadingConfig(ConfigWithWorkload):
         )
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
-        """Return the batch sizes that the workload script recommends, keyed by data-loading function.
+        """Return the batch sizes that the scenario script recommends, keyed by data-loading function.
 
         A partial load (such as ``--shard``) gets an empty mapping, and so uses the standard sizes. The batch size
         decides which records each shard loads, and that must stay as in earlier ycsbpy releases.

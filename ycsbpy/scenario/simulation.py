@@ -97,7 +97,7 @@ def failure_may_be_dry_run_artifact(operation: SimulatedOperation) -> bool:
 
 
 class DryRunSimulator:
-    """Runs a workload script's functions against an in-memory table instead of a real database. The data persists
+    """Runs a scenario script's functions against an in-memory table instead of a real database. The data persists
     between calls."""
 
     def __init__(

@@ -1,4 +1,4 @@
-"""Finds the SQL statements in a user's workload script by reading its source code.
+"""Finds the SQL statements in a user's scenario script by reading its source code.
 
 Running the code would be more exact, but could have side effects, such as starting a migration tool. The search
 collects each function's literals. It also follows references to constants, to helper functions in the same folder, and

@@ -1,4 +1,4 @@
-"""Finds the SQL statements that a workload script sends, so that they can be prepared before the measurement starts.
+"""Finds the SQL statements that a scenario script sends, so that they can be prepared before the measurement starts.
 
 The script runs against a fake database, which records each statement and returns made-up rows. This extra run happens
 only if the script declares that it has no side effects (``stateless``).

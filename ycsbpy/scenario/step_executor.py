@@ -54,7 +54,7 @@ _OK_RESULT = Result(Outcome.OK)
 
 
 def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) -> TableHandle:
-    """Create the handle through which a user's workload script accesses the database, with the configured transaction
+    """Create the handle through which a user's scenario script accesses the database, with the configured transaction
     settings. Raises ``NotSupportedError`` if the driver has no key-value API."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
@@ -136,7 +136,7 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
 
 
 class ScriptedOperationExecutor(ScenarioFunctionCaller):
-    """Runs a function from the user's workload script as a benchmark operation, and counts its database calls."""
+    """Runs a function from the user's scenario script as a benchmark operation, and counts its database calls."""
 
     def __init__(
         self, step: RegisteredFunction, function: AsyncUserFunction, table: TableHandle, seed: int, phase: Phase

@@ -1,4 +1,4 @@
-"""Implements the advanced options of workload scripts, such as declaring primary key ranges, or running on tables that
+"""Implements the advanced options of scenario scripts, such as declaring primary key ranges, or running on tables that
 sysbench has created. Scripts set these options with ``Scenario.traits``."""
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
@@ -66,7 +66,7 @@ def arguments_for_each_hook_call(
 
 
 def primary_key_bounds_by_table(config: DataLoadingConfig) -> Mapping[str, Sequence[int]]:
-    """Return the highest value of each primary key column, by table, as declared in the workload script. Raises
+    """Return the highest value of each primary key column, by table, as declared in the scenario script. Raises
     ``UsageError`` for an unknown table."""
     scenario = config.scenario
     if (step := scenario._traits.primary_key_bounds_callback) is None:
@@ -99,7 +99,7 @@ def without_unused_load_functions(scenario: Scenario, config: Config) -> Scenari
 
 
 def config_for_loading_subset(config: DataLoadingConfig) -> Config:
-    """Apply the workload script's special defaults for loading only part of the data, as with ``--shard``.
+    """Apply the scenario script's special defaults for loading only part of the data, as with ``--shard``.
 
     For example, a script may create its indexes before the load rather than after it, because no shard can tell when
     the whole load is done.

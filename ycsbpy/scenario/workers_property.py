@@ -27,7 +27,7 @@ class _WorkersProperty(Property):
 
 
 def make_worker_count_property(*, is_stateless: bool) -> Property:
-    """Define the ``workers`` setting: the number of processes that run a workload script.
+    """Define the ``workers`` setting: the number of processes that run a scenario script.
 
     The default is 1, because the script may rely on global variables, which processes do not share. If the script
     declares that it keeps no such state (``is_stateless``), the default is ``auto``.

@@ -120,7 +120,7 @@ def _load_state_from_checkpoints(table: BenchmarkTable, config: Config, records:
 async def _detect_lost_tables(
     table: BenchmarkTable, config: DataLoadingConfig, ownership: TableOwnership, state: TableLoadState
 ) -> TableLoadState | None:
-    """Check that the tables and rows loaded by a benchmark script still exist. Return a status with a message about
+    """Check that the tables and rows loaded by a scenario script still exist. Return a status with a message about
     what is missing, or ``None`` if nothing is."""
     assert isinstance(table.catalog, ScenarioTableGroup)
     if not ownership.created_objects.is_schema_ready:
@@ -148,7 +148,7 @@ async def _detect_lost_records(
     """Check whether rows have disappeared since the load completed. Return a state that describes the loss, or
     ``None``.
 
-    Empty tables do not count as a loss if the benchmark script has a setup function that may refill them before each
+    Empty tables do not count as a loss if the scenario script has a setup function that may refill them before each
     run.
     """
     scenario, created, log = config.scenario, ownership.created_objects, await table.read_log_of_loaded_batches()

@@ -86,7 +86,7 @@ class Workload(ABC):
     """The verifier for ``dataintegrity=strict``. It tags and logs each value that the native engine writes, and checks
     reads against that log."""
     _ycsbpy_sizes_of_load_steps: tuple[DataLoadStepPlan, ...] | None = None
-    """The record count and batch size of each data-loading function in a workload script; ``None`` for other
+    """The record count and batch size of each data-loading function in a scenario script; ``None`` for other
     workloads."""
     _ycsbpy_sql_scenario_name: str = ""
     """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""

@@ -35,7 +35,7 @@ struct DatabaseBenchmarkSettings : engine::PhasePlan {
 
 /// A non-blocking socket, optionally with TLS.
 ///
-/// Python code uses it to log in to the database, and to send the queries of workload scripts. If the connection is
+/// Python code uses it to log in to the database, and to send the queries of scenario scripts. If the connection is
 /// lost, the methods inherited from `ByteStream` return an error, and the others throw std::runtime_error.
 class NonBlockingSocket final : public ByteStream {
   public:

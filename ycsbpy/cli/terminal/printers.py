@@ -238,7 +238,7 @@ class MachineReadablePrinter(ResultPrinter):
         super().progress(progress)
 
     def print_result_after_workload_bug(self, document: Document) -> None:
-        """Print the metrics of a job that failed because of a bug in the user's workload script.
+        """Print the metrics of a job that failed because of a bug in the user's scenario script.
 
         If the bug aborted the run or no operation succeeded, the metrics mean little. They are then printed only if the
         user explicitly chose an output format. The same applies to a failed load.

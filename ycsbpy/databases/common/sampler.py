@@ -3,7 +3,7 @@
 The intervals are random, so that samples do not synchronise with a target rate. Each sample is weighted by the time
 since the previous one.
 
-SQL texts read from the server are never written to the report. The report shows the matching SQL from the benchmark
+SQL texts read from the server are never written to the report. The report shows the matching SQL from the scenario
 script instead.
 """
 

@@ -221,7 +221,7 @@ class MongoDriver(Driver):
         }
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
-        """Return a factory for the MongoDB sessions through which benchmark scripts send their commands."""
+        """Return a factory for the MongoDB sessions through which scenario scripts send their commands."""
         return MongoSessionFactory(self._scenario_state, self.databases.database_of(table))
 
     def catalog(self) -> MongoCatalog:

@@ -1,4 +1,4 @@
-"""Combines a benchmark script's separate inserts into multi-document ``insert`` commands, to load data faster."""
+"""Combines a scenario script's separate inserts into multi-document ``insert`` commands, to load data faster."""
 
 from __future__ import annotations
 

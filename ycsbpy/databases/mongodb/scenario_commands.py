@@ -100,7 +100,7 @@ _INVALID_COMMAND_CODES = {
 
 
 class Command(NamedTuple):
-    """A MongoDB command from a benchmark script, validated and ready to send."""
+    """A MongoDB command from a scenario script, validated and ready to send."""
 
     name: str
     document: Document

@@ -19,7 +19,7 @@ __all__ = ["KeyRenameValidator"]
 
 
 class KeyRenameValidator:
-    """Prevents a benchmark script from renaming the user's existing Redis keys to a benchmark table's key prefix.
+    """Prevents a scenario script from renaming the user's existing Redis keys to a benchmark table's key prefix.
 
     Dropping the table deletes all keys with that prefix, so the user's data would be lost.
 

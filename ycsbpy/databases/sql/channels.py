@@ -1,4 +1,4 @@
-"""Connections for the ``db.sql`` calls of benchmark scripts. The protocol is implemented in C++; this module handles
+"""Connections for the ``db.sql`` calls of scenario scripts. The protocol is implemented in C++; this module handles
 the login and converts errors to exceptions."""
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ _ADVICE_TO_CAST = "; write the value's type after its first placeholder, as in $
 
 
 class SqlChannelConnector(Connector[NativeSqlConnection]):
-    """Opens connections for the ``db.sql`` calls of benchmark scripts, and converts their errors to exceptions."""
+    """Opens connections for the ``db.sql`` calls of scenario scripts, and converts their errors to exceptions."""
 
     on_connect: Callable[[NativeSqlConnection], Awaitable[None]] | None = None
     may_have_dirty_session_state = False

@@ -170,7 +170,7 @@ class SqlDriver(Driver):
         return info
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
-        """Return a ``SqlSessionFactory``, through which benchmark scripts send SQL statements and key-value calls."""
+        """Return a ``SqlSessionFactory``, through which scenario scripts send SQL statements and key-value calls."""
         from ycsbpy.databases.sql.channels import SqlChannelConnector
         from ycsbpy.databases.sql.expected_errors import ErrorTolerantTransaction
         from ycsbpy.databases.sql.key_value_api import SqlKeyValueApi
@@ -257,7 +257,7 @@ class SqlDriver(Driver):
         return await self._catalog.refresh_table_definition(names[0])
 
     async def _send_to_idle_sessions(self, sql: str) -> None:
-        """Send a statement on each idle connection in the pool that benchmark scripts use. Errors are ignored."""
+        """Send a statement on each idle connection in the pool that scenario scripts use. Errors are ignored."""
         if self._channels is not None:
             await self.access(self._table).send_on_idle_connections(sql)
 

@@ -1,4 +1,4 @@
-"""Runs a benchmark script in the C++ load generator, if the script's only operation is a single SQL statement.
+"""Runs a scenario script in the C++ load generator, if the script's only operation is a single SQL statement.
 
 Errors and counts have the same meaning as when the script runs in Python. The C++ side is
 ``ext/servers/sql/single_statements.hpp``.

@@ -3,7 +3,7 @@
 Each table gets the requested number of Regions. With a NONCLUSTERED primary key, the index and the rows are stored
 separately, and each gets that number.
 
-For the YCSB table, the split points are computed from the workload's keys. A benchmark script with its own tables, such
+For the YCSB table, the split points are computed from the workload's keys. A scenario script with its own tables, such
 as ``tpcc``, declares their primary key ranges (``key_ranges``).
 """
 

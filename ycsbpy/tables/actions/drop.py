@@ -59,7 +59,7 @@ class Dropped:
     remarks: Sequence[str] = ()
     _was_table_truncated: bool = field(default=False, repr=False)
     _were_scenario_tables_dropped: bool = field(default=False, repr=False)
-    """Whether the dropped tables came from a benchmark script rather than a YCSB workload. If so, the printed summary
+    """Whether the dropped tables came from a scenario script rather than a YCSB workload. If so, the printed summary
     has no key counts."""
 
     def __str__(self) -> str:
@@ -285,7 +285,7 @@ class TableDropper:
         return chosen
 
     async def _learn_key_patterns_by_dry_run(self) -> None:
-        """Run the benchmark script against an in-memory database, to learn what its keys look like.
+        """Run the scenario script against an in-memory database, to learn what its keys look like.
 
         This is done at most once, and only when needed, because the script may have side effects such as writing files.
         """
@@ -310,7 +310,7 @@ class TableDropper:
         YCSB records are recognised by their field names and their key. The key matters because a prefix scan of table
         ``a`` also finds the records of table ``a:b``.
 
-        Data in any other format belong to the table only if it was empty before a benchmark script loaded it.
+        Data in any other format belong to the table only if it was empty before a scenario script loaded it.
         """
         if not self._recognizer.is_benchmark_record(key, row):
             return self._deletes_any_key

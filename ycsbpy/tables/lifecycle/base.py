@@ -1,7 +1,7 @@
 """The base class for creating, loading, checking and dropping a workload's data.
 
 ``DataLifecycle`` handles YCSB-style workloads, which use a single table. Its subclass ``ScenarioDataLifecycle`` handles
-benchmark scripts (scenarios), so callers need not distinguish the two.
+scenario scripts, so callers need not distinguish the two.
 """
 
 from __future__ import annotations
@@ -128,7 +128,7 @@ class DataLifecycle:
         """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
     async def safe_resume_point(self, table: BenchmarkTable, part: ShardLoadRange, start: int) -> ResumePoint | None:
-        """Return where a benchmark script's interrupted load can safely resume, given its checkpoint at record
+        """Return where a scenario script's interrupted load can safely resume, given its checkpoint at record
         ``start``.
 
         Return ``None`` for a YCSB workload. The caller then checks which records exist.
@@ -174,12 +174,12 @@ class DataLifecycle:
     # -- drop
 
     def make_benchmark_key_matcher(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
-        """Return a predicate that recognises a benchmark script's keys, so that a drop spares other data. Return
+        """Return a predicate that recognises a scenario script's keys, so that a drop spares other data. Return
         ``None`` for YCSB workloads, whose keys are recognised by their prefix and number."""
         return None
 
     def has_custom_schema_to_drop(self, table: BenchmarkTable) -> bool:
-        """Return whether ``ycsbpy drop`` must remove the tables, views and other objects of a benchmark script, rather
+        """Return whether ``ycsbpy drop`` must remove the tables, views and other objects of a scenario script, rather
         than a single YCSB-style table."""
         return False
 

@@ -1,4 +1,4 @@
-"""Selects the class that creates, loads and drops a workload's data. The class for benchmark scripts is imported only
+"""Selects the class that creates, loads and drops a workload's data. The class for scenario scripts is imported only
 when it is needed."""
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Creates, loads and drops the data of a benchmark script (scenario). Both key-value data and tables created by the
+"""Creates, loads and drops the data of a scenario script. Both key-value data and tables created by the
 script are supported."""
 
 from __future__ import annotations
@@ -111,7 +111,7 @@ class ScenarioDataLifecycle(DataLifecycle):
         return primary_key_bounds_by_table(self._config) if self._workload.needs_load else {}
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> BenchmarkTable | None:
-        """Return a ``BenchmarkTable`` object for checking and dropping a benchmark script's data.
+        """Return a ``BenchmarkTable`` object for checking and dropping a scenario script's data.
 
         If the script has several tables, the object covers all of them. For example, ``is_empty`` then checks every
         table.
@@ -141,7 +141,7 @@ class ScenarioDataLifecycle(DataLifecycle):
         return await with_detected_table_size(self._config, table.driver)
 
     async def _validate_configured_table_name(self, catalog: ScenarioTableGroup, table: BenchmarkTable) -> None:
-        """Raise ``UsageError`` if ``--table`` names an existing table that the benchmark script does not use.
+        """Raise ``UsageError`` if ``--table`` names an existing table that the scenario script does not use.
 
         The user probably expects that table to be benchmarked. But the script hard-codes its table names, so
         ``--table`` only sets the name under which ycsbpy stores its metadata.
@@ -326,7 +326,7 @@ class ScenarioDataLifecycle(DataLifecycle):
         notify: Callable[[str], None],
         broadcast: BroadcastToWorkersFunction | None,
     ) -> None:
-        """Call those of the benchmark script's setup functions (``before_run``) that modify data. Only the first worker
+        """Call those of the scenario script's setup functions (``before_run``) that modify data. Only the first worker
         process calls them, and it sends their return values to the other workers."""
         shard, catalog, resets = (
             job.settings.shard,
@@ -440,7 +440,7 @@ class ScenarioDataLifecycle(DataLifecycle):
         return _get_scenario_table_group(table) is not None
 
     async def drop(self, table: BenchmarkTable, selection: Selection) -> Sequence[str]:
-        """Run the benchmark script's cleanup functions, delete its data, and return messages for the user.
+        """Run the scenario script's cleanup functions, delete its data, and return messages for the user.
 
         ycsbpy itself drops only tables that the script has created.
         """
@@ -458,7 +458,7 @@ class ScenarioDataLifecycle(DataLifecycle):
         return lines
 
     async def _is_data_from_this_scenario(self, table: BenchmarkTable) -> bool:
-        """Return whether this benchmark script wrote the table's data, so that its cleanup functions should run.
+        """Return whether this scenario script wrote the table's data, so that its cleanup functions should run.
 
         Normally the table's metadata names the workload that loaded it. A script without a load phase stores no such
         metadata, and is assumed to have written any data in the table.
@@ -482,7 +482,7 @@ async def _mark_table_as_damaged(table: BenchmarkTable) -> None:
 
 
 def _get_scenario_table_group(table: BenchmarkTable | None) -> ScenarioTableGroup | None:
-    """Return the object that manages the tables created by a benchmark script. Return ``None`` if scripts cannot create
+    """Return the object that manages the tables created by a scenario script. Return ``None`` if scripts cannot create
     tables in this database."""
     return table.catalog if table is not None and isinstance(table.catalog, ScenarioTableGroup) else None
 

@@ -55,7 +55,7 @@ class CreatedObjects:
     user_tables_with_name_clash: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
     checksums_of_schema_code: Mapping[str, str] | None = field(default_factory=dict)
-    """Checksums of the benchmark script's DDL functions (``schema`` and ``after_load``), to detect edits after the
+    """Checksums of the scenario script's DDL functions (``schema`` and ``after_load``), to detect edits after the
     load.
 
     ``None`` if a release before 0.7.0 wrote this metadata; ``scenarios/legacy.py`` handles that case.

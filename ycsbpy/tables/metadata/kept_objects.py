@@ -1,6 +1,6 @@
 """Stores the list of database objects that ``ycsbpy drop`` must not delete, because they may belong to the user.
 
-The list is stored under the benchmark script's name, apart from any table's metadata. So it survives a drop, and is
+The list is stored under the scenario script's name, apart from any table's metadata. So it survives a drop, and is
 still found after the ``table`` property has changed.
 """
 
@@ -39,7 +39,7 @@ class ReasonNotToDrop(Enum):
     INTERRUPTED = "which an interrupted load may have created"
 
     def allows_script_to_recreate_object(self, hook: DdlHookKind) -> bool:
-        """Return whether a benchmark script may itself drop or recreate a database object that automatic cleanup skips.
+        """Return whether a scenario script may itself drop or recreate a database object that automatic cleanup skips.
 
         For example, a script may recreate its own scratch table. ``hook`` is the script function that attempts the
         change.

@@ -268,7 +268,7 @@ class Manifest:
         return workload == self.workload or (workload in _BUILT_IN_WORKLOADS and self.workload in _BUILT_IN_WORKLOADS)
 
     def describe_parameter_changes(self, config: Config) -> str:
-        """Describe the parameters that the benchmark script's load function has gained or lost since the table was
+        """Describe the parameters that the scenario script's load function has gained or lost since the table was
         loaded. Return an empty string if there are none."""
         then, now = (
             self.properties.keys() - {*_DATASET_PROPERTY_NAMES, *_KEY_LENGTH_DEFAULTS},

@@ -1,4 +1,4 @@
-"""Adapters that let commands written for a single YCSB table, such as ``drop``, work on all tables of a benchmark
+"""Adapters that let commands written for a single YCSB table, such as ``drop``, work on all tables of a scenario
 script."""
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ class ScenarioTableGroup(Catalog):
 
 
 class ScenarioKeyValueTable(ScenarioTableGroup):
-    """Manages the key-value table behind a benchmark script's ``get`` and ``put`` calls. The table is created on first
+    """Manages the key-value table behind a scenario script's ``get`` and ``put`` calls. The table is created on first
     use."""
 
     async def is_empty(self, table: str) -> bool:

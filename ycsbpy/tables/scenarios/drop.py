@@ -1,4 +1,4 @@
-"""Drops the tables and other database objects that a benchmark script has created, and reports what is deleted and what
+"""Drops the tables and other database objects that a scenario script has created, and reports what is deleted and what
 stays.
 
 A table that has rows is dropped only by ``ycsbpy drop``, by ``dropdata=true``, or by the parameter sweep that loaded
@@ -73,7 +73,7 @@ class ScenarioTableDropper:
         return "\n".join([*lines, "Delete?"])
 
     async def drop(self, selection: Selection) -> Sequence[str]:
-        """Drop the database objects that the benchmark script has created, and return messages for the user. The user's
+        """Drop the database objects that the scenario script has created, and return messages for the user. The user's
         own objects are never dropped, whatever the command-line flags."""
         recorded = await self._require_ownership()
         ownership, kept = await self._plan_drop(recorded)
@@ -228,7 +228,7 @@ class ScenarioTableDropper:
         await manager.drop(tables, objects, notify, all_or_nothing=self._can_block_unsafe_cleanup_sql(ownership))
 
     def _can_block_unsafe_cleanup_sql(self, ownership: TableOwnership) -> bool:
-        """Return whether ycsbpy can stop a benchmark script's cleanup code from dropping the user's objects. It can if
+        """Return whether ycsbpy can stop a scenario script's cleanup code from dropping the user's objects. It can if
         it has recorded every object that the script created."""
         return (
             self._table_manager.supports_non_table_objects
@@ -237,7 +237,7 @@ class ScenarioTableDropper:
         )
 
     def _should_call_cleanup_hook(self, ownership: TableOwnership) -> bool:
-        """Return whether the benchmark script has a cleanup function that is safe to call.
+        """Return whether the scenario script has a cleanup function that is safe to call.
 
         If the script failed to create its tables, a ``DROP TABLE`` in the cleanup could hit a user's table of the same
         name. So one of these must hold:

@@ -1,4 +1,4 @@
-"""Distinguishes a benchmark script's keys from an application's keys in the same table.
+"""Distinguishes a scenario script's keys from an application's keys in the same table.
 
 The script is run against an in-memory database to collect example keys. A real key counts as the script's if it has the
 same prefix as an example, such as ``order/``.
@@ -30,7 +30,7 @@ _PRINTABLE_NON_DIGITS_PATTERN = re.compile(rb"[ -/:-~]+")  # printable, but no d
 
 
 def make_scenario_key_matcher(config: ScenarioConfig, *, load_only: bool = False) -> Callable[[bytes], bool] | None:
-    """Return a predicate that matches keys like those that a benchmark script writes.
+    """Return a predicate that matches keys like those that a scenario script writes.
 
     Return ``None`` if the keys have no recognisable prefixes, as with random tokens. With ``load_only``, consider only
     the keys of the initial data load.

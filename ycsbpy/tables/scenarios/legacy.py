@@ -1,4 +1,4 @@
-"""Guesses from a benchmark script's SQL which database objects it created. Old ycsbpy releases did not track this
+"""Guesses from a scenario script's SQL which database objects it created. Old ycsbpy releases did not track this
 reliably.
 
 A guess can be wrong, so ycsbpy never drops an object on the basis of one.
@@ -87,7 +87,7 @@ async def correct_legacy_ownership_metadata(
 
 
 async def guess_objects_made_by_legacy_release(manager: ScenarioTableManager, scenario: Scenario) -> ObjectsKeptOnDrop:
-    """Guess from a benchmark script's SQL which existing tables, views and other objects it created. Releases before
+    """Guess from a scenario script's SQL which existing tables, views and other objects it created. Releases before
     0.6.0 saved no complete list of them."""
     created, renamed = await manager.find_objects_named_in_ddl(
         [*_string_literals_in_schema_code(scenario), *collect_literals(scenario._before_run_hooks_that_write)]

@@ -1,4 +1,4 @@
-"""Determines which database objects belong to a benchmark script (scenario), and may therefore be dropped.
+"""Determines which database objects belong to a scenario script, and may therefore be dropped.
 
 A script owns the tables that it lists and has created, and any other objects that its DDL created during the data load.
 Everything else belongs to the user. Renaming or moving an object never changes its owner.
@@ -43,7 +43,7 @@ class TableOwnership:
     missing."""
 
     created_objects: CreatedObjects
-    """The tables and other database objects that the benchmark script is known to have created."""
+    """The tables and other database objects that the scenario script is known to have created."""
     stored_list_of_created_objects: CreatedObjects | None
     objects_unsafe_to_drop: ObjectsKeptOnDrop
     """The database objects that an old ycsbpy release listed as created by the data load, possibly by mistake. That
@@ -56,7 +56,7 @@ class TableOwnership:
     owned_tables: Sequence[str]
     """The existing tables that the scenario is proven to have created."""
     missing_tables: Sequence[str]
-    """The tables that the benchmark script needs but that do not exist.
+    """The tables that the scenario script needs but that do not exist.
 
     On Redis, where a table is a key prefix, deleting all its keys does not make a table count as missing.
     """
@@ -334,7 +334,7 @@ def format_object_names(kind: str, names: Sequence[str]) -> str:
 
 @contextmanager
 def use_schema_guard(guard: DestructiveStatementGuard) -> Iterator[None]:
-    """Within the context, validate the benchmark script's SQL with ``guard``. A statement that would destroy the user's
+    """Within the context, validate the scenario script's SQL with ``guard``. A statement that would destroy the user's
     data raises ``UsageError``."""
     token = ACTIVE_DESTRUCTIVE_SQL_GUARD.set(guard)
     try:

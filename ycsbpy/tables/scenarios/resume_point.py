@@ -1,4 +1,4 @@
-"""Decides where to resume a benchmark script's interrupted data load.
+"""Decides where to resume a scenario script's interrupted data load.
 
 ycsbpy does not know the script's keys, so it cannot check which records exist. Where possible, it reads a log table
 that lists the committed batches.

@@ -1,4 +1,4 @@
-"""Runs a benchmark script's DDL safely: blocks statements that would damage the user's data, and records which objects
+"""Runs a scenario script's DDL safely: blocks statements that would damage the user's data, and records which objects
 are created."""
 
 from __future__ import annotations
@@ -130,7 +130,7 @@ async def wait_for_tables(inventory: ScenarioDbObjectInventory, notify: Notify) 
 async def guard_schema_changes(
     inventory: ScenarioDbObjectInventory, hook: DdlHookKind, notify: Notify, *, is_retry: bool = False
 ) -> AsyncIterator[DestructiveStatementGuard]:
-    """Check and track the DDL that a benchmark script sends within this context.
+    """Check and track the DDL that a scenario script sends within this context.
 
     Statements that would damage tables or other objects which the script did not create are rejected. On exit, the list
     of objects that it has created or rebuilt is saved in the database.
@@ -157,7 +157,7 @@ async def _user_tables_named_in_schema_ddl(
     created_objects: CreatedObjects,
     kept: ObjectsKeptOnDrop,
 ) -> set[str]:
-    """Return the user's existing tables whose names also appear in ``CREATE`` statements in the benchmark script's
+    """Return the user's existing tables whose names also appear in ``CREATE`` statements in the scenario script's
     source code.
 
     A load saves a list of such name collisions, but later edits to the script make that list outdated.
@@ -200,7 +200,7 @@ def hooks_changed_since_load(created_objects: CreatedObjects, config: DataLoadin
 
 
 def _hash_schema_creation_code(config: DataLoadingConfig) -> dict[str, str]:
-    """Return checksums of a benchmark script's DDL functions, to detect when the user edits them.
+    """Return checksums of a scenario script's DDL functions, to detect when the user edits them.
 
     The result is empty for built-in benchmarks, so that a ycsbpy upgrade is not mistaken for an edit.
     """
@@ -211,7 +211,7 @@ def _hash_schema_creation_code(config: DataLoadingConfig) -> dict[str, str]:
 
 
 class _SchemaChangeSupervisor:
-    """Supervises a benchmark script's setup code: rejects SQL that would destroy the user's data, and records which
+    """Supervises a scenario script's setup code: rejects SQL that would destroy the user's data, and records which
     database objects the code creates."""
 
     def __init__(

@@ -95,7 +95,7 @@ def _count_records_per_load_step(config: DataLoadingConfig) -> list[list[str | i
 
 
 def check_load_steps_unchanged(table: BenchmarkTable, config: DataLoadingConfig) -> None:
-    """Raise ``UsageError`` if a load cannot resume because edits to the benchmark script have invalidated its
+    """Raise ``UsageError`` if a load cannot resume because edits to the scenario script have invalidated its
     checkpoint.
 
     Examples are reordering the data-loading functions, or changing their record counts. If the script had only one such
@@ -120,7 +120,7 @@ def check_load_steps_unchanged(table: BenchmarkTable, config: DataLoadingConfig)
 def describe_steps_added_since_load(
     table: BenchmarkTable, config: DataLoadingConfig, parts: list[ShardLoadRange]
 ) -> str:
-    """Return a message if the benchmark script was edited to load more than the table has; otherwise an empty string.
+    """Return a message if the scenario script was edited to load more than the table has; otherwise an empty string.
 
     This detects a new data-loading function, a higher record count, and new post-load DDL. Renamed and removed
     functions are ignored.

@@ -1,4 +1,4 @@
-"""Tracks whether the user or the benchmark script created each database object, so that the user's objects are never
+"""Tracks whether the user or the scenario script created each database object, so that the user's objects are never
 dropped.
 
 Objects are recognised by the server's internal id, which survives a rename or a rollback. If there is no id (MySQL may
@@ -25,7 +25,7 @@ __all__ = ["ObjectOwnership", "ObjectReference", "SchemaObjectCreatorTracker", "
 
 
 class ObjectOwnership(IntEnum):
-    """The creator of a database object: the user or the benchmark script.
+    """The creator of a database object: the user or the scenario script.
 
     The members are ordered from most to least protected against being dropped. If several creators are plausible, the
     most protected of them is assumed.
@@ -33,10 +33,10 @@ class ObjectOwnership(IntEnum):
 
     USER = auto()
     SCENARIO_MAY_RECREATE = auto()
-    """An object, such as a scratch table, that the benchmark script may recreate. ycsbpy's automatic cleanup skips
+    """An object, such as a scratch table, that the scenario script may recreate. ycsbpy's automatic cleanup skips
     it."""
     JUST_CREATED_BY_SCENARIO = auto()
-    """The object was just created by the benchmark script, in the function that is still running."""
+    """The object was just created by the scenario script, in the function that is still running."""
     SCENARIO = auto()
 
 
@@ -107,7 +107,7 @@ class SchemaObjectCreatorTracker:
         return found
 
     def creator_of(self, found: DatabaseObject) -> ObjectOwnership | None:
-        """Return whether the user or the benchmark script created a database object, or ``None`` if unknown.
+        """Return whether the user or the scenario script created a database object, or ``None`` if unknown.
 
         The first rule that applies decides:
 
@@ -132,7 +132,7 @@ class SchemaObjectCreatorTracker:
         )
 
     def is_modifiable_by_scenario(self, found: DatabaseObject) -> bool:
-        """Return whether the benchmark script may alter or drop a database object. If it may change a table, it may
+        """Return whether the scenario script may alter or drop a database object. If it may change a table, it may
         also change that table's indexes and triggers."""
         owners = {self.creator_of(found)}
         if found.parent:
@@ -191,7 +191,7 @@ class SchemaObjectCreatorTracker:
         return ObjectOwnership.USER in self._creators_of_matching_objects(reference)
 
     def _infer_object_creator(self, reference: ObjectReference) -> ObjectOwnership | None:
-        """Return whether the user or the benchmark script created the named database object, or ``None`` if unknown.
+        """Return whether the user or the scenario script created the named database object, or ``None`` if unknown.
 
         The server is not queried. The result comes from the DDL sent so far, or else from the saved list of objects
         that the script has created.
@@ -203,7 +203,7 @@ class SchemaObjectCreatorTracker:
         return {owner for each, owner in self._known_objects.values() if self.may_refer_to(reference, each)}
 
     async def fetch_objects_with_ownership(self) -> dict[DatabaseObject, ObjectOwnership]:
-        """Return the existing database objects that the benchmark script is allowed to alter or drop, each with its
+        """Return the existing database objects that the scenario script is allowed to alter or drop, each with its
         ownership status."""
         names = [each for each, owner in self._known_objects.values() if owner is not ObjectOwnership.USER]
         names += [reference.to_database_object() for reference, _ in self._history]

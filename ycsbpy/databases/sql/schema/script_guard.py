@@ -430,7 +430,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
     async def _is_teardown_sql_safe_and_needed(
         self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]
     ) -> bool:
-        """Return true to execute a statement from the benchmark script's cleanup code, or false to skip it.
+        """Return true to execute a statement from the scenario script's cleanup code, or false to skip it.
 
         Two kinds of statement are skipped:
 
@@ -564,7 +564,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         return ScenarioOwnedObjects(list(tables), [*owned, *new], kept)
 
     def _was_table_created_by_script(self, table: DatabaseObject, *, has_failed: bool) -> bool:
-        """Return whether the benchmark script, rather than the user, created this table.
+        """Return whether the scenario script, rather than the user, created this table.
 
         A table that appeared without a visible ``CREATE`` is assumed to come from one of the script's stored
         procedures, unless:
