@@ -60,13 +60,13 @@ cdef class DirectlyResumedCoroutine:
         self.coroutine.close()
 
     cdef object choose_future_to_yield(self, yielded):
-        if not self.is_database_future(yielded):
+        if not self.is_native_call_future(yielded):
             return yielded
         self.call = yielded
         self._asyncio_future_blocking = True
         return self
 
-    cdef bint is_database_future(self, yielded) except -1:
+    cdef bint is_native_call_future(self, yielded) except -1:
         if type(yielded) is not self.call_type:
             if not hasattr(yielded, "_set_native_done_callback"):
                 return False
@@ -115,7 +115,7 @@ cdef class DirectlyResumedCoroutine:
             Py_DECREF(value)
             if status == PYGEN_RETURN:
                 raise StopIteration(value)
-            if self.cancellation is None and self.is_database_future(value):
+            if self.cancellation is None and self.is_native_call_future(value):
                 value._set_native_done_callback(self.on_result, self.context)
                 self.call = value
             else:

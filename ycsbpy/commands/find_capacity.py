@@ -47,7 +47,7 @@ from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.actions.record_range import workload_without_deleted_records
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.wording import format_count, format_latency
-from ycsbpy.workload.table_override import copy_user_chosen_table_name
+from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -451,12 +451,12 @@ class _RateTrialRunner:
         workload = self._workload
         fresh = workload
         if workload.seed is not None:
-            fresh = copy_user_chosen_table_name(workload, workload.with_seed(workload.seed + self._steps_started))
+            fresh = inherit_table_override(workload, workload.with_seed(workload.seed + self._steps_started))
         if self._driver is not None:
             fresh = await workload_without_deleted_records(self._driver, fresh, self._previous_workload)
             if fresh.appends_from:
                 free = await first_unused_record(self._driver, fresh, fresh.appends_from)
-                fresh = copy_user_chosen_table_name(workload, fresh.with_inserts_from(free))
+                fresh = inherit_table_override(workload, fresh.with_inserts_from(free))
         self._previous_workload = fresh
         return fresh
 

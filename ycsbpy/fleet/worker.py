@@ -30,7 +30,7 @@ from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, get_insert_tracker
-from ycsbpy.workload.table_override import copy_user_chosen_table_name
+from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -176,8 +176,8 @@ class Worker:
             free = max(filter(None, await self._barrier.all_gather(local_free)))
             if isinstance(last, CoreWorkload):
                 get_insert_tracker(last).mark_unsent_records_missing(free)
-        fresh = workload if step.seed is None else copy_user_chosen_table_name(workload, workload.with_seed(step.seed))
-        return copy_user_chosen_table_name(workload, fresh.with_inserts_from(free)) if free else fresh
+        fresh = workload if step.seed is None else inherit_table_override(workload, workload.with_seed(step.seed))
+        return inherit_table_override(workload, fresh.with_inserts_from(free)) if free else fresh
 
 
 def _unpack_job(assignment: messages.AssignShard) -> messages.JobSpec:

@@ -47,7 +47,7 @@ async def create_table_and_mark_in_use(
         heartbeat = await running.stop.unless_requested(_prepare_table(running, database, resources, stack))
         yield
         if running.has_run_measured_phase:
-            await _detect_data_loss_and_finalize(running, resources, heartbeat)
+            await _check_data_after_last_phase(running, resources, heartbeat)
             await run_workload_checks(running, resources.driver)
 
 
@@ -83,7 +83,7 @@ async def drop_data(job: Job, table: BenchmarkTable, notify: Notify) -> None:
     await table.refresh_metadata()
 
 
-async def _detect_data_loss_and_finalize(
+async def _check_data_after_last_phase(
     running: RunningJob, resources: JobConnection, heartbeat: Heartbeat | None
 ) -> None:
     """Check for lost records after the last phase. After a load, also run the ``after_load`` hooks and update the table

@@ -28,7 +28,7 @@ from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, with_record_range
-from ycsbpy.workload.table_override import copy_user_chosen_table_name
+from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -245,7 +245,7 @@ async def _set_next_insert_key(running: RunningJob, driver: Driver | SyncDriver,
     )
     running.warnings.append(line)
     running.notify(line)
-    return copy_user_chosen_table_name(workload, workload.with_inserts_from(free))
+    return inherit_table_override(workload, workload.with_inserts_from(free))
 
 
 def make_heartbeat_info(job: Job) -> WriterProcessInfo:

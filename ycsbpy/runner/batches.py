@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.table_override import copy_user_chosen_table_name
+from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -109,5 +109,5 @@ class BatchedWorkload(Workload):
         return ""
 
     def for_thread(self) -> BatchedWorkload:
-        copy = copy_user_chosen_table_name(self._workload, self._workload.for_thread())
+        copy = inherit_table_override(self._workload, self._workload.for_thread())
         return BatchedWorkload(copy, self._size, self._count)

@@ -24,7 +24,7 @@ from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, FinalClientStats
 from ycsbpy.runner.python_delays import GilContentionWatch
 from ycsbpy.runner.read_modify_write import time_read_and_update_separately
 from ycsbpy.runner.stop import INTERRUPT
-from ycsbpy.workload.table_override import copy_user_chosen_table_name
+from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -51,7 +51,7 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
             loop.call_soon_threadsafe(lambda: None if done.cancelled() else done.set_result(None))
 
     copies = (
-        copy_user_chosen_table_name(phase.workload, phase.workload.for_thread())
+        inherit_table_override(phase.workload, phase.workload.for_thread())
         for _ in range(phase.plan.active_client_count)
     )
     clients = [_BlockingBenchmarkClient(phase, workload) for workload in copies]

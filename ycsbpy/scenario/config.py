@@ -147,7 +147,7 @@ class ScenarioConfig(DataLoadingConfig):
         """Return the configuration with the defaults and warnings for ``ycsbpy load`` or ``ycsbpy run`` added."""
         if command == "load" and (name := traits.param_selecting_existing_tables(self.scenario, self)):
             raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
-        config = traits.config_for_loading_subset(self) if command == "load" else self
+        config = traits.config_for_partial_data_load(self) if command == "load" else self
         assert isinstance(config, ScenarioConfig)
         warnings = [*config.warnings, *traits.validation_warnings(config, command)]
         if command != "load":

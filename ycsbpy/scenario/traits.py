@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 __all__ = [
     "arguments_for_each_hook_call",
     "auto_overridden_setting_names",
-    "config_for_loading_subset",
+    "config_for_partial_data_load",
     "hint_on_using_other_tables",
     "param_selecting_existing_tables",
     "primary_key_bounds_by_table",
@@ -98,7 +98,7 @@ def without_unused_load_functions(scenario: Scenario, config: Config) -> Scenari
     return scenario
 
 
-def config_for_loading_subset(config: DataLoadingConfig) -> Config:
+def config_for_partial_data_load(config: DataLoadingConfig) -> Config:
     """Apply the scenario script's special defaults for loading only part of the data, as with ``--shard``.
 
     For example, a script may create its indexes before the load rather than after it, because no shard can tell when

@@ -17,7 +17,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.key_order import PerKeySequencer
-from ycsbpy.workload.table_override import copy_user_chosen_table_name
+from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -107,6 +107,6 @@ def _is_defined_by_ycsbpy(defined: object) -> bool:
 def _property_forwarding_to_workload(workload: Workload, name: str) -> property:
     def copying(*arguments: int) -> Workload:
         method: Callable[..., Workload] = getattr(workload, name)
-        return adapt_legacy_workload_plugin(copy_user_chosen_table_name(workload, method(*arguments)))
+        return adapt_legacy_workload_plugin(inherit_table_override(workload, method(*arguments)))
 
     return property(lambda _: copying if name in _METHODS_RETURNING_COPIES else getattr(workload, name))

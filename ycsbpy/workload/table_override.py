@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
 
 __all__ = [
-    "copy_user_chosen_table_name",
+    "inherit_table_override",
     "instantiate_workload",
     "override_table",
     "warnings_if_table_option_ignored",
@@ -84,7 +84,7 @@ def override_table(workload: Workload, config: Config) -> Iterator[None]:
                 object.__setattr__(workload, "table", usage.original_table)
 
 
-def copy_user_chosen_table_name(original: Workload, copy: Workload) -> Workload:
+def inherit_table_override(original: Workload, copy: Workload) -> Workload:
     """Point ``copy`` at the same user-chosen table (``--table``) as ``original``, if there is one, and return
     ``copy``."""
     if (table := getattr(original, _WORKLOAD_ATTR_FOR_USER_TABLE, None)) is not None:

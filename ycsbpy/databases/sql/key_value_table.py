@@ -119,7 +119,7 @@ class KeyValueTable:
         whole = _fill_sql_template(text, self._quoted_name, placeholders)
         statement = session.session_factory.known.get(whole)
         if statement is None:
-            statement = session.build_key_value_table_statement(
+            statement = session.statement_for_key_value_call(
                 whole, report_label=_fill_sql_template(text, self._quoted_name, "(…)")
             )
         return await session.submit(statement, values)

@@ -255,7 +255,7 @@ class SqlSession(SqlSender, Session):
     """The requests that are waiting for a connection to open."""
     _transaction_class: type[SqlTransaction]
 
-    def build_key_value_table_statement(self, text: str, *, report_label: str) -> SqlStatement:
+    def statement_for_key_value_call(self, text: str, *, report_label: str) -> SqlStatement:
         """Build and cache the executable ``SqlStatement`` for the SQL text that implements a key-value call, such as
         ``db.get``."""
         return self.session_factory.parse_and_cache_statement(text, report_label=report_label, is_key_value=True)
@@ -324,10 +324,10 @@ class SqlTransaction(SqlTransactionBase, SqlSession):
     _must_read_rollback_warnings = False
     _incomplete_rollback_reason = ""
 
-    def build_key_value_table_statement(self, text: str, *, report_label: str) -> SqlStatement:
+    def statement_for_key_value_call(self, text: str, *, report_label: str) -> SqlStatement:
         if not self.has_ended:
             self._ensure_transaction_begun()  # so that results list BEGIN first
-        return super().build_key_value_table_statement(text, report_label=report_label)
+        return super().statement_for_key_value_call(text, report_label=report_label)
 
     def _key_value_api(self) -> KeyValueApi:
         if self.has_ended:

@@ -388,13 +388,13 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                 is_allowed = self._ownership_tracker.is_modifiable_by_scenario(target) or (
                     is_trusted and target.kind != "schema"
                 )
-                if not is_allowed and not await self._is_routine_unchanged(action, statement, target):
+                if not is_allowed and not await self._has_same_routine_body(action, statement, target):
                     return f"{action.action_kind.value} {target}, {_NOT_OWNED_MESSAGE}"
                 if not is_trusted and (victim := await self._find_user_object_in_cascade(action, target)):
                     return f"{action.action_kind.value} {target}, and with it {victim}, {_NOT_OWNED_MESSAGE}"
         return ""
 
-    async def _is_routine_unchanged(
+    async def _has_same_routine_body(
         self, action: SqlEffectOnObject, statement: AnalyzedStatement, target: DatabaseObject
     ) -> bool:
         """Return whether a ``CREATE OR REPLACE`` statement has the same body as the existing function or procedure, and
