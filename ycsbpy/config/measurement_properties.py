@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ycsbpy.config.property_class import Property, Refusal, Section, Tool
+from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.values import Kind
 
 __all__ = ["MEASUREMENT_PROPERTIES"]
@@ -198,6 +198,7 @@ MEASUREMENT_PROPERTIES = (
         _MEASUREMENT_DOC_SECTION,
         flag="--history",
         example="run.history",
+        _role=Role.CLIENT,
     ),
     _path_property(
         "writelog",

@@ -19,7 +19,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.measurement_properties import MEASUREMENT_PROPERTIES
-from ycsbpy.config.property_class import Property, Refusal, Section, Tool
+from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.rate_properties import RATE_PROPERTIES
 from ycsbpy.config.tikv_properties import TIKV_PROPERTIES
 from ycsbpy.config.values import Kind
@@ -34,6 +34,7 @@ __all__ = [
     "PROPERTIES",
     "PROPERTY_TABLE",
     "find_property",
+    "names_with_role",
 ]
 
 MAX_RECORDS_OR_OPERATIONS = 2**60
@@ -62,6 +63,7 @@ def _define_count_property(
     unset: str = "",
     differs: str = "",
     affects_result: bool = True,
+    role: Role | None = None,
 ) -> Property:
     return Property(
         name,
@@ -76,24 +78,29 @@ def _define_count_property(
         unset=unset,
         differs=differs,
         affects_result=affects_result,
+        _role=role,
     )
 
 
 def _fraction_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _TOOLS_BOTH_YCSBS) -> Property:
-    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_DOC_SECTION, tools, minimum=0, maximum=1)
+    return Property(
+        name, Kind.FLOAT, default, meaning, _OPERATIONS_DOC_SECTION, tools, minimum=0, maximum=1, _role=Role.WORK
+    )
 
 
 def _operation_weight_property(
     name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _TOOLS_BOTH_YCSBS
 ) -> Property:
     """Define an operation's weight in the mix. The weights are normalised to a sum of 1."""
-    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_DOC_SECTION, tools, minimum=0, maximum=1e9)
+    return Property(
+        name, Kind.FLOAT, default, meaning, _OPERATIONS_DOC_SECTION, tools, minimum=0, maximum=1e9, _role=Role.WORK
+    )
 
 
 def _bool_property(
-    name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _TOOLS_BOTH_YCSBS
+    name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _TOOLS_BOTH_YCSBS, *, role: Role
 ) -> Property:
-    return Property(name, Kind.BOOL, default, meaning, section, tools)
+    return Property(name, Kind.BOOL, default, meaning, section, tools, _role=role)
 
 
 def _define_ignored_property(
@@ -111,6 +118,7 @@ _DATASET_PROPERTIES = (
         "records. With true, the manifest is neither written nor used.",
         _RECORDS_DOC_SECTION,
         flag="--ignore-manifest",
+        _role=Role.CLIENT,
     ),
     Property(
         "force",
@@ -134,6 +142,7 @@ _DATASET_PROPERTIES = (
         minimum=1,
         differs="YCSB has none and refuses to start",
         refused=(Refusal("this YCSB workload is not supported; use core", _UNSUPPORTED_JAVA_WORKLOADS),),
+        _role=Role.WORK,
     ),
     Property(
         "profile",
@@ -143,6 +152,7 @@ _DATASET_PROPERTIES = (
         "go-ycsb; exact is like ycsb, but zipfian means zipfian-exact.",
         _RECORDS_DOC_SECTION,
         choices=("ycsb", "go-ycsb", "exact"),
+        _role=Role.KEYS,
     ),
     Property(
         "seed",
@@ -169,6 +179,7 @@ _DATASET_PROPERTIES = (
         maximum=2**64 - 1,
         example="0",
         unset="random in each load and run",
+        _role=Role.CLIENT,
     ),
     Property(
         "allowmisses",
@@ -189,6 +200,7 @@ _DATASET_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=1,
         flag="--table",
+        _role=Role.CLIENT,
     ),
     _define_count_property(
         "recordcount",
@@ -198,12 +210,14 @@ _DATASET_PROPERTIES = (
         example="1000",
         differs="0 is an error where records are needed; other tools assume 2147483647 and read records that do "
         "not exist",
+        role=Role.RECORDS,
     ),
     _define_count_property(
         "insertstart",
         "0",
         "Number of the first record to load or to use in a run.",
         _RECORDS_DOC_SECTION,
+        role=Role.WORK,
     ),
     _define_count_property(
         "insertcount",
@@ -212,6 +226,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         unset="recordcount minus insertstart",
         example="500",
+        role=Role.WORK,
     ),
     Property(
         "fieldcount",
@@ -222,6 +237,7 @@ _DATASET_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=1,
         maximum=100_000,
+        _role=Role.RECORDS,
     ),
     Property(
         "fieldnameprefix",
@@ -231,6 +247,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         _TOOLS_JAVA_YCSB,
         maximum=1024,
+        _role=Role.RECORDS,
     ),
     Property(
         "fieldlength",
@@ -241,6 +258,7 @@ _DATASET_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=MAX_FIELD_BYTES,
+        _role=Role.RECORDS,
     ),
     Property(
         "minfieldlength",
@@ -251,6 +269,7 @@ _DATASET_PROPERTIES = (
         _TOOLS_JAVA_YCSB,
         minimum=0,
         maximum=MAX_FIELD_BYTES,
+        _role=Role.LOAD,
     ),
     Property(
         "fieldlengthdistribution",
@@ -261,6 +280,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         choices=("constant", "uniform", "zipfian", "histogram"),
+        _role=Role.RECORDS,
     ),
     Property(
         "fieldlengthhistogram",
@@ -272,6 +292,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         minimum=1,
+        _role=Role.LOAD,
     ),
     Property(
         "keyprefix",
@@ -281,6 +302,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         _TOOLS_GO_YCSB,
         maximum=8192,
+        _role=Role.KEYS,
     ),
     Property(
         "maxkeylength",
@@ -291,6 +313,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         minimum=0,
         maximum=8192,
+        _role=Role.KEYS,
     ),
     Property(
         "minkeylength",
@@ -300,6 +323,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         minimum=0,
         maximum=8192,
+        _role=Role.KEYS,
     ),
     Property(
         "keylengthdistribution",
@@ -308,6 +332,7 @@ _DATASET_PROPERTIES = (
         "Distribution of key lengths between minkeylength and maxkeylength: uniform, or zipfian (more short keys).",
         _RECORDS_DOC_SECTION,
         choices=("uniform", "zipfian"),
+        _role=Role.KEYS,
     ),
     Property(
         "zeropadding",
@@ -318,6 +343,7 @@ _DATASET_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=4096,
+        _role=Role.KEYS,
     ),
     Property(
         "insertorder",
@@ -328,6 +354,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         choices=("hashed", "ordered"),
+        _role=Role.KEYS,
     ),
     Property(
         "value.compressibility",
@@ -338,6 +365,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         minimum=0,
         maximum=1,
+        _role=Role.LOAD,
     ),
     Property(
         "dataintegrity",
@@ -350,6 +378,7 @@ _DATASET_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         choices=("false", "true", "strict"),
         aliases=(("no", "false"), ("off", "false"), ("0", "false"), ("yes", "true"), ("on", "true"), ("1", "true")),
+        _role=Role.RECORDS,
     ),
 )
 
@@ -365,7 +394,11 @@ _OPERATION_PROPERTIES = (
         "deleteproportion", "0", "Share of operations that delete the oldest remaining record.", ()
     ),
     _bool_property(
-        "readallfields", "true", "Read all fields of a record; if false, one random field.", _OPERATIONS_DOC_SECTION
+        "readallfields",
+        "true",
+        "Read all fields of a record; if false, one random field.",
+        _OPERATIONS_DOC_SECTION,
+        role=Role.WORK,
     ),
     _bool_property(
         "readallfieldsbyname",
@@ -373,9 +406,14 @@ _OPERATION_PROPERTIES = (
         "List all field names when all fields are read; this matters for some databases.",
         _OPERATIONS_DOC_SECTION,
         _TOOLS_JAVA_YCSB,
+        role=Role.CLIENT,
     ),
     _bool_property(
-        "writeallfields", "false", "Update all fields of a record; if false, one random field.", _OPERATIONS_DOC_SECTION
+        "writeallfields",
+        "false",
+        "Update all fields of a record; if false, one random field.",
+        _OPERATIONS_DOC_SECTION,
+        role=Role.WORK,
     ),
     Property(
         "requestdistribution",
@@ -388,6 +426,7 @@ _OPERATION_PROPERTIES = (
         _OPERATIONS_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         choices=("uniform", "zipfian", "zipfian-exact", "latest", "hotspot", "exponential", "sequential"),
+        _role=Role.WORK,
     ),
     Property(
         "zipfian.exponent",
@@ -398,6 +437,7 @@ _OPERATION_PROPERTIES = (
         _OPERATIONS_DOC_SECTION,
         minimum=0,
         maximum=100,
+        _role=Role.WORK,
     ),
     Property(
         "absentreadfraction",
@@ -407,6 +447,7 @@ _OPERATION_PROPERTIES = (
         _OPERATIONS_DOC_SECTION,
         minimum=0,
         maximum=1,
+        _role=Role.WORK,
     ),
     Property(
         "blindupdates",
@@ -414,6 +455,7 @@ _OPERATION_PROPERTIES = (
         "false",
         "Whether an update overwrites the whole record without reading it first.",
         _OPERATIONS_DOC_SECTION,
+        _role=Role.WORK,
     ),
     _fraction_property("hotspotdatafraction", "0.2", "hotspot: share of the records that are hot."),
     _fraction_property("hotspotopnfraction", "0.8", "hotspot: share of the operations that go to the hot set."),
@@ -427,6 +469,7 @@ _OPERATION_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=100,
+        _role=Role.WORK,
     ),
     _fraction_property(
         "exponential.frac", "0.8571428571", "exponential: size of that newest part, as a share of the table."
@@ -440,6 +483,7 @@ _OPERATION_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=1,
         maximum=2**31 - 1,
+        _role=Role.WORK,
     ),
     Property(
         "maxscanlength",
@@ -450,6 +494,7 @@ _OPERATION_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=1,
         maximum=2**31 - 1,
+        _role=Role.WORK,
     ),
     Property(
         "scanlengthdistribution",
@@ -460,6 +505,7 @@ _OPERATION_PROPERTIES = (
         _OPERATIONS_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         choices=("uniform", "zipfian"),
+        _role=Role.WORK,
     ),
 )
 
@@ -482,6 +528,7 @@ _RUN_PROPERTIES = (
         minimum=1,
         maximum=100_000,
         flag="--threads",
+        _role=Role.CLIENT,
     ),
     Property(
         "engine",
@@ -491,6 +538,7 @@ _RUN_PROPERTIES = (
         "result says which, and why. With native, an unsupported workload is an error.",
         _RUN_DOC_SECTION,
         choices=("auto", "native", "python"),
+        _role=Role.CLIENT,
     ),
     Property(
         "native.threads",
@@ -502,6 +550,7 @@ _RUN_PROPERTIES = (
         _RUN_DOC_SECTION,
         minimum=0,
         maximum=1024,
+        _role=Role.CLIENT,
     ),
     *RATE_PROPERTIES,
     Property(
@@ -517,6 +566,7 @@ _RUN_PROPERTIES = (
         maximum=MAX_PRE_SPLIT_REGIONS,
         flag="--pre-split",
         example="64",
+        _role=Role.CLIENT,
     ),
     Property(
         "maxexecutiontime",
@@ -541,6 +591,7 @@ _RUN_PROPERTIES = (
         minimum=0,
         maximum=1e9,
         flag="--warmup",
+        _role=Role.CLIENT,
     ),
     Property(
         "shard",
@@ -552,6 +603,7 @@ _RUN_PROPERTIES = (
         flag="--shard",
         example="0/8",
         unset="the whole",
+        _role=Role.CLIENT,
     ),
     Property(
         "startat",
@@ -628,6 +680,7 @@ _RUN_PROPERTIES = (
         _TOOLS_GO_YCSB,
         minimum=1,
         maximum=65536,
+        _role=Role.CLIENT,
     ),
     Property(
         "core_workload_insertion_retry_limit",
@@ -639,6 +692,7 @@ _RUN_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=2**31 - 1,
+        _role=Role.CLIENT,
     ),
     Property(
         "core_workload_insertion_retry_interval",
@@ -649,6 +703,7 @@ _RUN_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=3600,
+        _role=Role.CLIENT,
     ),
     Property(
         "insertfrom",
@@ -658,6 +713,7 @@ _RUN_PROPERTIES = (
         "(recordcount). YCSB does the latter, so a second run overwrites the records that the first one inserted.",
         _RUN_DOC_SECTION,
         choices=("found", "recordcount"),
+        _role=Role.WORK,
     ),
 )
 
@@ -679,6 +735,7 @@ _IGNORED_PROPERTIES = (
         _IGNORED_PROPERTIES_DOC_SECTION,
         _TOOLS_GO_YCSB,
         ignored="TiKV's tables are never dropped before a load; ycsbpy drop deletes a table",
+        _role=Role.CLIENT,
         extensible=True,  # other databases replace this property
     ),
     _define_ignored_property("debug.pprof", "there is no profiler", _TOOLS_GO_YCSB),
@@ -744,6 +801,11 @@ PROPERTIES: tuple[Property, ...] = (
 
 PROPERTY_TABLE: Mapping[str, Property] = MappingProxyType({entry.name: entry for entry in PROPERTIES})
 """All properties by name. A name that ends in ``.*`` matches all properties with that prefix."""
+
+
+def names_with_role(*roles: Role) -> tuple[str, ...]:
+    """Return the names of the properties that have one of these roles, in the order of ``PROPERTIES``."""
+    return tuple(entry.name for entry in PROPERTIES if entry._role in roles)  # noqa: SLF001  hidden from plugins
 
 
 def find_property(name: str, table: Mapping[str, Property] = PROPERTY_TABLE) -> Property | None:

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import enum
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ycsbpy.config.values import Bounds, Kind, Value, parse_value
 from ycsbpy.deprecated import resolve_deprecated_driver_name
 
-__all__ = ["Property", "Refusal", "Section", "Tool"]
+__all__ = ["Property", "Refusal", "Role", "Section", "Tool"]
 
 _PROPERTY_NAME_PATTERN = re.compile(r"[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.\*)?")
 
@@ -38,6 +38,20 @@ class Section(enum.Enum):
     TIKV = "TiKV"
     DRIVER = "Drivers"
     PEERS = "Known from other tools, without effect here"
+
+
+class Role(enum.Enum):
+    """What a property changes. This decides whether a manifest stores it, and whether its values can be ranked.
+
+    Each of ycsbpy's own properties that affects results declares a role. A driver's properties have none, and are
+    treated like ``CLIENT``, because they cannot change which records and operations are generated.
+    """
+
+    KEYS = "shapes the keys"
+    RECORDS = "sets the number or the shape of the records"
+    LOAD = "shapes the loaded values; a run may write other ones"
+    WORK = "changes the operations of a run"
+    CLIENT = "only changes how the same work is done"
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +108,7 @@ class Property:
     this."""
     affects_result: bool = True
     """Whether the property affects measurements. If so, a comparison points out runs with different values."""
+    _role: Role | None = field(default=None, repr=False, compare=False, kw_only=True)
 
     def __post_init__(self) -> None:
         if not _PROPERTY_NAME_PATTERN.fullmatch(self.name):

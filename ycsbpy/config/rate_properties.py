@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ycsbpy.config.property_class import Property, Section, Tool
+from ycsbpy.config.property_class import Property, Role, Section, Tool
 from ycsbpy.config.values import Kind
 
 __all__ = ["RATE_PROPERTIES"]
@@ -22,6 +22,7 @@ RATE_PROPERTIES = (
         minimum=0,
         maximum=1e9,
         flag="--target",
+        _role=Role.CLIENT,
     ),
     Property(
         "stages",
@@ -35,6 +36,7 @@ RATE_PROPERTIES = (
         flag="--stages",
         example="30s:1000,2m:5000,0s:2000,1m:2000",
         unset="target applies",
+        _role=Role.CLIENT,
     ),
     Property(
         "arrivals",
@@ -45,6 +47,7 @@ RATE_PROPERTIES = (
         _RUN_DOC_SECTION,
         choices=("uniform", "poisson"),
         flag="--arrivals",
+        _role=Role.CLIENT,
     ),
     Property(
         "catchup",
@@ -55,6 +58,7 @@ RATE_PROPERTIES = (
         _RUN_DOC_SECTION,
         choices=("burst", "paced", "none"),
         flag="--catchup",
+        _role=Role.CLIENT,
     ),
     Property(
         "slo",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ycsbpy.config.property_class import Property, Refusal, Section, Tool
+from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.deprecated import RENAMED_DRIVERS
 
@@ -36,6 +36,7 @@ TIKV_PROPERTIES = (
         choices=("auto", "native", "tikv-client", "python"),
         aliases=tuple(RENAMED_DRIVERS.items()),
         extensible=True,
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.type",
@@ -46,6 +47,7 @@ TIKV_PROPERTIES = (
         _TOOLS_GO_YCSB,
         choices=("raw", "txn", "coprocessor"),
         refused=(Refusal("the coprocessor interface is not supported; use raw or txn", ("coprocessor",)),),
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.async_commit",
@@ -55,6 +57,7 @@ TIKV_PROPERTIES = (
         "background. Only for tikv.type=txn.",
         _TIKV_DOC_SECTION,
         _TOOLS_GO_YCSB,
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.one_pc",
@@ -63,6 +66,7 @@ TIKV_PROPERTIES = (
         "Whether to use one-phase commit if one request can write all keys. Only for tikv.type=txn.",
         _TIKV_DOC_SECTION,
         _TOOLS_GO_YCSB,
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.pessimistic",
@@ -71,6 +75,7 @@ TIKV_PROPERTIES = (
         "Whether a transaction locks records before it reads them for a change. Others wait for the lock instead of "
         "failing with a write conflict. Only for tikv.type=txn.",
         _TIKV_DOC_SECTION,
+        _role=Role.CLIENT,
     ),
     Property(
         "txn.retries",
@@ -81,6 +86,7 @@ TIKV_PROPERTIES = (
         _TIKV_DOC_SECTION,
         minimum=0,
         maximum=1_000_000,
+        _role=Role.CLIENT,
     ),
     Property(
         "txn.timestamps",
@@ -91,6 +97,7 @@ TIKV_PROPERTIES = (
         _TIKV_DOC_SECTION,
         minimum=1,
         maximum=2,
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.replica_read",
@@ -100,6 +107,7 @@ TIKV_PROPERTIES = (
         "Followers return current data. If one fails, the leader is asked. Only for tikv.driver=native.",
         _TIKV_DOC_SECTION,
         choices=("leader", "follower", "mixed"),
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.apiversion",
@@ -110,6 +118,7 @@ TIKV_PROPERTIES = (
         _TIKV_DOC_SECTION,
         _TOOLS_GO_YCSB,
         choices=("V1", "V1TTL", "V2"),
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.keyspace",
@@ -117,6 +126,7 @@ TIKV_PROPERTIES = (
         "DEFAULT",
         "Name of the keyspace in PD, for tikv.apiversion=V2.",
         _TIKV_DOC_SECTION,
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.conncount",
@@ -130,6 +140,7 @@ TIKV_PROPERTIES = (
         minimum=0,
         maximum=1024,
         differs="go-ycsb opens 128, which needs up to twice the CPU time because fewer operations share a packet",
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.batchsize",
@@ -141,6 +152,7 @@ TIKV_PROPERTIES = (
         _TOOLS_GO_YCSB,
         minimum=1,
         maximum=65536,
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.timeout",
@@ -151,6 +163,7 @@ TIKV_PROPERTIES = (
         minimum=0.001,
         maximum=3600,
         differs="go-ycsb allows 30 s for each attempt and 40 s for the pauses between them; both outlast an election",
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.ttl",
@@ -160,6 +173,7 @@ TIKV_PROPERTIES = (
         _TIKV_DOC_SECTION,
         minimum=0,
         maximum=2**31 - 1,
+        _role=Role.LOAD,
     ),
     Property(
         "tikv.cf",
@@ -168,6 +182,7 @@ TIKV_PROPERTIES = (
         "The column family of the keys. Writes to lock and write crash real stores, and are refused.",
         _TIKV_DOC_SECTION,
         choices=("default", "lock", "write"),
+        _role=Role.CLIENT,
     ),
     Property(
         "tikv.ca",
@@ -175,9 +190,22 @@ TIKV_PROPERTIES = (
         "",
         "CA certificates for the cluster, in PEM format. This turns TLS on.",
         _TIKV_DOC_SECTION,
+        _role=Role.CLIENT,
     ),
     Property(
-        "tikv.cert", Kind.PATH, "", "Client certificate in PEM format, if the cluster requires one.", _TIKV_DOC_SECTION
+        "tikv.cert",
+        Kind.PATH,
+        "",
+        "Client certificate in PEM format, if the cluster requires one.",
+        _TIKV_DOC_SECTION,
+        _role=Role.CLIENT,
     ),
-    Property("tikv.key", Kind.PATH, "", "Private key of the client certificate, in PEM format.", _TIKV_DOC_SECTION),
+    Property(
+        "tikv.key",
+        Kind.PATH,
+        "",
+        "Private key of the client certificate, in PEM format.",
+        _TIKV_DOC_SECTION,
+        _role=Role.CLIENT,
+    ),
 )

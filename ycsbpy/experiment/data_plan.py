@@ -14,8 +14,9 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin
-from ycsbpy.config.properties import PROPERTY_TABLE
-from ycsbpy.config.property_class import Section
+from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
+from ycsbpy.config.property_class import Role, Section
+from ycsbpy.config.values import Kind
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.experiment.existing_data import PreloadedTableInfo, check_table_names_unused, find_existing_data
 from ycsbpy.experiment.legacy import LegacyTableSettingsHashInput
@@ -23,7 +24,6 @@ from ycsbpy.experiment.plan import short_hash
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.named_document import differing_settings
-from ycsbpy.report.sweep.comparability import DATA_SIZE_PROPERTIES
 from ycsbpy.report.sweep.variants import variant_name
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import ScenarioConfig
@@ -41,6 +41,7 @@ __all__ = ["SweepDatasetPlanner", "config_for_load", "config_with_writes_enabled
 
 _TIKV_LOCATION_PROPERTIES = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
 _LOAD_PHASE_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
+_SIZE_PROPERTIES = {name for name in names_with_role(Role.RECORDS, Role.LOAD) if PROPERTY_TABLE[name].kind is Kind.INT}
 _LOAD_THREAD_COUNT = "64"
 _MYSQL_READ_ONLY_PROPERTIES = {"mysql.session.tx_read_only", "mysql.session.transaction_read_only"}
 _PG_READ_ONLY_PATTERN = re.compile(r"(?<=default.transaction.read.only=)\S+", re.IGNORECASE)
@@ -74,6 +75,7 @@ class SweepDatasetPlanner:
         self._size_properties: dict[str, dict[str, str]] = {}
         """The size properties of the user's existing tables, by required dataset. Servers without data are loaded to
         match."""
+        self.warnings: list[str] = []
 
     def find_and_check_existing_data(self, config_of: Callable[[SweepCase], Config]) -> None:
         """Look for tables that the user has already loaded on the database servers being compared.
@@ -193,12 +195,14 @@ class SweepDatasetPlanner:
         return self._existing[self.dataset_key[case]].get(self._representative_case[case], PreloadedTableInfo())
 
     def _check_servers_have_same_data_size(self, case: SweepCase) -> None:
-        """Raise ``UsageError`` if the servers being compared were preloaded with different amounts of data."""
+        """Raise ``UsageError`` if the servers being compared were preloaded with different amounts of data.
+
+        Data of another shape only get a warning.
+        """
         found = self._existing[self.dataset_key[case]]
         pair = next(each for each in (*found, case) if found[each].dataset_properties is not None or each is case), case
         settings = [self.fill_config_from_existing_tables(each, each.config).everything() for each in pair]
         taken = {name for each in pair for name in found[each].dataset_properties or ()}
-        taken -= PROPERTY_TABLE.keys() - DATA_SIZE_PROPERTIES
         if isinstance(case.config, ScenarioConfig):  # for loads by earlier releases, the result has a warning instead
             taken -= case.config.defaults_for_legacy_metadata().keys()
         if names := [name for name in differing_settings(settings) if name in taken]:
@@ -207,7 +211,10 @@ class SweepDatasetPlanner:
             remedy = "load them alike, or run ycsbpy drop on one of them"
             if case.uses_user_managed_tables or not found[case].has_hardcoded_table_names:
                 remedy = f"load them alike, or set {' and '.join(names)} with -p"
-            raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
+            text = f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}"
+            if any(name in _SIZE_PROPERTIES or name not in PROPERTY_TABLE for name in names):
+                raise UsageError(f"{text}; {remedy}")
+            self.warnings.append(f"{text}, which is different work; {remedy}")
 
     def _check_table_reloads_are_fair(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if one server would get fresh data for each run, while another keeps the changes of

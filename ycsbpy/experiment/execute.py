@@ -128,6 +128,8 @@ class _SweepRunner:
         await asyncio.to_thread(
             self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_cluster_address
         )
+        for warning in self._tables.data_plan.warnings:
+            self._notify(f"warning: {warning}")
         for line in self._tables.data_plan.describe_planned_data_loads(self._folder.remaining_runs):
             self._notify(line)
         with suppress(ClusterError):  # remaining tables are listed at the end of the sweep

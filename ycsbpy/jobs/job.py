@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Callable, Coroutine
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from datetime import UTC, datetime
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.no_effect_warnings import NoEffectWarning
 from ycsbpy.config.outputs import OutputSettings
-from ycsbpy.config.properties import PROPERTY_TABLE
+from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
+from ycsbpy.config.property_class import Role
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
@@ -47,17 +48,8 @@ Notify = Callable[[str], None]
 JobExecutor = Callable[..., Coroutine[Any, Any, "Document"]]
 """A function that runs a job, in this process or on workers. It takes the arguments of ``run_job_async``."""
 
-_get_record_format_settings = attrgetter(
-    "table",
-    "insertstart",
-    "insertcount",
-    "fieldnames",
-    "fieldlength",
-    "keyprefix",
-    "zeropadding",
-    "insertorder",
-    "dataintegrity",
-)
+_RECORD_FORMAT_NAMES = {"table", "insertstart", "insertcount", "fieldnames", *names_with_role(Role.KEYS, Role.RECORDS)}
+_get_record_format_settings = attrgetter(*_RECORD_FORMAT_NAMES & {each.name for each in fields(WorkloadSettings)})
 _CONFIG_DERIVED_JOB_FIELDS = ("config", "settings", "seed", "workload", "outputs", "warnings")
 _SEED_BITS = 53
 """The size of a random seed. Tools like jq round larger numbers in JSON."""

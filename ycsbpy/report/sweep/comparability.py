@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import PROPORTION_PROPERTIES
+from ycsbpy.config.properties import names_with_role
+from ycsbpy.config.property_class import Role
 from ycsbpy.report.formatting.caveats import hit_ratio_mismatch_warning
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.variants import (
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.variants import SweepVariant
 
 __all__ = [
-    "DATA_SIZE_PROPERTIES",
     "bonferroni_significance_level",
     "describe_workload_mismatch",
     "estimate_run_to_run_variance",
@@ -38,24 +38,20 @@ __all__ = [
 ]
 
 _LATENCY_SIGNIFICANCE_LEVEL = 0.005
-_WORKLOAD_DEFINING_PROPERTIES = {
-    "command",
-    WORKLOAD_SETTING_NAME,
-    *PROPORTION_PROPERTIES,
-    "minscanlength",
-    "maxscanlength",
-    "scanlengthdistribution",
-}
-DATA_SIZE_PROPERTIES = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
+_WORKLOAD_DEFINING_PROPERTIES = {"command", *names_with_role(Role.KEYS, Role.RECORDS, Role.LOAD, Role.WORK)}
 
 
 def group_by_workload_and_size(variants: Sequence[SweepVariant]) -> list[list[SweepVariant]]:
     """Group the tested configurations, so that each group ran the same workload on the same amount of data."""
     points = [variant.points[-1] for variant in variants]
     defining = _WORKLOAD_DEFINING_PROPERTIES.union(
-        DATA_SIZE_PROPERTIES, *(get_run_environment(point).params_affecting_workload for point in points)
+        *(get_run_environment(point).params_affecting_workload for point in points)
     )
-    names = differing_settings([point.settings for point in points])
+    used = [
+        {name: text for name, text in point.settings.items() if name not in get_run_environment(point).unused_settings}
+        for point in points
+    ]
+    names = differing_settings(used)
     names = [name for name in names if name in defining or name.startswith("weight.")]
     groups: dict[object, list[SweepVariant]] = {}
     for variant, point in zip(variants, points, strict=True):

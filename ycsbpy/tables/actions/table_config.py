@@ -6,6 +6,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import make_config
+from ycsbpy.config.properties import names_with_role
+from ycsbpy.config.property_class import Role
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
 from ycsbpy.tables.actions.record_range import find_end_of_records
@@ -103,14 +105,5 @@ async def _apply_table_metadata_to_config(driver: Driver | SyncDriver, table: Be
 
 def _make_key_generating_workload(manifest: Manifest, table: str) -> Workload:
     """Return a workload that generates keys in the format given by a table's load settings (``manifest``)."""
-    names = (
-        "profile",
-        "keyprefix",
-        "zeropadding",
-        "insertorder",
-        "minkeylength",
-        "maxkeylength",
-        "keylengthdistribution",
-    )
-    values = {name: manifest.properties[name] for name in names if name in manifest.properties}
+    values = {name: manifest.properties[name] for name in names_with_role(Role.KEYS) if name in manifest.properties}
     return make_workload(make_config({**values, "table": table, "recordcount": 1}), 0)

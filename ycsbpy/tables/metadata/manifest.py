@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
 from ycsbpy.config.masking import MASK, mask_secrets_by_legacy_rules, secret_fingerprint
+from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
+from ycsbpy.config.property_class import Role
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import PropertyError
@@ -54,7 +56,7 @@ further processes use ``inserts-1``, ``inserts-2`` and so on."""
 
 MANIFEST_FORMAT = VersionedFormat("table description", version_key="format")
 
-_DATASET_PROPERTY_NAMES = (
+_REQUIRED_PROPERTIES = (
     "profile",
     "recordcount",
     "fieldcount",
@@ -66,13 +68,16 @@ _DATASET_PROPERTY_NAMES = (
     "insertorder",
     "dataintegrity",
 )
-"""The properties that determine which records a table has, and what they contain."""
+"""The properties that every stored manifest has at its top level. They are part of the format, so never add one."""
 
-_LOAD_ONLY_PROPERTIES = ("minfieldlength", "fieldlengthhistogram", "value.compressibility", "tikv.ttl")
-"""The properties that a resumed load must take over from the original load, although a run may use other values."""
-
-_KEY_LENGTH_DEFAULTS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution": "uniform"}
-"""The key length properties and their defaults. Only non-default values are saved in a table's metadata."""
+_OPTIONAL_DEFAULTS = {
+    name: PROPERTY_TABLE[name].default or ""
+    for name in sorted(names_with_role(Role.KEYS, Role.RECORDS), reverse=True)  # sweep folders hash this order
+    if name not in _REQUIRED_PROPERTIES
+}
+"""The other properties that shape keys or records, with their defaults. Only other values are stored."""
+_DATASET_PROPERTIES = (*_REQUIRED_PROPERTIES, *_OPTIONAL_DEFAULTS)
+_LOAD_ONLY_PROPERTIES = names_with_role(Role.LOAD)
 
 _BUILT_IN_WORKLOADS = ("", "core", BANK_TRANSFER_WORKLOAD_NAME)
 
@@ -81,7 +86,7 @@ def properties_that_define_dataset(config: Config) -> dict[str, str]:
     """Return the properties that determine which records a table has, and what they contain."""
     everything = config.everything()
     names, usual = (
-        (*_DATASET_PROPERTY_NAMES, *_KEY_LENGTH_DEFAULTS, *_parameters_affecting_load(config)),
+        (*_DATASET_PROPERTIES, *_parameters_affecting_load(config)),
         _defaults_for_omitted_properties(config),
     )
     return {name: everything[name] for name in names if everything[name] != usual.get(name)}
@@ -91,7 +96,7 @@ def _defaults_for_omitted_properties(config: Config) -> dict[str, str]:
     """Return the values to assume for properties that are absent from a table's saved load settings. The values match
     the behaviour of older releases, which lacked these properties."""
     return {
-        **_KEY_LENGTH_DEFAULTS,
+        **_OPTIONAL_DEFAULTS,
         **(config.defaults_for_legacy_metadata() if isinstance(config, ConfigWithWorkload) else {}),
     }
 
@@ -102,7 +107,7 @@ def with_legacy_secret_masking(manifest: Mapping[str, str]) -> dict[str, str]:
     They also masked or omitted some harmless values, such as ``tokens=500``.
     """
     shown = {name: mask_secrets_by_legacy_rules(name, text) for name, text in manifest.items()}
-    return {name: text for name, text in shown.items() if name in _DATASET_PROPERTY_NAMES or MASK not in text}
+    return {name: text for name, text in shown.items() if name in _REQUIRED_PROPERTIES or MASK not in text}
 
 
 def _parameters_affecting_load(config: Config) -> list[str]:
@@ -126,7 +131,7 @@ def _secret_fingerprints(config: Config) -> dict[str, str]:
     everything = config.everything()
     return {
         name: _fingerprint_secret_property(config, name)
-        for name in (*_DATASET_PROPERTY_NAMES, *_LOAD_ONLY_PROPERTIES, *parameters)
+        for name in (*_DATASET_PROPERTIES, *_LOAD_ONLY_PROPERTIES, *parameters)
         if MASK in everything[name]
     }
 
@@ -191,7 +196,7 @@ class Manifest:
         try:
             stored = json.loads(text)
             MANIFEST_FORMAT.check_version(stored, f"table {printable(table)}")
-            usual = {name: str(stored[name]) for name in _DATASET_PROPERTY_NAMES}
+            usual = {name: str(stored[name]) for name in _REQUIRED_PROPERTIES}
             more = {name: str(value) for name, value in stored.get("more", {}).items()}
             return cls(
                 properties=usual | more,
@@ -215,7 +220,7 @@ class Manifest:
             "secrets": dict(self.secret_fingerprints),
         }
         more = dict(self.properties)
-        usual = {name: more.pop(name) for name in _DATASET_PROPERTY_NAMES}
+        usual = {name: more.pop(name) for name in _REQUIRED_PROPERTIES}
         parameters = {"more": more, "schema": self.parameters_affecting_ddl}
         return json.dumps(
             {**MANIFEST_FORMAT.version_field, **usual, **parameters, **self.properties_for_load_phase, **info, **signs}
@@ -271,7 +276,7 @@ class Manifest:
         """Describe the parameters that the scenario script's load function has gained or lost since the table was
         loaded. Return an empty string if there are none."""
         then, now = (
-            self.properties.keys() - {*_DATASET_PROPERTY_NAMES, *_KEY_LENGTH_DEFAULTS},
+            self.properties.keys() - _DATASET_PROPERTIES,
             set(_parameters_affecting_load(config)),
         )
         implied = {*self.ddl_params_with_unknown_values(config), *_defaults_for_omitted_properties(config)}
@@ -340,12 +345,7 @@ class Manifest:
         """
         table, wanted = printable(config.text("table")), config.everything()
         # A cluster must not set other ones.
-        known = {
-            *_DATASET_PROPERTY_NAMES,
-            *_KEY_LENGTH_DEFAULTS,
-            *_LOAD_ONLY_PROPERTIES,
-            *_parameters_affecting_load(config),
-        }
+        known = {*_DATASET_PROPERTIES, *_LOAD_ONLY_PROPERTIES, *_parameters_affecting_load(config)}
         usual = {
             name: value
             for name, value in _defaults_for_omitted_properties(config).items()
@@ -376,8 +376,7 @@ def is_error_about_unset_property(config: Config, error: UsageError, *extra_name
     ``extra_names`` lists further properties that can be read from there.
     """
     names = (
-        *_DATASET_PROPERTY_NAMES,
-        *_KEY_LENGTH_DEFAULTS,
+        *_DATASET_PROPERTIES,
         *_LOAD_ONLY_PROPERTIES,
         *_parameters_affecting_load(config),
         "insertcount",
@@ -423,9 +422,7 @@ def _hint_for_conflicting_setting(manifest: Manifest, config: Config) -> str:
     """Return a hint that lists the command-line flags needed to override the settings that a table was loaded with."""
     loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
     names = (
-        name
-        for name in (*_DATASET_PROPERTY_NAMES, *_KEY_LENGTH_DEFAULTS, *_parameters_affecting_load(config))
-        if not is_set_by_user(config, name)
+        name for name in (*_DATASET_PROPERTIES, *_parameters_affecting_load(config)) if not is_set_by_user(config, name)
     )
     flags = [f"-p {name}={loaded[name]}" for name in names if loaded.get(name, wanted[name]) != wanted[name]]
     advice = "--ignore-manifest keeps your value"
