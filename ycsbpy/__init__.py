@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.memory import MemoryDriver
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.experiment.library import sweep
+    from ycsbpy.jobs.program_control import Progress
     from ycsbpy.measure.summary import Accounting, LatencyStats, Series, Summary
     from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
     from ycsbpy.report.document import Document, read_document, write_document
@@ -47,6 +48,7 @@ __all__ = [
     "Operation",
     "Outcome",
     "Phase",
+    "Progress",
     "Property",
     "Result",
     "Rollback",
@@ -97,6 +99,7 @@ _EXPORTED_NAMES_BY_MODULE = {
     "ycsbpy.drivers.memory": ("MemoryDriver",),
     "ycsbpy.errors": ("YcsbpyError",),
     "ycsbpy.experiment.library": ("sweep",),
+    "ycsbpy.jobs.program_control": ("Progress",),
     "ycsbpy.measure.summary": ("Accounting", "LatencyStats", "Series", "Summary"),
     "ycsbpy.ops": ("OpKind", "Operation", "Outcome", "Phase", "Result"),
     "ycsbpy.report.document": ("Document", "read_document", "write_document"),
@@ -112,6 +115,7 @@ _MODULE_BY_EXPORTED_NAME = {name: home for home, names in _EXPORTED_NAMES_BY_MOD
 
 sys.meta_path.append(MovedModuleFinder())
 _notebook.render_summary_html = lambda summary: import_module("ycsbpy.report.notebook").html(summary)
+_notebook.save_report = lambda document, path: import_module("ycsbpy.api").save_report(document, path)
 
 
 if not TYPE_CHECKING:  # otherwise, type checkers would accept every name

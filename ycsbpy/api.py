@@ -21,6 +21,7 @@ summary's ``problems`` before you use its metrics.
 from __future__ import annotations
 
 import asyncio
+import inspect
 import time
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
@@ -33,6 +34,7 @@ from ycsbpy.commands.replay import prepare_trace_replay
 from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
 from ycsbpy.config import Config, Placed
+from ycsbpy.config.config import to_property_text
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import parse_database_name_or_url
@@ -43,9 +45,10 @@ from ycsbpy.jobs.build import LoadAlreadyComplete, build_job, build_resume_job
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_files
+from ycsbpy.jobs.program_control import Progress, with_progress_callback, with_stop_signal
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
-from ycsbpy.report.document import deduplicated_warnings
+from ycsbpy.report.document import deduplicated_warnings, write_document
 from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import load_config_with_scenario
@@ -55,7 +58,7 @@ from ycsbpy.workload.base import Workload
 from ycsbpy.workload.table_override import override_table
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
     from typing import Any
 
     from ycsbpy.commands.drop import Dropped
@@ -80,6 +83,8 @@ def load(
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
+    stop: StopSignal | None = None,
+    on_progress: Callable[[Progress], object] | None = None,
     resume: bool = False,
     **more: Any,
 ) -> Summary:
@@ -94,6 +99,9 @@ def load(
     - ``workers``: a number of processes on this machine, ``"auto"``, or the address of a Dask scheduler.
     - ``save``: a file for the complete result. A name that ends with ``.html`` gives an HTML report. Any other name
       gives a JSON report, which ``ycsbpy compare``, ``ycsbpy report`` and ``read_document`` can read.
+    - ``stop``: call its ``request()``, from any thread, to end early with the results so far.
+    - ``on_progress``: a function that gets each second's ``Progress``. It is called on a thread of its own, so it may
+      block. If it raises an exception, the work goes on, and the summary has a warning.
     - ``resume``: continue an interrupted load with its stored properties. If that load is already complete, the summary
       has no operations.
 
@@ -102,7 +110,9 @@ def load(
     On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the load instead of your program. The summary then has the
     results so far, and its ``stopped_by`` is ``interrupt``.
     """
-    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _BenchmarkRequest(
+        files, database, {**(properties or {}), **more}, driver, workload, workers, save, stop, on_progress
+    )
     try:
         with call.override_workload_table_name():
             return _last_phase_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
@@ -119,6 +129,8 @@ def run(
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
+    stop: StopSignal | None = None,
+    on_progress: Callable[[Progress], object] | None = None,
     baseline: ReportSources | None = None,
     fail_on: str | Sequence[str] = (),
     fail_inconclusive: bool = False,
@@ -129,7 +141,7 @@ def run(
     """Run the operations of a workload and return a summary.
 
     The record count and format default to those that ``load`` stored in the database. See ``load`` for ``files``,
-    ``database``, ``driver``, ``workload``, ``workers`` and ``save``.
+    ``database``, ``driver``, ``workload``, ``workers``, ``save``, ``stop`` and ``on_progress``.
 
     - ``baseline``, ``fail_on``, ``fail_inconclusive``: compare the result with earlier runs, as ``compare`` does. A
       regression beyond ``fail_on`` is listed in ``summary.problems``.
@@ -138,7 +150,15 @@ def run(
       ``exit_code`` set to 3.
     """
     call = _BenchmarkRequest(
-        files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save
+        files,
+        database,
+        {"check": check, **(properties or {}), **more},
+        driver,
+        workload,
+        workers,
+        save,
+        stop,
+        on_progress,
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.override_workload_table_name():
@@ -155,18 +175,21 @@ async def load_async(
     workers: str | int | None = None,
     save: str | Path | None = None,
     stop: StopSignal | None = None,
+    on_progress: Callable[[Progress], object] | None = None,
     resume: bool = False,
     **more: Any,
 ) -> Summary:
     """Load the records of a workload on the running event loop. Use this with a ``Driver`` opened on that loop.
 
-    ``stop.request()`` stops the load, which then returns the results so far. The other arguments are those of ``load``.
+    The arguments are those of ``load``.
     """
-    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _BenchmarkRequest(
+        files, database, {**(properties or {}), **more}, driver, workload, workers, save, stop, on_progress
+    )
     try:
         with call.override_workload_table_name():
             job = await asyncio.to_thread(call.build_resume_job) if resume else call.build_job("load")
-            return _last_phase_summary(await call.run_async(job, stop))
+            return _last_phase_summary(await call.run_async(job))
     except LoadAlreadyComplete:
         return _empty_load_summary()
 
@@ -181,6 +204,7 @@ async def run_async(
     workers: str | int | None = None,
     save: str | Path | None = None,
     stop: StopSignal | None = None,
+    on_progress: Callable[[Progress], object] | None = None,
     baseline: ReportSources | None = None,
     fail_on: str | Sequence[str] = (),
     fail_inconclusive: bool = False,
@@ -188,18 +212,21 @@ async def run_async(
     check: bool | None = None,
     **more: Any,
 ) -> Summary:
-    """Run a workload on the current event loop and return a summary. This is the async version of ``run``.
-
-    Call ``stop.request()`` to end the run early with the results so far.
-    """
+    """Run a workload on the current event loop and return a summary. This is the async version of ``run``."""
     call = _BenchmarkRequest(
-        files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save
+        files,
+        database,
+        {"check": check, **(properties or {}), **more},
+        driver,
+        workload,
+        workers,
+        save,
+        stop,
+        on_progress,
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.override_workload_table_name():
-        return _last_phase_summary(
-            await call.run_async(await asyncio.to_thread(call.build_job, "run"), stop, earlier, junit)
-        )
+        return _last_phase_summary(await call.run_async(await asyncio.to_thread(call.build_job, "run"), earlier, junit))
 
 
 def capacity(
@@ -222,7 +249,7 @@ def capacity(
     """Find the highest throughput that meets the SLOs in ``slo``, and return the report.
 
     ``minutes`` is the approximate time budget, and ``max_rate`` is the highest request rate to try. The other arguments
-    are those of ``run``.
+    are those of ``run``, except ``stop`` and ``on_progress``.
 
     The result is ``report.capacity.rate``. If the search has no result, ``report.capacity`` is ``None``, and the error
     messages in ``report.headlines`` give the reason.
@@ -346,6 +373,8 @@ class _BenchmarkRequest:
     workload: Workload | Scenario | None = None
     worker_count_or_dask_address: str | int | None = None
     report_path: str | Path | None = None
+    stop: object = None
+    on_progress: object = None
 
     def __post_init__(self) -> None:
         driver, workload = self.driver, self.workload
@@ -354,6 +383,8 @@ class _BenchmarkRequest:
         if workload is not None and not isinstance(workload, Workload | Scenario):
             to_name = 'write properties={"workload": "closedeconomy"}'
             raise UsageError(f"workload: pass a Workload object, not {workload!r:.80}; to name one, {to_name}")
+        if inspect.iscoroutinefunction(self.on_progress):
+            raise UsageError("on_progress: is called on a thread of its own; write def instead of async def")
 
     @property
     def database_name(self) -> str:
@@ -371,7 +402,7 @@ class _BenchmarkRequest:
         )
         if isinstance(self.workload, Scenario):
             files.append(self.workload)
-        values = dict(self.property_values)
+        values = {**self.property_values, **self._parameters_named_like_arguments()}
         duration, check = values.pop("duration", None), values.pop("check", None)
         flags: dict[str, str] = {}
         if self.driver is not None:
@@ -380,13 +411,26 @@ class _BenchmarkRequest:
             database, flags = parse_database_name_or_url(self.database)
             extra = driver_properties(database, str(values.get("tikv.driver")))
         if duration is not None:
-            flags["maxexecutiontime"] = Placed(str(duration), "duration")
+            flags["maxexecutiontime"] = Placed(to_property_text(duration), "duration")
         names = [file if isinstance(file, Scenario) else str(file) for file in files]
         config = load_config_with_scenario(names, flags=flags, arguments=values, extra=extra)
         if check is None:
             return config
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter
         return config.with_value(name, str(check).lower(), "check")
+
+    def _parameters_named_like_arguments(self) -> dict[str, object]:
+        """Return the values of ``stop`` and ``on_progress`` that are meant for a scenario's parameters."""
+        values = {}
+        for name, value, wanted, is_ours in (
+            ("stop", self.stop, "a ycsbpy.StopSignal", isinstance(self.stop, StopSignal)),
+            ("on_progress", self.on_progress, "a function", callable(self.on_progress)),
+        ):
+            if value is not None and not is_ours:
+                if name not in replace(self, stop=None, on_progress=None).build_workload_config().properties:
+                    raise UsageError(f"{name}: pass {wanted}, not {value!r:.80}")
+                values[name] = value
+        return values
 
     def override_workload_table_name(self) -> AbstractContextManager[None]:
         workload = self.custom_workload
@@ -403,9 +447,12 @@ class _BenchmarkRequest:
         return build_resume_job(self.database_name, self.build_workload_config(), driver=self.driver)
 
     def make_job_executor(self) -> JobExecutor:
-        return make_worker_executor(
+        executor = make_worker_executor(
             None if self.worker_count_or_dask_address is None else str(self.worker_count_or_dask_address)
         )
+        if isinstance(self.stop, StopSignal):
+            executor = with_stop_signal(executor, self.stop)
+        return with_progress_callback(executor, self.on_progress) if callable(self.on_progress) else executor
 
     def run(
         self,
@@ -417,11 +464,9 @@ class _BenchmarkRequest:
         job = self._job_with_report_paths(job, baseline, junit)
         return _finalize_report(job, _run_and_wait(job, executor or self.make_job_executor()))
 
-    async def run_async(
-        self, job: Job, stop: StopSignal | None, baseline: Baseline | None = None, junit: str | Path | None = None
-    ) -> Document:
+    async def run_async(self, job: Job, baseline: Baseline | None = None, junit: str | Path | None = None) -> Document:
         job = self._job_with_report_paths(job, baseline, junit)
-        return _finalize_report(job, await self.make_job_executor()(job, stop=stop))
+        return _finalize_report(job, await self.make_job_executor()(job))
 
     def _job_with_report_paths(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
         file = "" if self.report_path is None else str(self.report_path)
@@ -469,7 +514,16 @@ def _last_phase_summary(document: Document) -> Summary:
     if document.is_embedded:
         problems.append(make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones"))
     problems += [make_problem(ProblemKind.WARNING, text) for text in deduplicated_warnings(document)]
-    return replace(document.phases[-1], problems=tuple(problems))
+    summary = replace(document.phases[-1], problems=tuple(problems))
+    object.__setattr__(summary, "_report", document)
+    return summary
+
+
+def save_report(document: Document, path: str) -> None:
+    """Write the report for ``Summary.save``."""
+    from ycsbpy.report.page.run_report import write_html_report
+
+    (write_html_report if path.endswith(".html") else write_document)(document, path)
 
 
 def _empty_load_summary() -> Summary:

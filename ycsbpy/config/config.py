@@ -13,6 +13,7 @@ import enum
 import os
 import stat
 from collections import ChainMap
+from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Self
 
@@ -476,11 +477,11 @@ def _settings_from_kwargs(arguments: Mapping[str, object], extra: Sequence[Prope
         if value is None:
             continue
         if name in taken or name not in by_flag:
-            properties.append(_RawSetting(name, _to_property_text(value), Origin.PYTHON_ARGUMENT, Rank.OPTION))
+            properties.append(_RawSetting(name, to_property_text(value), Origin.PYTHON_ARGUMENT, Rank.OPTION))
         elif name.startswith("no_"):
-            flags.append(_RawSetting(by_flag[name], _to_property_text(not value), Origin.PYTHON_ARGUMENT, Rank.FLAG))
+            flags.append(_RawSetting(by_flag[name], to_property_text(not value), Origin.PYTHON_ARGUMENT, Rank.FLAG))
         else:
-            flags.append(_RawSetting(by_flag[name], _to_property_text(value), Origin.PYTHON_ARGUMENT, Rank.FLAG))
+            flags.append(_RawSetting(by_flag[name], to_property_text(value), Origin.PYTHON_ARGUMENT, Rank.FLAG))
     return [*properties, *flags]
 
 
@@ -709,7 +710,10 @@ def _stray_character_warnings(entry: Property, raw: _RawSetting) -> list[str]:
     return warnings
 
 
-def _to_property_text(value: object) -> str:
+def to_property_text(value: object) -> str:
+    """Convert a Python argument to the text of a property."""
+    if isinstance(value, timedelta):
+        return f"{value.total_seconds():f}s"
     if isinstance(value, str):
         return value
     if isinstance(value, (list, tuple)):

@@ -26,7 +26,7 @@ MAIN_REFERENCE_PAGES = (
         "run.md",
         "Load and run",
         "Load a table, run a benchmark, search for the capacity, and drop the table.",
-        ("ycsbpy.api", "ycsbpy.runner.stop"),
+        ("ycsbpy.api", "ycsbpy.jobs.program_control:Progress", "ycsbpy.runner.stop"),
     ),
     ApiPage(
         "results.md",

@@ -10,6 +10,7 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config import Placed
+from ycsbpy.config.config import to_property_text
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
 from ycsbpy.experiment.execute import run_sweep
@@ -21,6 +22,7 @@ from ycsbpy.scenario.definition import Scenario
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+    from datetime import timedelta
 
     from ycsbpy.config import Config
     from ycsbpy.experiment.plan import PreRunHook
@@ -35,7 +37,7 @@ def sweep(
     vary: Mapping[str, Iterable[object]] | None = None,
     suite: bool = False,
     repeat: int = 1,
-    duration: str | float | None = None,
+    duration: str | float | timedelta | None = None,
     out: str | Path | None = None,
     capacity: bool = False,
     minutes: float = 3.0,
@@ -63,7 +65,7 @@ def sweep(
     do not raise; they are in the result's ``problems``.
     """
     values = {**(properties or {}), **more}
-    time = {} if duration is None else {"maxexecutiontime": Placed(str(duration), "duration")}
+    time = {} if duration is None else {"maxexecutiontime": Placed(to_property_text(duration), "duration")}
 
     def configure(varied: str, names: Sequence[Any], flags: Mapping[str, str]) -> Config:
         extra = driver_properties(varied, str({**values, **flags}.get("tikv.driver")))

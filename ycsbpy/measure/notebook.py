@@ -16,6 +16,8 @@ __all__ = ["plot", "to_data_frame"]
 
 render_summary_html: Callable[[Any], str]
 """Renders a ``Summary`` as HTML. The renderer is in a higher layer, so ``ycsbpy/__init__.py`` sets this hook."""
+save_report: Callable[[Any, str], None]
+"""Writes a ``Document`` to a file. This hook is set in the same way."""
 
 
 def to_data_frame(rows: Sequence[Mapping[str, object]], index: str | None) -> Any:

@@ -37,6 +37,7 @@ from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
+    from pathlib import Path
 
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.objectives import Verdict
@@ -198,8 +199,24 @@ class Interval:
         return _compute_overview_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
 
 
+class _WithReport:
+    """Gives a summary a slot for its ``Document``. As a field, that would appear in JSON and in ``asdict``."""
+
+    __slots__ = ("_report",)
+
+    def __getstate__(self: Any) -> dict[str, object]:
+        return {name: getattr(self, name, None) for name in ("_report", *(one.name for one in fields(self)))}
+
+    def __setstate__(self: Any, state: dict[str, Any] | list[Any]) -> None:
+        if isinstance(state, list):  # from an earlier release; fields that were added since get their defaults
+            Summary.__init__(self, *state)
+        else:
+            object.__setattr__(self, "_report", state.pop("_report"))
+            Summary.__init__(self, **state)
+
+
 @dataclass(frozen=True, slots=True, repr=False)
-class Summary:
+class Summary(_WithReport):
     """The result of one phase, such as a load or a run: throughput, latencies, counts and errors.
 
     Check ``problems``, which lists the worst problem first, before you use metrics such as ``throughput`` and
@@ -395,7 +412,13 @@ class Summary:
         such series."""
         return percentiles(self._latencies(name), [rank])[rank] / 1e6
 
+    def _match_case(self, name: str) -> str:
+        """Return an operation's name as this summary spells it, such as ``READ`` for ``read``."""
+        names = (*self.by_kind, *self.series)
+        return name if name in names else next((one for one in names if one.lower() == str(name).lower()), name)
+
     def _latencies(self, name: str) -> LatencyCounts:
+        name = self._match_case(name)
         if name not in self.series:
             if reason := self._explain_missing_latencies(name):
                 raise UsageError(f'this run has no series "{name}", because no such operation succeeded: {reason}')
@@ -436,6 +459,7 @@ class Summary:
 
         With ``service``, latencies are measured from sending rather than from the scheduled start.
         """
+        name = self._match_case(name)
         series = self.series.get(name)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
         return _compute_overview_metrics(name, self.seconds, stats, self.series, self.block_sizes)
@@ -467,6 +491,15 @@ class Summary:
     def plot(self) -> Any:
         """Return a ``matplotlib`` figure of throughput and latency over time."""
         return notebook.plot([point for point in self._time_series_rows() if point["operation"] == TOTAL])
+
+    def save(self, path: str | Path) -> None:
+        """Save the complete result of ``load`` or ``run``: as HTML if the name ends with ``.html``, otherwise as JSON.
+
+        Raises ``RunError`` if the file cannot be written.
+        """
+        if (report := getattr(self, "_report", None)) is None:
+            raise UsageError("save: this summary has no report of its own; to save a Document, call write_document")
+        notebook.save_report(report, str(path))
 
     def __repr__(self) -> str:
         return f"<{self.phase} of {self.seconds:.1f} s: {self.glance().text()}>"
@@ -510,6 +543,8 @@ class Summary:
         """
         return summary_from_counts(to_raw_phase_counts(self) + to_raw_phase_counts(other))
 
+
+del Summary.__getstate__, Summary.__setstate__  # those that dataclass generates would hide the inherited ones
 
 _FIELDS_FROM_PHASE_COUNTS = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")
 

@@ -149,6 +149,8 @@ def stop_reason(summary: Summary) -> str:
     For example, ``a missed objective`` in ``summary.stopped_by`` is shown as ``a missed SLO``. The field itself keeps
     its wording, because it is part of the JSON report format.
     """
+    if summary.stopped_by == "interrupt" and not has_problem(summary.problems, ProblemKind.INTERRUPTED):
+        return "a stop request"
     reworded = {
         "a missed objective": "a missed SLO",
         "a refused call": "a rejected call",
