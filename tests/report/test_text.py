@@ -149,7 +149,8 @@ def test_details_tell_how_operations_ended() -> None:
         (
             "Operations",
             (
-                "10 planned, 8 ended in 2.0 s by 2 clients, stopped by interrupt: 4 successful, 1 not found, 2 failed, "
+                "10 planned, 8 ended in 2.0 s by 2 clients, stopped by a stop request: "
+                "4 successful, 1 not found, 2 failed, "
                 "1 with an unknown outcome, 1 dropped (no client was free in time), 1 not started"
             ),
         ),

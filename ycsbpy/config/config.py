@@ -353,7 +353,8 @@ def written_value(
     last_by_name = _last_assignment_by_name(raw)
     if name.lower() not in last_by_name:
         return None
-    return _expand_variables(last_by_name[name.lower()], last_by_name).setting.text
+    item = last_by_name[name.lower()]
+    return Placed(_expand_variables(item, last_by_name).setting.text, item.origin)
 
 
 def _go_ycsb_compatibility_defaults(*, as_go_ycsb: bool) -> Iterator[_RawSetting]:

@@ -132,6 +132,7 @@ MAIN_REFERENCE_PAGES = (
         (
             "ycsbpy.config.config:make_config,load_config,Config",
             "ycsbpy.config.property_class:Property",
+            "ycsbpy.config.values:Kind",
             "ycsbpy.config.config",
         ),
     ),

@@ -78,6 +78,8 @@ def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Fun
 
 def _public_import_path(module: str) -> str | None:
     """Return the public import path of a module's names, or ``None`` if the module is internal."""
+    if module == "ycsbpy.config.values":
+        return "ycsbpy.config"
     if module == "ycsbpy.measure.count_types":
         return "ycsbpy.measure.summary"
     return module if any(module in page.names_to_document for page in MAIN_REFERENCE_PAGES) else None
