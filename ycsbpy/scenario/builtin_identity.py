@@ -24,6 +24,7 @@ __all__ = [
     "BuiltinScenarioVersion",
     "benchmark_name_for_checksum",
     "builtin_scenario_version",
+    "parameters_omitted_from_manifest",
 ]
 
 CHECKSUM_PROPERTY = "scenario.checksum"
@@ -81,6 +82,12 @@ BUILTIN_SCENARIO_VERSIONS = {
         "c3a9e517", ("customers", "items", "warehouses"), legacy_script_checksum_v0_6="7451d53a"
     ),
 }
+_LATER_PARAMETER_DEFAULTS = {
+    "oltp": {"table_prefix": "", "prepared_by": "ycsbpy", "load_rand_type": "uniform"},
+    "tpcb": {"prepared_by": "ycsbpy"},
+    "tpcc": {"prepared_by": "ycsbpy"},
+}
+"""The load parameters that were added after the first release, and whose defaults keep its behaviour."""
 
 
 def builtin_scenario_version(source: ScenarioSourceFile | Scenario) -> BuiltinScenarioVersion | None:
@@ -90,6 +97,12 @@ def builtin_scenario_version(source: ScenarioSourceFile | Scenario) -> BuiltinSc
     if path.stem in BUILTIN_SCENARIO_VERSIONS and builtin_scenario_paths().get(path.stem) == path:
         return BUILTIN_SCENARIO_VERSIONS[path.stem]
     return None
+
+
+def parameters_omitted_from_manifest(name: str) -> dict[str, str]:
+    """Return the values that the built-in scenario ``name`` leaves out of its manifest, so that a copy can read it."""
+    version = BUILTIN_SCENARIO_VERSIONS.get(name)
+    return {} if version is None else _LATER_PARAMETER_DEFAULTS.get(name, {}) | dict(version.legacy_parameter_defaults)
 
 
 def benchmark_name_for_checksum(checksum: str) -> str | None:
