@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
 from typing import TYPE_CHECKING, ClassVar, Self
 
@@ -16,6 +17,7 @@ from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.errors import RunError
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
+from ycsbpy.runner import threads
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -304,3 +306,45 @@ def test_cancelling_a_phase_does_not_wait_for_its_threads(blocks: str) -> None:
         never.set()
         for thread in threads:
             thread.join()
+
+
+@pytest.fixture
+def set_switch_interval():
+    before = sys.getswitchinterval()
+    yield sys.setswitchinterval
+    sys.setswitchinterval(before)
+
+
+def test_counts_are_exact_wherever_threads_are_interrupted(set_switch_interval):
+    set_switch_interval(1e-6)
+    workload, failed = Numbered(), Result(Outcome.FAILED, error="no")
+    summary = go(PhasePlan(Phase.RUN, 20_000, clients=16), lambda number: OK if number % 4 else failed, workload)
+    assert sorted(number for number, _ in workload.ended) == list(range(20_000))
+    assert (summary.accounting.ok, summary.accounting.failed, summary.errors[0].count) == (15_000, 5000, 5000)
+
+
+def test_clients_that_keep_the_gil_take_turns_between_their_calls(set_switch_interval):
+    set_switch_interval(100)
+    callers = set()
+
+    def answer(_number):
+        callers.add(threading.get_ident())
+        if len(callers) == 4:
+            raise SystemExit
+        return OK
+
+    with pytest.raises(SystemExit):
+        go(PhasePlan(Phase.RUN, 2_000_000, clients=4), answer, Numbered())
+
+
+def test_a_successful_operation_takes_no_lock(monkeypatch):
+    locks = []
+
+    class Coordinator(threads._ClientThreadCoordinator):
+        def __getattribute__(self, name):
+            locks.append(name == "lock")
+            return super().__getattribute__(name)
+
+    monkeypatch.setattr(threads, "_ClientThreadCoordinator", Coordinator)
+    assert go(PhasePlan(Phase.RUN, 1000, clients=4), lambda _: OK, Numbered()).accounting.ok == 1000
+    assert sum(locks) == 4  # when each thread ends

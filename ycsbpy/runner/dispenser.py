@@ -1,8 +1,10 @@
-"""Hands out operation numbers to the clients of a benchmark phase, and decides when the phase ends. Not thread-safe.
+"""Hands out operation numbers to the clients of a benchmark phase, and decides when the phase ends.
 
 Each number is handed out once, in order. A phase ends when all numbers are used, when its time is over, or when it is
 stopped; after that no operation begins. A planned operation that did not begin counts as *dropped* if it was due before
 the end of the phase, and as *not started* otherwise.
+
+Client threads call it without a lock, so its native methods must run no Python code while they change a counter.
 """
 
 from __future__ import annotations

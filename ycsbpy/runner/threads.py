@@ -1,15 +1,16 @@
 """Runs the clients of a phase on one OS thread each, for drivers whose calls block.
 
-The threads share the phase's counters under one lock. The recorder needs no lock, because recording is one call that
-holds the GIL.
+An ordinary operation takes no lock: the dispenser and the recorder are native, and hold the GIL while they change their
+state. A lock would form a convoy, in which each thread gets the lock while it lacks the GIL, and so blocks the next.
 """
 
 from __future__ import annotations
 
 import asyncio
 import threading
+import time
 from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
@@ -36,6 +37,12 @@ if TYPE_CHECKING:
 
 __all__ = ["run_clients_on_threads"]
 
+_MAX_TURN_NS = 1_000_000
+"""How long a client whose calls keep the GIL may run before it lets the others run. After 5 ms, Python would interrupt
+it, often within a call, whose latency would then include the turns of all other clients."""
+_YIELD_S = 1e-5
+_MAX_BACKOFF_S = 0.01
+
 
 async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
     """Run each client of a phase on its own thread, and return when all have ended.
@@ -59,8 +66,7 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
     threads = [threading.Thread(target=client.run, args=(shared,), daemon=True) for client in clients]
 
     def end(reason: str, *, at_once: bool) -> None:
-        with shared.lock:
-            phase.dispenser.stop(reason, phase.clock.now_ns())
+        phase.dispenser.stop(reason, phase.clock.now_ns())
         shared.stopped.set()
         if phase.retries is not None:
             phase.retries.stopped.set()
@@ -79,15 +85,8 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
         if not isinstance(error, Exception):  # such as SystemExit, or the outcomes of pytest
             raise error
         raise RunError(f"a client thread failed: {type(error).__name__}: {error}") from error
-    return FinalClientStats(shared.ended_ns, client_bottleneck_detector=shared.delays)
-
-
-class _InFlightCall(NamedTuple):
-    """An operation in flight, when it was due, and when it started."""
-
-    operation: Operation
-    scheduled_start_ns: int
-    start_ns: int
+    ended_ns = max(client.ended_ns for client in clients)
+    return FinalClientStats(ended_ns, client_bottleneck_detector=shared.delays)
 
 
 class _CallAbandonedError(Exception):
@@ -98,14 +97,20 @@ class _ClientThreadCoordinator:
     """The state that all client threads of a phase share."""
 
     def __init__(self, phase: PhaseState, running: int, all_ended: Callable[[], object]) -> None:
-        self.checks = phase.checks
         self.delays = GilContentionWatch(phase.driver)
-        self.ended_ns = phase.origin_ns
+        self.last_to_finish: _BlockingBenchmarkClient | None = None
         self.lock = threading.Lock()
         self.stopped = threading.Event()
         self.first_error: BaseException | None = None
         self._running = running
         self._all_ended = all_ended
+
+    def lock_after_backoff(self) -> threading.Lock:
+        """Return the lock once it is free, or has been taken for long. Queueing for it would start a convoy."""
+        pause_s = _YIELD_S
+        while self.lock.locked() and pause_s < _MAX_BACKOFF_S:
+            time.sleep(pause_s := 2 * pause_s)
+        return self.lock
 
     def on_thread_exit(self, error: BaseException | None) -> None:
         with self.lock:
@@ -125,8 +130,10 @@ class _BlockingBenchmarkClient:
         self.phase = phase
         self.workload = workload
         self._key_order_slot = None if workload.key_order is None else workload.key_order.new_client_handle()
-        self._in_flight: list[_InFlightCall] = []
-        """The call in flight, if any. Whoever pops it, this thread or ``abandon_call``, records its result."""
+        self.ended_ns = phase.origin_ns
+        self._in_flight: list[tuple[Operation, int, int]] = []
+        """The operation in flight, if any, with its due time and its start. Whoever pops it, this thread or
+        ``abandon_call``, records its result."""
 
     def run(self, shared: _ClientThreadCoordinator) -> None:
         error: BaseException | None = None
@@ -146,47 +153,49 @@ class _BlockingBenchmarkClient:
     def abandon_call(self, shared: _ClientThreadCoordinator) -> None:
         """Record the call in flight, if any, as interrupted. Its eventual response is ignored."""
         try:
-            call = self._in_flight.pop()
+            operation, intended, start = self._in_flight.pop()
         except IndexError:
             return
-        self._record_result(shared, call, result_for_interrupted_op(call.operation.kind))
+        self._record_result(shared, operation, result_for_interrupted_op(operation.kind), intended, start)
         shared.on_thread_exit(None)
 
     def _run(self, shared: _ClientThreadCoordinator) -> None:
-        phase, workload = self.phase, self.workload
+        phase, workload, slot, in_flight = self.phase, self.workload, self._key_order_slot, self._in_flight
         dispenser, now_ns, phase_kind = phase.dispenser, phase.clock.now_ns, phase.plan.phase
         methods = time_read_and_update_separately(make_dispatch_table(phase.driver, workload), phase)
         methods = with_custom_operation_handlers(methods, phase.driver, workload, phase_kind)
         if phase.retries is not None:
             methods = phase.retries.add_retries_to_blocking_handlers(methods)
-        while True:
-            with shared.lock:
-                number = None if shared.first_error else dispenser.next_operation_number()
-                if number is None:
+        is_alone, intended, turn_began = phase.plan.active_client_count == 1, 0, 0
+        while shared.first_error is None:
+            if slot is None:
+                if (number := dispenser.next_operation_number()) is None:
                     return
-                if self._key_order_slot is not None:
-                    self._key_order_slot.enqueue_operation(operation := workload.draw(phase_kind, number))
-            if self._key_order_slot is None:
                 operation = workload.draw(phase_kind, number)
-            intended = 0
+            else:
+                with shared.lock_after_backoff():
+                    if (number := dispenser.next_operation_number()) is None:
+                        return
+                    slot.enqueue_operation(operation := workload.draw(phase_kind, number))
             if dispenser.schedule is not None:
-                with shared.lock:
-                    intended = dispenser.schedule.due_ns(number)
-                    begins = dispenser.rate_limited_start_ns(number, intended, now_ns())
-                if begins is None:
+                intended = dispenser.schedule.due_ns(number)
+                if (begins := dispenser.rate_limited_start_ns(number, intended, now_ns())) is None:
                     phase.record_dropped_operation(operation, intended)
                     workload.completed(phase_kind, operation, NOT_STARTED_RESULT)
                     continue
                 self._sleep_until(shared, begins)
-            if self._key_order_slot is not None and self._key_order_slot.is_blocked_by_earlier_ops:
-                self._key_order_slot.wait_blocking(shared.stopped)
-            start = now_ns()
-            with shared.lock:
-                begins = dispenser.try_begin_operation(start)
-            if not begins:
+            if slot is not None and slot.is_blocked_by_earlier_ops:
+                slot.wait_blocking(shared.stopped)
+            if not dispenser.try_begin_operation(start := now_ns()):
                 workload.completed(phase_kind, operation, NOT_STARTED_RESULT)
                 return
-            self._call_driver(shared, methods, _InFlightCall(operation, intended, start))
+            in_flight.append((operation, intended, start))
+            self._record_result(shared, operation, self._call_driver(methods, operation), intended, start)
+            if shared.last_to_finish is not self:
+                shared.last_to_finish, turn_began = self, self.ended_ns
+            elif not is_alone and start - turn_began > _MAX_TURN_NS:
+                shared.last_to_finish = None
+                time.sleep(_YIELD_S)
 
     def _sleep_until(self, shared: _ClientThreadCoordinator, deadline_ns: int) -> None:
         limit = self.phase.dispenser.deadline_ns
@@ -196,28 +205,24 @@ class _BlockingBenchmarkClient:
             if shared.stopped.wait(left / NS_PER_SECOND):
                 return
 
-    def _call_driver(
-        self, shared: _ClientThreadCoordinator, methods: HandlersByOperationType, call: _InFlightCall
-    ) -> None:
-        operation = call.operation
-        self._in_flight.append(call)
+    def _call_driver(self, methods: HandlersByOperationType, operation: Operation) -> Result:
         try:
-            result = check_driver_return_type(methods[operation.kind](operation))
+            return check_driver_return_type(methods[operation.kind](operation))
         except Exception as error:  # noqa: BLE001  an error in a driver must not end the run
-            result = result_from_exception(operation.kind, error)
+            return result_from_exception(operation.kind, error)
         finally:
             try:
                 self._in_flight.pop()
             except IndexError:
                 raise _CallAbandonedError from None
-        self._record_result(shared, call, result)
 
-    def _record_result(self, shared: _ClientThreadCoordinator, call: _InFlightCall, result: Result) -> None:
-        phase, operation = self.phase, call.operation
-        end = phase.clock.now_ns()
-        with shared.lock:
-            if result.outcome or self.workload.checks:
-                result = shared.checks.verify_and_log_errors(self.workload, operation, result)
-            shared.ended_ns = max(shared.ended_ns, end)
-        phase.recorder.record(operation.kind, result.outcome, call.scheduled_start_ns, call.start_ns, end)
-        self.workload.completed(phase.plan.phase, operation, result)
+    def _record_result(
+        self, shared: _ClientThreadCoordinator, operation: Operation, result: Result, intended: int, start: int
+    ) -> None:
+        phase, workload = self.phase, self.workload
+        end = self.ended_ns = phase.clock.now_ns()
+        if result.outcome or workload.checks:
+            with shared.lock_after_backoff():
+                result = phase.checks.verify_and_log_errors(workload, operation, result)
+        phase.recorder.record(operation.kind, result.outcome, intended, start, end)
+        workload.completed(phase.plan.phase, operation, result)
