@@ -37,7 +37,7 @@ NON_TIKV_PROPERTY_PREFIXES = frozenset({
 
 GO_YCSB_ONLY_DATABASES = frozenset({
     "aerospike", "badger", "boltdb", "cassandra", "dynamodb", "elastic", "fdb", "foundationdb", "minio", "pegasus",
-    "rocksdb", "s3", "scylla", "spanner", "sqlite",
+    "rocksdb", "s3", "scylla", "spanner",
 })  # fmt: skip
 """The databases that go-ycsb supports, and for which ycsbpy needs a plugin."""
 

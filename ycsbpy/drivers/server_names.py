@@ -18,6 +18,7 @@ _REGISTRY_ENTRY_IMPORT_PATHS = (
     "ycsbpy.databases.redis.entry:REDIS",
     "ycsbpy.databases.etcd.entry:ETCD",
     "ycsbpy.databases.mongodb.entry:MONGODB",
+    "ycsbpy.databases.sqlite.entry:SQLITE",
 )
 BUILT_IN_DATABASES: tuple[DatabaseRegistryEntry, ...] = tuple(map(resolve_name, _REGISTRY_ENTRY_IMPORT_PATHS))
 SERVER_DRIVERS = {name: server for server in BUILT_IN_DATABASES for name in (server.name, *server.aliases)}

@@ -1,0 +1,16 @@
+"""SQLite's entry in the driver registry."""
+
+from __future__ import annotations
+
+from ycsbpy.drivers.server_entry import DatabaseRegistryEntry
+
+__all__ = ["SQLITE"]
+
+SQLITE = DatabaseRegistryEntry(
+    name="sqlite",
+    title="SQLite",
+    driver="ycsbpy.databases.sqlite.driver:SqliteDriver",
+    names_in_other_tools=("sqlite3",),
+    unsupported_scheme_hints={"sqlite": "write sqlite -p sqlite.db=FILE"},
+    unsupported_property_hints=dict.fromkeys(("path", "file", "url"), "write sqlite.db=FILE"),
+)
