@@ -2,7 +2,8 @@
 
 All are counted in the same way, from outside: the CPU time of the process (user and system, all threads) from its first
 TCP socket to its end, less that of the same command with one operation for each client. The first step removes most of
-the noise of a start, and the second the rest of its time. This needs Linux.
+the noise of a start, and the second the rest of its time. A command without a server is counted from its start. This
+needs Linux.
 
 go-ycsb gets the settings with which it needs the least CPU: one connection to each TiKV, messages with room for all
 clients, rare garbage collections, and one thread that runs Go code. A property, or ``GOGC`` and ``GOMAXPROCS`` in the
@@ -66,6 +67,8 @@ class Result:
 class ServerMeter:
     """What is done around each command. This class does nothing, for servers whose CPU time is not counted."""
 
+    has_server = True
+
     def prepare(self) -> None:
         """Called before each command, and not counted."""
 
@@ -89,7 +92,7 @@ def usage(command: Sequence[object], server: ServerMeter) -> Usage:
     with tempfile.TemporaryFile("w+") as output:
         environment = {"GOGC": "800", "GOMAXPROCS": "1", **os.environ}
         with subprocess.Popen(words, stdout=output, stderr=subprocess.STDOUT, env=environment) as process:
-            start_s = _cpu_until_first_socket(process)
+            start_s = _cpu_until_first_socket(process) if server.has_server else 0.0
         after, seconds = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic() - began
         output.seek(0)
         text = output.read()

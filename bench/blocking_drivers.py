@@ -1,0 +1,27 @@
+"""The drivers that ``bench_blocking.py`` measures."""
+
+import time
+
+from ycsbpy import Outcome, Result, SyncDriver
+
+CALL_S = 0.002
+OK = Result(Outcome.OK)
+
+
+class Nothing(SyncDriver):
+    """Does nothing, like go-ycsb's ``basic``."""
+
+    def read(self, table: str, key: bytes, argument: object = None) -> Result:
+        return OK
+
+    insert = update = delete = read
+
+
+class Sleeping(SyncDriver):
+    """Releases the GIL for a known time, like a call to a server."""
+
+    def read(self, table: str, key: bytes, argument: object = None) -> Result:
+        time.sleep(CALL_S)
+        return OK
+
+    insert = update = delete = read
