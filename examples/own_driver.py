@@ -6,7 +6,6 @@ import tempfile
 import threading
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Self
 
 import ycsbpy
 from ycsbpy import Outcome, Result
@@ -15,15 +14,9 @@ from ycsbpy import Outcome, Result
 class SqliteDriver(ycsbpy.SyncDriver):
     """Stores rows as JSON. The key includes the name of the YCSB table."""
 
-    name = "sqlite"
-
     def __init__(self, path: Path) -> None:
         self._path = path
         self._local = threading.local()
-
-    @classmethod
-    def from_config(cls, config: ycsbpy.Config) -> Self:
-        return cls(Path(tempfile.gettempdir()) / f"{config.text('table')}.sqlite")
 
     def open(self) -> None:
         with self._connection() as connection:

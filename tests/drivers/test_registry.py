@@ -125,10 +125,7 @@ def test_an_unknown_name_is_answered_with_the_known_ones() -> None:
         (dict, 'driver "other" of third_party:other0 is not a subclass of Driver or SyncDriver'),
         (
             HalfDriver,
-            (
-                'driver "other" from third_party:other0 does not define '
-                "close, delete, from_config, insert, read, scan, update"
-            ),
+            'driver "other" of third_party:other0 does not define delete, insert, read, update',
         ),
         (
             [OtherDriver, OtherDriver],
@@ -230,6 +227,11 @@ def test_a_third_party_driver_of_tikv_is_a_choice_and_brings_its_properties(decl
 @pytest.mark.usefixtures("declared")
 def test_without_third_parties_there_is_nothing_to_add() -> None:
     assert driver_properties("tikv", "auto") == []
-    assert driver_properties("memory") == []
+    assert [entry.name for entry in driver_properties("memory")] == ["dropdata"]
     with pytest.raises(PropertyError):
         make_config({"tikv.driver": "other"}, extra=driver_properties("tikv", "other"))
+
+
+def test_a_plugin_named_sqlite_wins(declared):
+    declared["sqlite"] = OtherDriver
+    assert driver_class("sqlite") is OtherDriver

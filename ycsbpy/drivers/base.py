@@ -2,7 +2,8 @@
 
 A driver wraps one client library. There are two base classes with the same methods: ``Driver``, whose methods are
 coroutines (one event loop, any number of concurrent calls), and ``SyncDriver``, whose methods block (one OS thread per
-client of the workload). Use the one that suits the library; the runner accepts both.
+client of the workload). Use the one that suits the library; the runner accepts both. A driver must define ``read``,
+``insert``, ``update`` and ``delete``. All other members are optional.
 
 The rules for drivers, which ``ycsbpy.testing.driver_contract`` checks:
 
@@ -34,12 +35,13 @@ The rules for drivers, which ``ycsbpy.testing.driver_contract`` checks:
 
 from __future__ import annotations
 
+import inspect
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.errors import NotSupportedError
+from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.plugin_members import AssignablePropertyDescriptor
 
@@ -54,13 +56,22 @@ if TYPE_CHECKING:
 
 __all__ = ["Driver", "DriverBase", "SyncDriver", "modified"]
 
+_NO_SCANS = Result(Outcome.FAILED, error="not_supported", detail="the driver has no method scan")
+
+
+class _DefaultName:
+    """Gives a driver its class's name, unless any of its base classes has a ``name``."""
+
+    def __get__(self, instance: object, owner: type[DriverBase]) -> str:
+        return getattr(super(DriverBase, owner if instance is None else instance), "name", owner.__name__)
+
 
 class DriverBase(ABC):
     """The base of ``Driver`` and ``SyncDriver``: a name, driver-specific properties, and creation from the
     configuration."""
 
     name: ClassVar[str]
-    """The name on the command line: ``ycsbpy run NAME`` or ``-p tikv.driver=NAME``."""
+    """The driver's name in reports and messages; by default, the name of its class."""
 
     needs_tikv: ClassVar[bool] = False
     """Whether the driver connects to the TiKV cluster at ``tikv.pd``. If ``tikv.pd`` is not set, ycsbpy finds or starts
@@ -83,12 +94,22 @@ class DriverBase(ABC):
     """The missing features and the size limits of the driver and its database."""
 
     properties: ClassVar[Sequence[Property]] = ()
-    """Driver-specific properties. When the driver is selected, they are validated like built-in properties."""
+    """Driver-specific properties. When the driver is selected, they are validated like built-in properties.
+
+    Import ``Property`` and ``Kind`` from ``ycsbpy.config``.
+    """
 
     @classmethod
-    @abstractmethod
     def from_config(cls, config: Config) -> Self:
-        """Create a driver, not yet connected. Raises ``NotSupportedError`` for properties that it does not support."""
+        """Create a driver, not yet connected. Raises ``NotSupportedError`` for properties that it does not support.
+
+        By default, the class is called without arguments.
+        """
+        try:
+            inspect.signature(cls).bind()
+        except TypeError as error:
+            raise UsageError(f"{cls.__name__}(): {error}; pass it in a class method from_config(config)") from None
+        return cls()
 
     def describe(self) -> Mapping[str, str]:
         """Return details for the report, such as client and server versions, addresses and connections. Called after
@@ -130,7 +151,6 @@ class Driver(DriverBase):
     any_loop: ClassVar[bool] = False
     """Whether calls may be made on an event loop other than the one that ran ``open``."""
 
-    @abstractmethod
     async def open(self) -> None:
         """Connect to the database."""
 
@@ -140,7 +160,6 @@ class Driver(DriverBase):
         The time is not measured. Raises the same errors as ``open``.
         """
 
-    @abstractmethod
     async def close(self) -> None:
         """Disconnect and release all resources."""
 
@@ -148,9 +167,12 @@ class Driver(DriverBase):
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         """Read one record; the result is ``NOT_FOUND`` if it does not exist. ``fields=None`` reads all fields."""
 
-    @abstractmethod
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        """Read up to ``count`` records in key order. If there are none, the result is ``OK`` with an empty list."""
+        """Read up to ``count`` records in key order. If there are none, the result is ``OK`` with an empty list.
+
+        Without this method, workloads with scans are refused.
+        """
+        return _NO_SCANS
 
     @abstractmethod
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
@@ -236,17 +258,18 @@ class SyncDriver(DriverBase):
     the number of clients.
     """
 
-    @abstractmethod
-    def open(self) -> None: ...
+    def open(self) -> None:
+        """Connect to the database."""
 
-    @abstractmethod
-    def close(self) -> None: ...
+    def close(self) -> None:
+        """Disconnect and release all resources."""
 
     @abstractmethod
     def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result: ...
 
-    @abstractmethod
-    def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result: ...
+    def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
+        """Read up to ``count`` records in key order, as in ``Driver.scan``."""
+        return _NO_SCANS
 
     @abstractmethod
     def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result: ...
@@ -294,6 +317,7 @@ def modified(reads: Sequence[Result], written: Sequence[Result]) -> list[Result]
     return [next(left)._replace(row=read.row) if read.outcome is Outcome.OK else read for read in reads]
 
 
+DriverBase.name = _DefaultName()  # type: ignore[assignment]
 for _name in ("modifies_in_two_calls", "unwrapped"):
     setattr(DriverBase, _name, AssignablePropertyDescriptor(getattr(DriverBase, _name)))
 install_deprecated_aliases(__name__)

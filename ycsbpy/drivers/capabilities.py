@@ -214,6 +214,8 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
     flags: dict[str, Any] = {}
     for name, kind in _CAPABILITY_ATTRIBUTE_TYPES.items():
         flags[name] = getattr(driver if has_attribute_of_type(driver, name, kind) else _DEFAULT_CAPABILITIES, name)
+    if inspect.getattr_static(driver, "scan", None) in (Driver.scan, SyncDriver.scan):
+        flags["data_limits"] = replace(flags["data_limits"], scans=False)
     return replace(
         getattr(driver, "_ycsbpy_capabilities", _DEFAULT_CAPABILITIES),
         can_manage_tables=overrides_method(driver, Driver, "catalog") or bool(driver.needs_tikv),

@@ -1,7 +1,7 @@
 """Finds drivers by name, and selects the driver for a command.
 
-Drivers are entry points of the group ``ycsbpy.drivers``, and are imported on demand. The built-in drivers are also
-listed here, so that they work in a checkout that is not installed. Plugins can override the drivers in
+A name is ``module:Class`` or an entry point of the group ``ycsbpy.drivers``, and is imported on demand. The built-in
+drivers are listed here, so that they work in a checkout that is not installed. Plugins can override the drivers in
 ``server_names.py``, but not the TiKV and memory drivers.
 
 TiKV has several drivers, and the property ``tikv.driver`` selects one.
@@ -12,13 +12,16 @@ from __future__ import annotations
 import dataclasses
 import importlib
 import importlib.metadata
+import inspect
+import re
 import sys
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.config import PROPERTY_TABLE, TikvSettings
+from ycsbpy.config import PROPERTY_TABLE, Placed, TikvSettings
 from ycsbpy.config.go_ycsb import GO_YCSB_ONLY_DATABASES
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_hints import UnsupportedDriverProperty
 from ycsbpy.config.values import Kind
 from ycsbpy.deprecated import RENAMED_DRIVERS, resolve_deprecated_driver_name
@@ -31,6 +34,7 @@ from ycsbpy.drivers.server_names import (
     missing_library_message,
     missing_packages_message,
 )
+from ycsbpy.drivers.user_drivers import import_class, is_class_name
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 
@@ -91,9 +95,15 @@ def driver_names() -> list[str]:
     return sorted({DATABASE_TIKV, *_BUILT_IN_DRIVERS, *SERVER_DRIVERS, *_entry_points()})
 
 
-def driver_class(name: str) -> type[DriverBase]:
+def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBase]:
     """Return the driver of that name. Raises ``UsageError`` if there is none, ``DriverError`` if it cannot be
-    imported."""
+    imported.
+
+    If the name is a property's value, pass its ``origin``, which decides where a module may come from.
+    """
+    if is_class_name(name):
+        restore_gc_for_user_code()
+        return _checked_driver_class(name, import_class(name, origin), UsageError)
     name = resolve_deprecated_driver_name(name)
     if name in _BUILT_IN_DRIVERS:
         return _built_in_class(name, _BUILT_IN_DRIVERS[name])
@@ -127,7 +137,7 @@ def choose_driver(database: str, config: Config) -> SelectedDriver:
     name = config.text("tikv.driver")
     if name == "auto":
         return _choose_tikv_driver(TikvSettings.from_config(config))
-    return SelectedDriver(name, driver_class(name))
+    return SelectedDriver(name, driver_class(name, config.origin("tikv.driver")))
 
 
 def driver_properties(database: str, tikv_driver: str | None = None) -> list[Property]:
@@ -135,29 +145,34 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     before any configuration is loaded.
 
     For TiKV, the result makes each installed driver plugin a valid value of ``tikv.driver``. If ``tikv_driver`` names a
-    plugin, that plugin's properties are included.
+    plugin or a class, its properties are included.
 
     Raises the same errors as ``driver_class``.
     """
     if database != DATABASE_TIKV:
         return [*driver_specific_properties(driver_class(database)), *_properties_rejected_by_driver(database)]
     others = sorted(_entry_points())
+    if tikv_driver and is_class_name(tikv_driver):
+        others.append(str(tikv_driver))
     if not others:
         return []
     known = PROPERTY_TABLE["tikv.driver"]
     extra = [dataclasses.replace(known, choices=(*known.choices, *others))]
-    return extra + list(driver_class(tikv_driver).properties) if tikv_driver in others else extra
+    origin = tikv_driver.place if isinstance(tikv_driver, Placed) else Origin.PYTHON_ARGUMENT
+    return extra + list(driver_class(tikv_driver, origin).properties) if tikv_driver in others else extra
 
 
 def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Property]:
     """Return the properties that have an effect only with this driver."""
     capabilities = capabilities_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties
-    return (
-        [*declared, _DROPDATA_PROPERTY]
-        if capabilities.can_manage_tables and not capabilities.needs_tikv
-        else [*declared]
-    )
+    if capabilities.needs_tikv:
+        return [*declared]
+    if capabilities.can_manage_tables:
+        return [*declared, _DROPDATA_PROPERTY]
+    if any(entry.name == "dropdata" for entry in declared):
+        return [*declared]
+    return [*declared, dataclasses.replace(_DROPDATA_PROPERTY, ignored="this driver has no catalog to drop tables")]
 
 
 def credential_files() -> list[tuple[str, Path | str]]:
@@ -176,9 +191,11 @@ def _unknown_driver_error(name: str) -> UsageError:
     names = driver_names()
     if name in GO_YCSB_ONLY_DATABASES:
         return NotSupportedError(
-            f"{name} is not built in: go-ycsb's embedded stores, cloud services and rarer databases need a plugin; "
-            "install one, or write one as the manual's page on plugins shows"
+            f"{name} is not built in; write a driver in my_{name}.py as the manual's page on plugins shows, and name "
+            f"its class: ycsbpy load my_{name}:MyDriver"
         )
+    if path := re.fullmatch(r"(?:[^:@]*/)?([\w-]+)\.py:(\w+)", name):
+        return UsageError(f"a driver is named by its module; in the folder of {path[1]}.py, write {path[1]}:{path[2]}")
     if hint := unknown_database_hint(name):
         return UsageError(f'unknown database "{name}"{hint}')
     is_connection_string = "=" in name and " " in name
@@ -251,8 +268,14 @@ def _load_driver_class(name: str, package: str, load: Callable[[], object]) -> t
         if not isinstance(error, ImportError):  # the text of a KeyError is only the key
             reason = f"{type(error).__name__}: {reason}"
         raise DriverError(f'driver "{name}" of {package} cannot be imported: {reason}') from error
+    return _checked_driver_class(f'driver "{name}" of {package}', loaded, DriverError)
+
+
+def _checked_driver_class(label: str, loaded: object, error_type: type[Exception]) -> type[DriverBase]:
     if not isinstance(loaded, type) or not issubclass(loaded, (Driver, SyncDriver)):
-        raise DriverError(f'driver "{name}" of {package} is not a subclass of Driver or SyncDriver')
+        raise error_type(f"{label} is not a subclass of Driver or SyncDriver")
     if missing := sorted(loaded.__abstractmethods__):
-        raise DriverError(f'driver "{name}" from {package} does not define {", ".join(missing)}')
+        raise error_type(f"{label} does not define {', '.join(missing)}")
+    if issubclass(loaded, SyncDriver) and inspect.iscoroutinefunction(loaded.read):
+        raise error_type(f"{label} has coroutines, so it must subclass Driver instead of SyncDriver")
     return loaded

@@ -17,6 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import SelectedDriver, choose_driver
+from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.observe.events import record_cluster_events
@@ -87,7 +88,8 @@ class DatabaseUnderTest:
         return self._new_driver(self.config)
 
     def _new_driver(self, config: Config) -> Driver | SyncDriver:
-        driver = self.choice.driver_class.from_config(config)
+        with mistakes_as_driver_errors():
+            driver = self.choice.driver_class.from_config(config)
         assert isinstance(driver, Driver | SyncDriver)  # the registry has checked the class
         return driver
 

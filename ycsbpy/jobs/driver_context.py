@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
+from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
 from ycsbpy.runner.blocking import run_in_thread_until_done
 
 if TYPE_CHECKING:
@@ -29,11 +30,12 @@ async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify 
     if set_wait_notifier := capabilities_of(driver).register_progress_callback:
         set_wait_notifier(driver, notify)
     try:
-        if isinstance(driver, SyncDriver):
-            await run_in_thread_until_done(driver.open)
-        else:
-            await driver.open()
-        yield
+        with mistakes_as_driver_errors():
+            if isinstance(driver, SyncDriver):
+                await run_in_thread_until_done(driver.open)
+            else:
+                await driver.open()
+            yield
     finally:
         warn = warn or (lambda line: notify(f"warning: {line}"))
         try:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.workload import bind_driver_methods
 from ycsbpy.drivers.base import Driver
+from ycsbpy.drivers.user_drivers import locate_mistake
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result, error_name_for_exception
 from ycsbpy.runner.batches import BatchedWorkload
@@ -134,4 +135,5 @@ def result_from_exception(kind: int, error: BaseException) -> Result:
     The driver contract forbids exceptions, but the run continues.
     """
     outcome = Outcome.FAILED if kind in _READ_KINDS else Outcome.UNKNOWN
-    return Result(outcome, error=error_name_for_exception(type(error).__name__), detail=str(error))
+    detail = locate_mistake(error) or str(error)
+    return Result(outcome, error=error_name_for_exception(type(error).__name__), detail=detail)

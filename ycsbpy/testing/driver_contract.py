@@ -402,6 +402,8 @@ class DriverContract:
                 expected = getattr(reference, kind.name.lower())(*arguments)
             if kind is OpKind.DELETE and actual.outcome is Outcome.NOT_FOUND:
                 actual = Result(Outcome.OK)
+            if actual.keys is None:  # a scan need not return them
+                expected = expected._replace(keys=None)
             rows = None if actual.rows is None else list(actual.rows)
             assert actual._replace(rows=rows) == expected, f"{kind.name} {arguments}"
 

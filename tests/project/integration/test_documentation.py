@@ -119,6 +119,7 @@ NOT_RUN = {
         "the same",
     "ycsbpy chaos --backend binaries --seconds 600     # with pd-server and tikv-server from PATH":
         "it needs the real programs",
+    "ycsbpy run mystore:MyStore -P workloada --threads 4": "tests/drivers/test_user_drivers.py saves and runs the file",
     "ycsbpy compare --old a1.json a2.json a3.json --new b1.json b2.json b3.json": "it needs six reports",
 }  # fmt: skip
 """Lines that are left out."""
@@ -290,9 +291,11 @@ def test_the_library_page_in_a_notebook(folder: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
-def test_the_example_of_a_driver_that_fails() -> None:
-    (text,) = (block.text for block in blocks_of(PROJECT / "docs" / "plugins.md") if block.language == "python")
-    exec(text, {})
+def test_the_examples_of_plugins() -> None:
+    texts = [block.text for block in blocks_of(PROJECT / "docs" / "plugins.md") if block.language == "python"]
+    assert texts
+    for text in texts:
+        exec(text, {})
 
 
 def test_commands_that_are_not_run_have_valid_flags() -> None:
