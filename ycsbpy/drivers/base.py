@@ -258,17 +258,14 @@ class SyncDriver(DriverBase):
     the number of clients.
     """
 
-    def open(self) -> None:
-        """Connect to the database."""
+    def open(self) -> None: ...
 
-    def close(self) -> None:
-        """Disconnect and release all resources."""
+    def close(self) -> None: ...
 
     @abstractmethod
     def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result: ...
 
     def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        """Read up to ``count`` records in key order, as in ``Driver.scan``."""
         return _NO_SCANS
 
     @abstractmethod
@@ -289,8 +286,6 @@ class SyncDriver(DriverBase):
             return read
         written = self.update(table, key, values)
         return written._replace(row=read.row)
-
-    # The batch methods are documented in ``Driver``.
 
     def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         raise NotImplementedError
@@ -317,6 +312,9 @@ def modified(reads: Sequence[Result], written: Sequence[Result]) -> list[Result]
     return [next(left)._replace(row=read.row) if read.outcome is Outcome.OK else read for read in reads]
 
 
+for _name, _method in vars(SyncDriver).items():
+    if inspect.isfunction(_method) and not _method.__doc__:
+        _method.__doc__ = getattr(Driver, _name, _method).__doc__
 DriverBase.name = _DefaultName()  # type: ignore[assignment]
 for _name in ("modifies_in_two_calls", "unwrapped"):
     setattr(DriverBase, _name, AssignablePropertyDescriptor(getattr(DriverBase, _name)))

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Self
 from ycsbpy.databases.sqlite.catalog import SqliteCatalog, quote
 from ycsbpy.databases.sqlite.pool import PROPERTIES, ConnectionPool
 from ycsbpy.drivers.base import SyncDriver
+from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.ops import Operation, Outcome, Result, Row
 
 if TYPE_CHECKING:
@@ -37,8 +38,9 @@ class SqliteDriver(SyncDriver):
 
     def __init__(self, config: Config) -> None:
         self._pool = ConnectionPool(config)
-        fields = [f"{config.text('fieldnameprefix')}{number}" for number in range(config.integer("fieldcount"))]
+        fields = field_names(config)
         self._catalog = SqliteCatalog(self._pool, fields, config.integer("fieldlength"))
+        self._positions = {name: position for position, name in enumerate(fields)}
         spellings = {"YCSB_KEY": ""} | {name.upper(): name for name in fields}
         self._field_names = lru_cache(lambda columns: [spellings.get(name.upper(), name) for name, *_ in columns])
 
@@ -110,7 +112,7 @@ class SqliteDriver(SyncDriver):
     def _select(
         self, connection: sqlite3.Connection, template: str, table: str, fields: Sequence[str] | None, *arguments: Any
     ) -> Result:
-        wanted = sorted(fields, key=lambda name: (len(name), name)) if fields else ()
+        wanted = sorted(fields, key=lambda name: self._positions.get(name, 0)) if fields else ()
         cursor = connection.execute(_statement(template, table, *wanted), arguments)
         names = self._field_names(cursor.description) if fields is None else wanted
         found = cursor.fetchall()
