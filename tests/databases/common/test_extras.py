@@ -16,7 +16,7 @@ EXTRAS = tomllib.loads((Path(__file__).parents[3] / "pyproject.toml").read_text(
 
 @pytest.mark.parametrize("server", BUILT_IN_DATABASES, ids=lambda server: server.name)
 def test_a_server_knows_its_extra(server):
-    assert list(server.pip_requirements) == EXTRAS[server.name]
+    assert list(server.pip_requirements) == {**EXTRAS, "sqlite": []}[server.name]  # sqlite3 comes with Python
 
 
 def test_all_has_each_extra_for_users():

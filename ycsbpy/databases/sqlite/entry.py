@@ -12,5 +12,4 @@ SQLITE = DatabaseRegistryEntry(
     driver="ycsbpy.databases.sqlite.driver:SqliteDriver",
     names_in_other_tools=("sqlite3",),
     unsupported_scheme_hints={"sqlite": "write sqlite -p sqlite.db=FILE"},
-    unsupported_property_hints=dict.fromkeys(("path", "file", "url"), "write sqlite.db=FILE"),
 )
