@@ -67,16 +67,26 @@ MEASUREMENT_PROPERTIES = (
         Kind.CHOICE,
         "hdrhistogram",
         "Histograms are always recorded (1 ns to 1 h, 3 digits). raw, csv and hdrhistogram+raw are the same: they "
-        "also write a line for every operation during the run.",
+        "also write a line for every operation during the run. timeseries adds the mean latency of each interval to "
+        "an exporter's output; the exporter then defaults to text.",
         _MEASUREMENT_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         choices=("hdrhistogram", "histogram", "hdrhistogram+histogram", "hdrhistogram+raw", "timeseries", "raw", "csv"),
         refused=(
             Refusal(
                 "this measurement type is not supported; use hdrhistogram",
-                ("hdrhistogram+histogram", "timeseries"),
+                ("hdrhistogram+histogram",),
             ),
         ),
+        affects_result=False,
+    ),
+    Property(
+        "timeseries.granularity",
+        Kind.INT,
+        "1000",
+        "measurementtype=timeseries: the milliseconds per interval, a multiple of 10.",
+        _MEASUREMENT_DOC_SECTION,
+        _TOOLS_JAVA_YCSB,
         affects_result=False,
     ),
     _path_property(

@@ -764,7 +764,6 @@ _IGNORED_PROPERTIES = (
         "measurement.histogram.verbose", "--json FILE keeps the histograms", _TOOLS_JAVA_YCSB, "false", Kind.BOOL
     ),
     _define_ignored_property("measurement.trackjvm", "there is no JVM", _TOOLS_JAVA_YCSB, "false", Kind.BOOL),
-    _define_ignored_property("timeseries.granularity", "see status.interval", _TOOLS_JAVA_YCSB, "1000", Kind.INT),
     _define_ignored_property(
         "reportlatencyforeacherror",
         "the latencies of failed operations are always recorded separately",
