@@ -173,7 +173,7 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
         return []
     statements, location = calls[error.kind].statements, _source_location(error.example)
     failed = {text: counts for text, counts in statements.items() if counts.failed and text != OTHER_STATEMENTS}
-    at_location = [text for text, counts in failed.items() if location in counts.places]
+    at_location = [text for text, counts in failed.items() if {location, f"./{location}"} & set(counts.places)]
     return sorted(at_location or failed, key=lambda text: -failed[text].failed)
 
 

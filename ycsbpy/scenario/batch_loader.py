@@ -100,6 +100,8 @@ class BatchLoader:
     progress is saved, to keep them unique across functions."""
     committed_batch_log: CommittedBatchLog | None
     before_batch: Callable[[], Awaitable[None]]
+    check_prerequisites: Callable[[], Awaitable[None] | None] = lambda: None
+    """Returns a check that must pass before a transaction begins or commits, if one is due."""
     _retry_state_by_batch: dict[int, _BatchRetryState] = field(default_factory=dict)
     _txns_since_conflict: int = 0
     max_transaction_records: int = field(init=False)
@@ -124,6 +126,8 @@ class BatchLoader:
 
         async def in_transactions(db: Db, draw: Draw) -> None:
             await self.before_batch()
+            if check := self.check_prerequisites():
+                await db._measure_db_request(check)
             attempts = self._retry_state_by_batch.setdefault(draw.number, _BatchRetryState(draw.number))
             retries, attempts.attempt_count = attempts.attempt_count, attempts.attempt_count + 1
             batch, log, max_records = (
@@ -201,6 +205,8 @@ class BatchLoader:
         """Send the buffered inserts, and log in the same transaction which records they cover, so that a resumed load
         can skip those records."""
         await transaction.flush_inserts()
+        if check := self.check_prerequisites():
+            await check
         if (
             self.committed_batch_log is not None
             and not (await transaction.sql(*self.committed_batch_log.sql_to_mark_batch_done(records))).changed
