@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 import threading
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, ClassVar, Self
 
 import pytest
@@ -17,7 +18,7 @@ from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.errors import RunError
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
-from ycsbpy.runner import threads
+from ycsbpy.runner import python_delays, threads
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -348,3 +349,19 @@ def test_a_successful_operation_takes_no_lock(monkeypatch):
     monkeypatch.setattr(threads, "_ClientThreadCoordinator", Coordinator)
     assert go(PhasePlan(Phase.RUN, 1000, clients=4), lambda _: OK, Numbered()).accounting.ok == 1000
     assert sum(locks) == 4  # when each thread ends
+
+
+@pytest.mark.parametrize(("cpu_in_turns", "warns"), [(0.95, True), (0.2, False)])
+def test_busy_turns_show_that_python_is_the_limit_without_a_full_core(cpu_in_turns, warns, monkeypatch):
+    def sleep(_seconds):
+        watch.on_yield(cpu_in_turns)
+        if watch._samples == 20:
+            watch.__exit__()
+
+    monkeypatch.setattr(python_delays, "time", SimpleNamespace(sleep=sleep, monotonic_ns=lambda: 0))
+    monkeypatch.setattr(python_delays, "_read_wall_cpu_and_queue_ns", lambda: (4 * NS_PER_SECOND, NS_PER_SECOND, 0))
+    monkeypatch.setattr(Blocking, "has_server", True)
+    watch = python_delays.GilContentionWatch(Blocking(lambda _: OK))
+    watch._sample_gil_waits()
+    watch.on_thread_exit()
+    assert (watch.detect_client_bottleneck(0, "") is not None) == warns

@@ -148,6 +148,7 @@ class GilContentionWatch:
         self._began_ns = time.monotonic_ns()
         self._exit_times: list[tuple[int, int, int]] = []
         self._samples = self._gil_waits = 0
+        self._has_busy_client_yielded = False
         self._stopped = threading.Event()
 
     def __enter__(self) -> None:
@@ -156,6 +157,10 @@ class GilContentionWatch:
 
     def __exit__(self, *_: object) -> None:
         self._stopped.set()
+
+    def on_yield(self, cpu_utilization: float) -> None:
+        """Record that a client has given up the GIL after a full turn, which spares the sampling thread a wait."""
+        self._has_busy_client_yielded |= cpu_utilization >= _SATURATED_CPU_UTILIZATION
 
     def on_thread_exit(self) -> None:
         """Record the calling thread's CPU time. Each client thread calls this before it exits."""
@@ -180,8 +185,9 @@ class GilContentionWatch:
             time.sleep(_SAMPLE_INTERVAL_S)
             late_ns = time.monotonic_ns() - due_ns
             self._samples += 1
-            if late_ns - (_read_wall_cpu_and_queue_ns()[2] - waited_before) > _MIN_GIL_WAIT_NS:
-                self._gil_waits += 1
+            late_ns -= _read_wall_cpu_and_queue_ns()[2] - waited_before
+            self._gil_waits += late_ns > _MIN_GIL_WAIT_NS or self._has_busy_client_yielded
+            self._has_busy_client_yielded = False
 
 
 class SlowOpGenerationDetector:

@@ -166,7 +166,8 @@ class _BlockingBenchmarkClient:
         methods = with_custom_operation_handlers(methods, phase.driver, workload, phase_kind)
         if phase.retries is not None:
             methods = phase.retries.add_retries_to_blocking_handlers(methods)
-        is_alone, intended, turn_began = phase.plan.active_client_count == 1, 0, 0
+        is_alone = phase.plan.active_client_count == 1
+        intended = turn_began = cpu_before_turn = 0
         while shared.first_error is None:
             if slot is None:
                 if (number := dispenser.next_operation_number()) is None:
@@ -192,9 +193,10 @@ class _BlockingBenchmarkClient:
             in_flight.append((operation, intended, start))
             self._record_result(shared, operation, self._call_driver(methods, operation), intended, start)
             if shared.last_to_finish is not self:
-                shared.last_to_finish, turn_began = self, self.ended_ns
+                shared.last_to_finish, turn_began, cpu_before_turn = self, self.ended_ns, time.thread_time_ns()
             elif not is_alone and start - turn_began > _MAX_TURN_NS:
                 shared.last_to_finish = None
+                shared.delays.on_yield((time.thread_time_ns() - cpu_before_turn) / (self.ended_ns - turn_began))
                 time.sleep(_YIELD_S)
 
     def _sleep_until(self, shared: _ClientThreadCoordinator, deadline_ns: int) -> None:
