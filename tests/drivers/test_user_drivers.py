@@ -74,6 +74,15 @@ def test_a_sweep_varies_its_own_property(file):
     result = CliRunner().invoke(app, f"sweep {NAME} -P workloada --vary my.size=2,3 --repeat 1 --out out")
     assert result.exit_code == 0, result.output
     assert sys.modules["mystore"].MyStore.seen >= {2, 3}
+    assert "my.size" in CliRunner().invoke(app, f"properties {NAME}").stdout
+
+
+def test_a_module_in_a_folder_is_not_taken_for_a_trace(file):
+    Path("my_drivers").mkdir()
+    file.rename("my_drivers/mystore.py")
+    Path("trace.jsonl").write_text('{"kind": "read", "key": "a"}\n')
+    result = CliRunner().invoke(app, f"replay trace.jsonl my_drivers.{NAME}")
+    assert result.exit_code == 0, result.output
 
 
 def test_a_property_file_names_only_installed_modules(file, monkeypatch):

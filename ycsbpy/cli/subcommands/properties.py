@@ -43,8 +43,8 @@ def properties(name: str | None, search: str | None, as_json: bool) -> None:
     """
     if name and search:
         raise UsageError("properties: use either a name or --search, not both")
-    driver_entries = _driver_properties(name.partition(".")[0]) if name and find_property(name) is None else {}
-    if name and (not driver_entries or "." in name):
+    driver_entries = _driver_properties(name) if name and find_property(name) is None else {}
+    if name and (not driver_entries or "." in name.rpartition(":")[2]):
         entry = find_property(name) or driver_entries.get(name)
         if entry is None:
             known = [*driver_entries, *(entry.name for entry in PROPERTIES)]
@@ -70,9 +70,12 @@ def properties(name: str | None, search: str | None, as_json: bool) -> None:
 
 def _driver_properties(name: str) -> dict[str, Property]:
     from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class, driver_names
+    from ycsbpy.drivers.user_drivers import is_class_name
 
-    if name == DATABASE_TIKV or name not in driver_names():
-        return {}
+    if not is_class_name(name):
+        name = name.partition(".")[0]
+        if name == DATABASE_TIKV or name not in driver_names():
+            return {}
     return {entry.name: entry for entry in driver_class(name).properties}
 
 

@@ -20,6 +20,7 @@ from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
+from ycsbpy.drivers.user_drivers import is_class_name
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
@@ -116,7 +117,7 @@ def _with_trace_file_arguments(command: Callable[..., None]) -> Callable[..., No
 def _is_trace_file(arg: str) -> bool:
     if arg in driver_names() or is_scenario_script(arg) or is_url(arg):
         return False
-    looks_like_file = ("." in arg or "/" in arg) and "=" not in arg
+    looks_like_file = ("." in arg or "/" in arg) and "=" not in arg and not is_class_name(arg)
     return arg == "-" or looks_like_file or os.path.isfile(arg)  # noqa: PTH113  it raises nothing
 
 
