@@ -209,6 +209,35 @@ def test_a_late_tick_gets_no_short_window_of_its_own():
     assert [(window.seconds, window.get().count) for window in live.windows] == [(1, 2), (1, 3)]
 
 
+@pytest.mark.parametrize("looks_at_the_end", [True, False])
+def test_a_stalled_link_moves_no_operation_into_another_second(looks_at_the_end):
+    members, live, _ = two_workers()
+    for member in members:  # all reports of the second worker arrive after those of the first
+        for second in range(1, 8):
+            live.add_worker_measurements(member, tick(second * SECOND, READ=[1] * second))
+            if looks_at_the_end or member is members[0]:
+                look(live)
+    live.publish_final_window()
+    assert [(window.seconds, window.get().count) for window in live.windows] == [(1, 2 * n) for n in range(1, 8)]
+
+
+def test_a_long_window_of_one_worker_is_not_filed_under_one_second():
+    members, live, _ = two_workers()
+    for member, end_s, reads in ((0, 1, 1), (0, 2, 1), (0, 3, 1), (1, 3, 3), (0, 4, 1), (1, 4, 1)):
+        live.add_worker_measurements(members[member], tick(end_s * SECOND, READ=[1] * reads))
+        look(live)
+    assert [(window.seconds, window.glance().rate) for window in live.windows] == [(3, 2), (1, 2)]
+
+
+def test_the_seconds_that_waited_for_a_worker_are_shown_when_it_is_lost():
+    members, live, _ = two_workers()
+    for second in (1, 2, 3):
+        live.add_worker_measurements(members[0], tick(second * SECOND))
+    members[1].has_ended = True
+    look(live)
+    assert [window.get().count for window in live.windows] == [1, 1, 1]
+
+
 def test_objectives_are_judged_for_all_workers_together():
     """And end the run if they are missed for too long."""
     members, live, order = two_workers(slos=(Objective.parse("rate>=4"),), slo_abort_after_s=2)

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from dataclasses import replace
 from functools import reduce
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.merge import problem_group_key
@@ -22,17 +23,24 @@ from ycsbpy.runner.slo_monitor import SloMonitor
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.fleet.messages import ProgressUpdate
+    from ycsbpy.fleet.messages import OneSecondLatencyHistograms, ProgressUpdate
     from ycsbpy.fleet.worker_state import WorkerState
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Series
-    from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.phase_runner import RunPhaseArguments
 
 __all__ = ["CombinedProgress"]
 
 _POLL_INTERVAL_S = 0.1
+_SAME_SECOND_NS = NS_PER_SECOND // 2
+"""Workers' windows that are less than this apart belong to the same second."""
+
+
+class _WorkerWindow(NamedTuple):
+    start_ns: int
+    histograms: OneSecondLatencyHistograms
+    progress: PhaseProgress
 
 
 class CombinedProgress:
@@ -48,8 +56,8 @@ class CombinedProgress:
         self._target_rate: float | None = None
         self._reported_problems: set[str] = set()
         self._unmeasured_progress: dict[WorkerState, PhaseProgress] = {}
-        self._window, self._window_inner = LatencySeriesAccumulator(), LatencySeriesAccumulator()
-        self._store_windows: list[dict[int, StoreWindow]] = []
+        self._unpublished = {worker: deque[_WorkerWindow]() for worker in workers}
+        self._published_progress: dict[WorkerState, PhaseProgress] = {}
         self._published_until_ns = 0
         self._interval = Interval(0, 0, {}, {})
         self._window_records, self._interval_records = LoadedRecordCounter(), LoadedRecordCounter()
@@ -65,11 +73,11 @@ class CombinedProgress:
         if tick.histograms is None:
             self._add_warmup_or_preload_progress(worker, tick.progress)
             return
+        start_ns = worker.metrics.last_window_end_ns or tick.histograms.worker_start_delay_ns
+        self._unpublished[worker].append(
+            _WorkerWindow(min(start_ns, tick.histograms.end_ns), tick.histograms, tick.progress)
+        )
         worker.metrics.add(tick.progress, tick.histograms)
-        self._window.add(tick.histograms.series)
-        self._window_inner.add(tick.histograms.read_modify_write_series)
-        if tick.progress.window is not None:
-            self._store_windows.append(dict(tick.progress.window.stores))
 
     def _add_warmup_or_preload_progress(self, worker: WorkerState, progress: PhaseProgress) -> None:
         """Collect a worker's progress in a warm-up or unmeasured load, and show the total once all workers have
@@ -93,8 +101,11 @@ class CombinedProgress:
             sink.on_phase_start(started_wall_ns)
 
     async def publish_metrics_each_second(self) -> None:
-        """Publish each second's measurements until cancelled. Waits up to one second for late workers."""
-        waited = 0.0
+        """Publish each second's measurements until cancelled.
+
+        A second waits for every worker's report, so that a slow link cannot move operations into a later second. A
+        worker that stays silent is declared lost, which ends the wait.
+        """
         while True:
             await asyncio.sleep(_POLL_INTERVAL_S)
             ends = [
@@ -102,29 +113,34 @@ class CombinedProgress:
                 for one in self._workers
                 if one.is_result_pending and not one.metrics.has_received_final_metrics
             ]
-            # The worker with the latest window may have ended since, so the others may be behind what was shown.
-            is_new = bool(ends) and max(ends) > self._published_until_ns + NS_PER_SECOND // 2
-            waited = waited + _POLL_INTERVAL_S if is_new else 0.0
-            if is_new and (max(ends) - min(ends) < NS_PER_SECOND // 2 or waited >= 1.0):
-                self._publish_window(max(ends))
-                waited = 0.0
+            while ends and 0 < (end_ns := self._next_window_end_ns()) < min(ends) + _SAME_SECOND_NS:
+                self._publish_window(end_ns)
 
     def publish_final_window(self) -> None:
-        """Publish the measurements of the final, partial second."""
-        if self._store_windows:
-            self._publish_window(
-                max(self._published_until_ns + 1, *(worker.metrics.last_window_end_ns for worker in self._workers))
-            )
+        """Publish the remaining measurements, up to the final, partial second."""
+        while any(self._unpublished.values()):
+            last_end_ns = max(worker.metrics.last_window_end_ns for worker in self._workers)
+            self._publish_window(self._next_window_end_ns() or max(self._published_until_ns + 1, last_end_ns))
+
+    def _next_window_end_ns(self) -> int:
+        """Return the end of the next merged window, or 0 if no worker has reported it. No worker's window is split."""
+        middle_ns = self._published_until_ns + _SAME_SECOND_NS
+        later = [one for queue in self._unpublished.values() for one in queue if one.histograms.end_ns > middle_ns]
+        ends = (one.histograms.end_ns for one in later if one.start_ns <= middle_ns)
+        return max(ends, default=min((one.histograms.end_ns for one in later), default=0))
 
     def _publish_window(self, end_ns: int) -> None:
         start_ns, self._published_until_ns = self._published_until_ns, end_ns
-        series, inner, stores = self._window.series(), self._window_inner.series(), added(self._store_windows)
-        self._window, self._window_inner, self._store_windows = (
-            LatencySeriesAccumulator(),
-            LatencySeriesAccumulator(),
-            [],
-        )
-        progress = reduce(merge_fields, filter(None, (worker.metrics.progress for worker in self._workers)))
+        whole, steps, by_store = LatencySeriesAccumulator(), LatencySeriesAccumulator(), []
+        for worker, queue in self._unpublished.items():
+            while queue and queue[0].start_ns + queue[0].histograms.end_ns <= 2 * end_ns:
+                _, histograms, progress = queue.popleft()
+                whole.add(histograms.series)
+                steps.add(histograms.read_modify_write_series)
+                by_store.append(progress.window.stores if progress.window else {})
+                self._published_progress[worker] = progress
+        series, inner, stores = whole.series(), steps.series(), added(by_store)
+        progress = reduce(merge_fields, filter(None, map(self._published_progress.get, self._workers)))
         records_by_kind = progress.counts.records_by_kind
         progress = replace(progress, records_in_window=self._window_records.count_newly_loaded_records(records_by_kind))
         self._target_rate = progress.target
