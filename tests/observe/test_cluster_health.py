@@ -265,3 +265,20 @@ def test_little_free_space_is_the_first_cause() -> None:
     with_20_gib = {store.id: replace(store, score=6e9 + store.score) for store in seen.tikv_stores}
     assert "50 GiB" in balance(replace(seen, stores=with_20_gib)).hints[0]
     assert not balance(seen).hints
+
+
+@pytest.mark.parametrize(
+    ("leaders", "schedule", "reason"),
+    [
+        (10, {}, "up to 10"),
+        (11, {}, "would even that out"),
+        (11, {"tolerant-size-ratio": 8}, "up to 16"),
+        (11, {"leader-schedule-limit": 0}, "is off"),
+        (11, {"leader-schedule-policy": "size"}, "by size"),
+    ],
+)
+def test_a_balanced_cluster_says_why_its_leaders_are_uneven(leaders, schedule, reason):
+    schedulers = ("balance-region-scheduler", "balance-leader-scheduler")
+    verdict = balance(snapshot("1,2,3", *[GOOD] * leaders, schedulers=schedulers, schedule=schedule))
+    assert verdict.good
+    assert [reason in warning for warning in verdict.warnings] == [True]

@@ -33,6 +33,7 @@ from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_FSYNC_THRESH
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
 from ycsbpy.measure.stalls import has_outage
+from ycsbpy.observe.health import ACCEPTED_LEADER_DIFFERENCE
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.contention import count_conflict_failures, count_conflicts, time_lost_to_conflicts
 from ycsbpy.runner.run_problems import advice_for_cpu_bound_client, is_client_bound
@@ -282,6 +283,11 @@ def detect_uneven_load(run: PhaseMetrics) -> Finding | None:
     if hottest < share / 2 and leaders.get(store, 0) > max(1, 1.5 * fmean(leaders.values() or [0]) + 0.5):
         evidence = f"{gets}, and leads {leaders[store]:,} of {sum(leaders.values()):,} Regions"
         advice = "Check PD's leader schedulers and weights (ycsbpy verify balance)"
+        if leaders[store] - min(leaders.values()) <= ACCEPTED_LEADER_DIFFERENCE:
+            advice = (
+                f"PD accepts a difference of up to {ACCEPTED_LEADER_DIFFERENCE} leaders by default, so use more "
+                "Regions (load --pre-split)"
+            )
         return Finding("uneven_leaders", "Uneven leaders", evidence, advice, ns, (store,))
     evidence = f"{gets}; Region {region} alone gets {hottest:.0%}" if region else gets
     advice = "Split and scatter the table (load --pre-split), and avoid ascending keys"

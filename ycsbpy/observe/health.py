@@ -39,6 +39,9 @@ LARGE_CLUSTER_MIN_REGIONS = 100
 MIN_REGIONS_TO_BALANCE = 5
 """An empty store counts as an imbalance only if another store has at least this many Regions. With fewer, PD does not
 move any."""
+ACCEPTED_LEADER_DIFFERENCE = 10
+"""By default, PD moves a leader only between stores whose leader counts differ by more than this."""
+_NOTABLE_SPREAD = 0.25
 MAX_IDS_PER_MESSAGE = 5
 SCHEDULING_HALTED_MESSAGE = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
@@ -383,9 +386,35 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
         )
     low_space = tuple(_low_space_hints(snapshot, stores))
     if not findings:
-        return Verdict((), (), warnings + low_space, spreads)
+        return Verdict((), (), (*warnings, *low_space, *_explain_accepted_differences(snapshot, spreads)), spreads)
     hints = tuple(dict.fromkeys([*base.hints, *low_space, *_imbalance_hints(snapshot, stores, tolerance)]))
     return Verdict(tuple(findings), hints, warnings, spreads)
+
+
+def _explain_accepted_differences(snapshot: Snapshot, spreads: Mapping[str, Spread]) -> Iterator[str]:
+    """Say why PD is idle although the stores' counts differ by much."""
+    leaders, regions = (
+        spread.largest - spread.smallest if spread.share > _NOTABLE_SPREAD else 0
+        for spread in (spreads["leaders"], spreads["regions"])
+    )
+    ratio = float(snapshot.schedule.get("tolerant-size-ratio", 0))
+    accepted = 2 * int(ratio) if ratio else ACCEPTED_LEADER_DIFFERENCE
+    if leaders > 1:
+        reason = "PD would even that out, unless weights, placement rules, an eviction or hot Regions prevent it"
+        if "balance-leader-scheduler" not in snapshot.schedulers or not snapshot.schedule.get(
+            "leader-schedule-limit", 1
+        ):
+            reason = "PD's balancing of leaders is off (balance-leader-scheduler, leader-schedule-limit)"
+        elif snapshot.schedule.get("leader-schedule-policy") == "size":
+            reason = "PD balances leaders by size, not by count (leader-schedule-policy)"
+        elif leaders <= accepted:
+            reason = f"PD accepts a difference of up to {accepted} (tolerant-size-ratio)"
+        yield f"the stores differ by {leaders:g} leaders; {reason}"
+    if regions > 1 and spreads["regions"].smallest:
+        yield (
+            f"the stores differ by {regions:g} Regions; PD evens out scores, not counts, accepts a difference of at "
+            "least two average Regions, and leaves hot Regions alone"
+        )
 
 
 def _reason_for_empty_stores(snapshot: Snapshot) -> str:
