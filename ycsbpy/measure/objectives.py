@@ -7,15 +7,17 @@ with a target rate, latency is measured from each operation's scheduled start.
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, replace
+from contextlib import suppress
+from dataclasses import astuple, dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from ycsbpy.config.values import format_value, printable
+from ycsbpy.config.values import format_value, parse_duration, printable
 from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
+from ycsbpy.measure.impacts import PERIOD_NAMES
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import denotes_successful_operations, operation_name_of
 from ycsbpy.ops import KIND_NAMES, TOTAL
-from ycsbpy.wording import format_latency
+from ycsbpy.wording import format_latency, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -26,6 +28,7 @@ __all__ = [
     "LatencyHistogram",
     "Objective",
     "OperationLatencies",
+    "PeriodObjective",
     "SloMetricsSource",
     "SloMissCount",
     "TimeSpanMetrics",
@@ -39,6 +42,11 @@ _SLO_PATTERN = re.compile(
     r"(?:(?P<kind>[^\W\d][\w-]*)\.)?(?P<figure>[pP](?P<rank>[0-9]+(?:\.[0-9]+)?)|[A-Za-z]+)"
     r"\s*(?P<sign><=|>=|<|>|≤|≥)\s*(?P<value>[0-9]+(?:\.[0-9]+)?|\.[0-9]+)\s*(?P<unit>[^\s0-9.]*)"
 )
+_PERIOD_SLO_PATTERN = re.compile(
+    rf"({'|'.join(PERIOD_NAMES)})\.((?:time|rate)\b.*|(?!p[0-9.]+\s*[<≤])[\w-]+\..*)", re.IGNORECASE
+)
+"""Matches the SLOs that surely name a period. In ``during.p99``, the first word could also be a user's operation."""
+_TIME_SLO_PATTERN = re.compile(r"time\s*(<=|<|≤)\s*(.*[a-z])", re.IGNORECASE)
 _NS_PER_UNIT = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
 _TIME_UNITS_LARGEST_FIRST = (("s", 10**9), ("ms", 10**6), ("us", 10**3), ("ns", 1))
 _METRIC_ALIASES = {"mean": "mean", "avg": "mean", "median": "p50", "max": "max", "errors": "errors", "rate": "rate"}
@@ -132,6 +140,8 @@ class Objective:
     def parse(cls, text: str) -> Objective:
         """Parse an SLO. Raises ``ValueError`` with a message that shows the correct syntax."""
         written = printable(text.strip(), 60)
+        if for_period := _PERIOD_SLO_PATTERN.fullmatch(text.strip()):
+            return _parse_period_slo(for_period[1].lower(), for_period[2])
         match = _SLO_PATTERN.fullmatch(text.strip())
         figure = match["figure"].lower() if match else ""
         if match is None or not (match["rank"] or figure in _METRIC_ALIASES):
@@ -208,6 +218,9 @@ class Objective:
             if self.figure != "rate":
                 missing = f"no {'operation' if self.kind == TOTAL else self.kind} succeeded"
             return Verdict(self, None, met=False, text=f"{self} cannot be judged, because {missing}")
+        return self._judge_value(value)
+
+    def _judge_value(self, value: float) -> Verdict:
         met = value > self.limit if self.figure == "rate" else value < self.limit
         met = met or (self.inclusive and value == self.limit)
         return Verdict(self, value, met=met, text=self._format_verdict(value, met=met))
@@ -257,14 +270,7 @@ class Objective:
     def _format_verdict(self, value: float, *, met: bool) -> str:
         """Format the verdict, as in ``READ.p99 was 7.1 ms, 42% above the limit of 5ms``."""
         limit = f"the limit of {self._format_limit()}"
-        if self.figure == "errors":
-            text = f"{self.name} were {self._format_percent(value)}"
-        elif self.of_target:
-            text = f"throughput was {self._format_percent(value)} of the target"
-        elif self.figure == "rate":
-            text = f"throughput was {value:,.0f} ops/s"
-        else:
-            text = f"{self.name} was {format_latency(value)}"
+        text = self._describe_value(value)
         if met:
             return f"{text}, {'above' if self.figure == 'rate' else 'within'} {limit}"
         if not self.limit or self.figure == "errors" or self.of_target:
@@ -275,10 +281,71 @@ class Objective:
         percent = max(0.1, 100 * abs(ratio - 1))
         return f"{text}, {percent:.{0 if percent >= 10 else 1}f}% {'below' if ratio < 1 else 'above'} {limit}"
 
+    def _describe_value(self, value: float) -> str:
+        if self.figure == "errors":
+            return f"{self.name} were {self._format_percent(value)}"
+        if self.of_target:
+            return f"throughput was {self._format_percent(value)} of the target"
+        if self.figure == "rate":
+            return f"throughput was {value:,.0f} ops/s"
+        return f"{self.name} was {format_latency(value)}"
+
     def _format_percent(self, value: float) -> str:
         """Format a percentage with three digits, or with more if it would otherwise look equal to the limit."""
         texts = (f"{value:.{digits}g}" for digits in range(3, 17))
         return f"{next(text for text in texts if value == self.limit or float(text) != self.limit)}%"
+
+
+@dataclass(frozen=True)
+class PeriodObjective(Objective):
+    """An SLO on the ``period`` before, during or after each command of ``--during``, such as ``during.p99 < 20ms``.
+
+    Its ``figure`` can also be ``time``, the period's length. A rate in percent refers to the rate before the command.
+    """
+
+    period: str = "during"
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return PeriodObjective, astuple(self)
+
+    @classmethod
+    def from_parsed(cls, slo: Objective) -> Objective:
+        """Read an SLO such as ``during.p99`` as one on a period, not on an operation. Others stay as they are."""
+        if isinstance(slo, cls) or slo.kind.lower() not in PERIOD_NAMES:
+            return slo
+        return cls(slo.figure, slo.limit, TOTAL, slo.inclusive, period=slo.kind.lower())
+
+    @property
+    def name(self) -> str:
+        return f"{self.period}.{super().name}"
+
+    def judge_value(self, value: float) -> Verdict:
+        """Evaluate the SLO against a value in the unit of its limit."""
+        return self._judge_value(value)
+
+    def _format_limit(self) -> str:
+        for unit, size in (("h", 3600e9), ("m", 60e9)) if self.figure == "time" else ():
+            if not self.limit % size:
+                return f"{self.limit / size:.0f}{unit}"
+        return super()._format_limit()
+
+    def _describe_value(self, value: float) -> str:
+        if self.figure == "rate":
+            rate = f"{self._format_percent(value)} of the rate before" if self.of_target else f"{value:,.0f} ops/s"
+            return f"{self.name} was {rate}" + " in its worst 10 s" * (self.period == "during")
+        if self.figure == "time":
+            return f"{self.name} was {format_seconds(value / 1e9)}"
+        return super()._describe_value(value)
+
+
+def _parse_period_slo(period: str, text: str) -> PeriodObjective:
+    if period == "during" and (time := _TIME_SLO_PATTERN.fullmatch(text)):
+        return PeriodObjective("time", round(parse_duration(time[2]) * 1e9), inclusive=time[1] != "<")
+    with suppress(ValueError):
+        if type(slo := Objective.parse(text)) is Objective:
+            return PeriodObjective(slo.figure, slo.limit, slo.kind, slo.inclusive, slo.of_target, period)
+    examples = "during.READ.p99<20ms, during.time<2h or after.rate>=95%"
+    raise ValueError(f'"{period}.{printable(text, 60)}" is not an SLO; write for example {examples}')
 
 
 @dataclass(frozen=True, slots=True)
@@ -308,7 +375,8 @@ def parse_slos(config: Config) -> tuple[Objective, ...]:
             slos.append(Objective.parse(text))
         except ValueError as error:
             raise config.error("slo", str(error)) from None
-        if slos[-1].of_target and not (config.number("target") or config.items("stages")):
+        needs_target = slos[-1].of_target and not isinstance(slos[-1], PeriodObjective)
+        if needs_target and not (config.number("target") or config.items("stages")):
             raise config.error(
                 "slo", f"{text}: there is no target rate; set --target, or write for example rate>=20000"
             )
@@ -322,9 +390,8 @@ def resolve_slo_operations(slos: Sequence[Objective], names: Sequence[str] | Non
     """
     if names is None:
         return tuple(slos)
-    resolved = tuple(
-        replace(objective, kind=_match_ignoring_case(objective.kind, (TOTAL, *names))) for objective in slos
-    )
+    matched = (replace(objective, kind=_match_ignoring_case(objective.kind, (TOTAL, *names))) for objective in slos)
+    resolved = tuple(one if one.kind in names else PeriodObjective.from_parsed(one) for one in matched)
     for objective in resolved:
         if objective.kind not in (TOTAL, *names):
             hint = did_you_mean(objective.kind, names) or f"; it has {', '.join(names) or 'none'}"

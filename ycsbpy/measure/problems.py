@@ -55,6 +55,8 @@ class ProblemKind(StrEnum):
     # the course of a run
     INCOMPLETE = "incomplete", "The run was killed, and ycsbpy report has recovered a part of it."
     STOPPED = "stopped", "The run missed an SLO for the time of --slo-abort."
+    COMMAND_FAILED = "command_failed", "A command of --during has failed."
+    NOT_SETTLED = "not_settled", "The run ended before the commands of --during and their effects were over."
     WRITE_CONFLICTS = "write_conflicts", "Transactions had conflicts, which are allowed when run as go-ycsb."
     EQUAL_VALUES = "equal_values", "Updates write unchanged values, and the database skips such writes."
     SLOWER_UPDATES = "slower_updates", "After a miss, updates in Redis first checked that their record exists."

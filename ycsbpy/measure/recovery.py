@@ -116,7 +116,7 @@ def measure_recovery(
     timed = [event for event in timed if event[0] <= windows[-1].end_ns]
     lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and at_ns >= 0]
     index = get_time_series_cache(windows)
-    faults = lost[:1] if conflicts else [*lost[:1], *islice(compress(index.starts_ns, index.has_failures), 1)]
+    faults = lost[:1] if conflicts else [*lost[:1], *islice(compress(index.starts_ns, index.failures), 1)]
     if not faults:
         return None
     fault_ns = _start_of_fault(windows, index, min(faults))

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
 
-__all__ = ["has_outage", "stall_warning", "total_stall_ns"]
+__all__ = ["find_stalls", "has_outage", "stall_warning", "total_stall_ns"]
 
 
 _MIN_STALL_NS = 0.9 * NS_PER_SECOND
@@ -66,7 +66,7 @@ class _Stall(NamedTuple):
 
 def stall_warning(summary: Summary) -> Problem | None:
     """Return a warning about the phase's stalls, with their times and the server's state; ``None`` without stalls."""
-    stalls = _find_stalls(summary)
+    stalls = find_stalls(summary)
     if not stalls:
         return None
     states = {_infer_server_liveness(summary, stall) for stall in stalls} - {_ServerLiveness.UNKNOWN}
@@ -158,7 +158,7 @@ def has_outage(summary: Summary) -> bool:
 
 
 def total_stall_ns(summary: Summary) -> int:
-    return sum(stall.duration_ns for stall in _find_stalls(summary))
+    return sum(stall.duration_ns for stall in find_stalls(summary))
 
 
 def _format_seconds(ns: int) -> str:
@@ -166,7 +166,8 @@ def _format_seconds(ns: int) -> str:
     return f"{whole} s" if whole < 60 else format_seconds(whole)
 
 
-def _find_stalls(summary: Summary) -> list[_Stall]:
+def find_stalls(summary: Summary) -> list[_Stall]:
+    """Return the periods in which operations waited and none got a response."""
     min_wait_ns = 0.0 if any(error.error in _NO_RESPONSE_ERRORS for error in summary.errors) else _MIN_STALL_NS
     waiting = {name: part.service for name, part in summary.series.items() if name != TOTAL}
     waiting = {name: service for name, service in waiting.items() if service.max_ns >= min_wait_ns}

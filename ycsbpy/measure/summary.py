@@ -23,11 +23,13 @@ from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are re
 from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator, Series, merge_errors
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
+from ycsbpy.measure.impacts import Impact, period_rows
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.overview import Glance, downsample_max
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.series_names import denotes_successful_operations
+from ycsbpy.measure.server_info import RegionCounts  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.sql_throughput import count_queries
 from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage
@@ -290,6 +292,10 @@ class Summary(_WithReport):
     """The name of the scenario, if it ran on an SQL server. Reports before version 0.7.0 have none."""
     tpmc_operation: str = ""
     """The name of the operation counted for TPC-C's tpmC metric, such as ``new_order``; empty if there is none."""
+    impacts: tuple[Impact, ...] = ()
+    """The cost of each command of ``during``. In other runs, that of each outage and each change of TiKV's stores."""
+    region_counts: tuple[RegionCounts, ...] = field(default=(), repr=False)
+    """The replicas and leaders of each TiKV store over time, if ``impacts`` has a change of the cluster."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -478,11 +484,14 @@ class Summary(_WithReport):
         p99_over_time = self._p99_time_series_ns(sorted(self.by_kind), service=service)
         return [replace(glance, p99_over_time_ns=p99_over_time[glance.name]) for glance in glances]
 
-    def to_pandas(self, *, over_time: bool = False) -> Any:
+    def to_pandas(self, *, over_time: bool = False, periods: bool = False) -> Any:
         """Return the metrics as a ``pandas.DataFrame``, with a row per operation type and outcome.
 
-        With ``over_time``, these rows are given for each second of the run.
+        With ``over_time``, these rows are given for each second of the run. With ``periods``, there is instead a row
+        for each period of each of the ``impacts``.
         """
+        if periods:
+            return notebook.to_data_frame(period_rows(self.impacts), None)
         return notebook.to_data_frame(
             self._time_series_rows() if over_time else self._build_operation_stats_rows(),
             None if over_time else "operation",

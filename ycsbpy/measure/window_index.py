@@ -7,9 +7,11 @@ during the run to avoid such reads.
 from __future__ import annotations
 
 from array import array
+from bisect import bisect_right
 from itertools import repeat
 from typing import TYPE_CHECKING
 
+from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.windows import WindowLog, added
 
@@ -40,13 +42,15 @@ class TimeSeriesCache:
 
     def __init__(self) -> None:
         self.starts_ns, self.ends_ns, self.successes = array("q"), array("q"), array("d")
-        self.has_responses, self.has_failures = bytearray(), bytearray()
+        self.has_responses, self.failures, self.max_latencies_ns = bytearray(), array("d"), array("d")
+        self.mean_waits_ns = array("d")
+        """How long the operations of each window waited for a free client, which shows an open loop's backlog."""
         self.failed = self.unknown = 0
         self.stores: dict[int, StoreWindow] = {}
         self._p99_ns: dict[tuple[str, bool], array[int]] = {}
 
     def add(self, window: Window) -> None:
-        successes = 0
+        successes, failures_before, parts = 0, self.failed + self.unknown, window.series.values()
         for name, part in window.series.items():
             if name.endswith("-FAILED"):
                 self.failed += part.count
@@ -61,8 +65,32 @@ class TimeSeriesCache:
         self.ends_ns.append(window.end_ns)
         self.successes.append(successes)
         self.has_responses.append(has_non_error_responses(window))
-        self.has_failures.append(any(name.endswith(FAILED_SERIES_SUFFIXES) for name in window.series))
+        self.failures.append(self.failed + self.unknown - failures_before)
+        self.max_latencies_ns.append(max((part.latencies().max_ns for part in parts), default=0))
+        waited_ns = sum(part.latencies().sum_ns - part.service.sum_ns for part in parts)
+        self.mean_waits_ns.append(waited_ns / max(1, sum(part.latencies().total for part in parts)))
         self.stores = added((self.stores, window.stores))
+
+    @property
+    def whole_window_count(self) -> int:
+        """The number of windows, without a last one that is too short for a reliable rate."""
+        return len(self.ends_ns) - (self.ends_ns[-1] - self.starts_ns[-1] < min(self.ends_ns[0], NS_PER_SECOND) * 0.9)
+
+    def window_at(self, second: float) -> int:
+        """Return the number of the window that contains a time since the phase began, or of the nearest one."""
+        return min(len(self.ends_ns) - 1, bisect_right(self.ends_ns, second * NS_PER_SECOND))
+
+    def seconds(self, windows: range) -> float:
+        """Return the length of consecutive windows."""
+        return (self.ends_ns[windows[-1]] - self.starts_ns[windows[0]]) / NS_PER_SECOND if windows else 0.0
+
+    def rate(self, window: int) -> float:
+        """Return the successful operations per second in one window."""
+        return self.successes[window] * NS_PER_SECOND / max(1, self.ends_ns[window] - self.starts_ns[window])
+
+    def mean_rate(self, windows: range) -> float:
+        """Return the successful operations per second in consecutive windows."""
+        return sum(self.successes[windows.start : windows.stop]) / (self.seconds(windows) or 1)
 
     def p99_ns(self, name: str, *, service: bool) -> list[int | None]:
         """Return the p99 of the operation ``name`` in each time window; ``None`` where it has no latencies."""

@@ -23,6 +23,7 @@ from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_RESTORED_TEXT, measure_recovery
 from ycsbpy.measure.script_errors import select_user_script_errors
+from ycsbpy.measure.stalls import find_stalls
 from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.wording import format_count
 
@@ -45,7 +46,7 @@ _RECENT_EVENT_COUNT = 3
 
 
 def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
-    """Add recovery statistics to a phase's summary if a store stopped responding or operations failed.
+    """Add to a phase's summary what its outages and changes of stores have cost, and its first recovery.
 
     Transaction conflicts and exceptions in a scenario's code do not count as failures here.
     """
@@ -61,10 +62,15 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
         )
     )
     bad = summary.accounting.failed + summary.accounting.unknown - harmless
-    if not bad and not any(event.kind == "lost" for event in events):
+    has_fault = bad or any(event.kind == "lost" for event in events)
+    if not (has_fault or summary.impacts or find_stalls(summary)):
         return summary  # without reading all windows
-    has_steps = summary.phase == "load" and len(summary.by_kind) > 1  # each has a rate of its own
-    is_steady = not summary.targets and not has_steps
+    from ycsbpy.measure.period_metrics import has_one_rate
+    from ycsbpy.observe.outages import with_impacts
+
+    summary, is_steady = with_impacts(summary, events, has_conflicts=harmless > 0), has_one_rate(summary)
+    if not has_fault:
+        return summary
     recovery = measure_recovery(summary.windows, summary.started_wall_ns, events, harmless, is_steady=is_steady)
     return replace(summary, recovery=recovery)
 

@@ -9,6 +9,7 @@ from ycsbpy.measure.overview import downsample_max, format_headline_metrics, res
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.stages import build_rate_stage_table
+from ycsbpy.report.page.impact_section import render_impacts
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
@@ -39,6 +40,7 @@ def html(summary: Summary) -> str:
         f'<div style="margin:4px 0">{"&emsp;".join(metrics)}</div>',
         _render_html_table(rows, numeric_columns=range(1, 1 + len(columns))),
         _render_html_table(stages, numeric_columns=range(1, len(stages[0]))) if stages else "",
+        render_impacts(summary),
         _render_html_table(pairs),
     ])  # fmt: skip
 

@@ -15,7 +15,7 @@ from ycsbpy.measure.dataclass_json import (
     to_json_value,
 )
 from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_base64
-from ycsbpy.measure.objectives import Objective, Verdict
+from ycsbpy.measure.objectives import Objective, PeriodObjective, Verdict
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
 from ycsbpy.measure.window_stats import WindowStats
@@ -49,7 +49,7 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
         summary,
         series={name: _latency_histograms_to_json(series) for name, series in summary.series.items()},
         inner={name: _latency_histograms_to_json(series) for name, series in summary.inner.items()},
-        objectives=[dataclass_to_json(verdict, objective=str(verdict.objective)) for verdict in summary.objectives],
+        objectives=list(map(_slo_verdict_to_json, summary.objectives)),
         client_load=None if load is None else dataclass_to_json(load, is_limit=load.is_limit),
         windows=to_json_value(summary.windows) if windows else [],
         throughput=summary.throughput,
@@ -86,6 +86,7 @@ def validate_summary(summary: Summary) -> None:
         "batch": summary.batch > 0,
         "target": not summary.target or summary.target > 1e-18,
         "accounting": min(astuple(summary.accounting)) >= 0,
+        "impacts": all(one.replicas.keys() == one.leaders.keys() for one in summary.impacts),
         "series": TOTAL in summary.series or not summary.accounting.ok,
     }
     for name, is_possible in possible.items():
@@ -93,10 +94,16 @@ def validate_summary(summary: Summary) -> None:
             raise InvalidFieldError("has an impossible value", name)
 
 
+def _slo_verdict_to_json(verdict: Verdict) -> dict[str, Any]:
+    period = {"period": verdict.objective.period} if isinstance(verdict.objective, PeriodObjective) else {}
+    return dataclass_to_json(verdict, objective=str(verdict.objective), **period)
+
+
 def _parse_slo_verdicts(data: object) -> tuple[Verdict, ...]:
     return tuple(
-        dataclass_from_json(Verdict, one, objective=Objective.parse(one["objective"]))
+        dataclass_from_json(Verdict, one, objective=PeriodObjective.from_parsed(slo) if "period" in one else slo)
         for one in from_json_value(list, data)
+        for slo in [Objective.parse(one["objective"])]
     )
 
 

@@ -404,8 +404,8 @@ class Chart {
       return `<line class="grid" x1="${x}" x2="${x}" y1="${bottom}" y2="${bottom + 4}"/>${text}`;
     });
     const lines = this.visible(panel).map((line) => this.drawLine(panel, line)).reverse().join(""); // the first is on top
-    const size = `x="${this.left - 3}" y="0" width="${right - this.left + 6}" height="${bottom + 3}"`;
-    const inner = `viewBox="${this.left - 3} 0 ${right - this.left + 6} ${bottom + 3}"`;
+    const size = `x="${this.left - 3}" y="0" width="${right - this.left + 6}" height="${bottom + 5}"`;
+    const inner = `viewBox="${this.left - 3} 0 ${right - this.left + 6} ${bottom + 5}"`;
     const svg = this.planes[index];
     svg.setAttribute("viewBox", `0 0 ${this.width} ${bottom + (last ? AXIS_HEIGHT : 8)}`);
     svg.firstElementChild.innerHTML =
@@ -421,6 +421,11 @@ class Chart {
     });
     const bands = (this.data.bands ?? []).map(([from, to, text]) => {
       const [left, right] = [this.xOf(from), this.xOf(to)];
+      if (this.data.x === "time") { // a period of an operation, named in the first panel
+        const name = panel === this.data.panels[0] && right - left > CHARACTER * text.length ? escaped(text) : "";
+        return `<rect class="period ${escaped(text)}" x="${left}" y="0" width="${Math.max(2, right - left)}" height="${bottom}"/>` +
+          `<text class="note" x="${(left + right) / 2}" y="${bottom - 6}" text-anchor="middle">${name}</text>`;
+      }
       const end = left - 6 - CHARACTER * text.length > this.left; // left of the band, because rates above it were too high
       return `<rect class="band" x="${left}" y="0" width="${Math.max(2, right - left)}" height="${bottom}"/>` +
         `<text class="note" x="${end ? left - 6 : right + 6}" y="${TOP + 12}" text-anchor="${end ? "end" : "start"}">${escaped(text)}</text>`;
@@ -461,7 +466,10 @@ class Chart {
       const kind = line.hollow?.[index] ? "hollow" : "dot";
       return `${interval}<circle class="${kind} ${colour}" cx="${x.toFixed(1)}" cy="${y.toFixed(1)}" r="4"/>`;
     }).join("");
-    return `${area}<path class="line ${colour}" d="${path}"/>${dots}`;
+    // Counts are often equal, so their lines are drawn side by side.
+    const count = panel.lines.length;
+    const shift = panel.stepped ? (panel.lines.indexOf(line) - (count - 1) / 2) * Math.min(1.6, 8 / count) : 0;
+    return `${area}<path class="line ${colour}" d="${path}" transform="translate(0 ${shift.toFixed(1)})"/>${dots}`;
   }
 
   // Return the SVG for a bar with its interval, and with its value if that fits.

@@ -31,6 +31,7 @@ from ycsbpy.report.page.diagnosis_sections import (
     render_tikv_settings_section,
 )
 from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
+from ycsbpy.report.page.impact_section import render_impacts
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import render_standalone_page
@@ -146,7 +147,11 @@ def render_verdict_section(document: Document, title: str) -> str:
 
 def _render_phase_section(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
-    parts = [_render_operations_table(summary.glance(), summary.glances()), render_diagnosis_section(summary)]
+    parts = [
+        _render_operations_table(summary.glance(), summary.glances()),
+        render_impacts(summary),
+        render_diagnosis_section(summary),
+    ]
     if rows := build_rate_stage_table(summary):
         parts.append(f"<h2>Stages</h2>\n{render_table(rows[0], rows[1:], css_class='operations')}")
     if chart := time_series_chart(f"time{name}", summary, events):

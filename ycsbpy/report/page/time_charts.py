@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.windows import Window, without_short_end
-from ycsbpy.report.chart import ChartLine, ChartPanel, EventMarker, ReferenceLine, render_chart
+from ycsbpy.report.chart import ChartLine, ChartPanel, EventMarker, HighlightedXRange, ReferenceLine, render_chart
 from ycsbpy.report.formatting.table_regions import get_region_counts
 
 if TYPE_CHECKING:
@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.recording import CoarseCounts
     from ycsbpy.measure.events import ClusterEvent
+    from ycsbpy.measure.impacts import Period
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["IMPORTANT_EVENT_KINDS", "time_series_chart"]
@@ -54,10 +55,21 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
         "Throughput and latency over time",
         panels,
         _event_markers(summary, events),
+        bands=[HighlightedXRange(one.start_s, one.end_s, name) for name, one in _periods_to_shade(summary)],
         begin=0,
         end=windows[-1].end_ns / NS_PER_SECOND,
         wall_s=summary.started_wall_ns / NS_PER_SECOND,
     )
+
+
+def _periods_to_shade(summary: Summary) -> Iterator[tuple[str, Period]]:
+    """Yield the periods of all operations and outages. Where steady periods overlap, only the first is shown."""
+    end_s = 0.0
+    for impact in summary.impacts:
+        for name, period in impact.periods.items():
+            if name == "during" or period.start_s >= end_s:
+                end_s = max(end_s, period.end_s)
+                yield name, period
 
 
 def _merge_consecutive_windows(windows: Sequence[Window], size: int) -> Iterator[Window]:
@@ -139,9 +151,9 @@ def _plot_latency_per_tikv_store(windows: Sequence[Window]) -> ChartPanel:
 
 def _plot_metrics_per_tikv_store(summary: Summary, windows: Sequence[Window]) -> list[ChartPanel]:
     """Return charts of each TiKV store's Region counts, CPU use and Raft log sync time, with one colour per store."""
-    if summary.diagnosis is None or summary.diagnosis.rate != summary.throughput:  # from another search step
+    if summary.diagnosis is not None and summary.diagnosis.rate != summary.throughput:  # from another search step
         return []
-    stores = summary.diagnosis.stores
+    stores = summary.diagnosis.stores if summary.diagnosis else ()
     order = [*sorted({store for window in windows for store in window.stores}), *(store.id for store in stores)]
     colours = {store: colour for colour, store in enumerate(dict.fromkeys(order))}
     cpu, syncs = [], []
@@ -154,15 +166,17 @@ def _plot_metrics_per_tikv_store(summary: Summary, windows: Sequence[Window]) ->
             points = [(point.second, point.sync_ns and point.sync_ns / 1e3) for point in store.points]
             syncs.append(ChartLine(name, points, colour, store.mean_ns("sync") / 1e3))
     dots = all(len(store.points) <= _MAX_POINTS_DRAWN_AS_DOTS for store in stores)
-    counts = get_region_counts(summary)
+    counts = summary.region_counts or get_region_counts(summary)
     held, led = [], []
     for store_id in sorted({store_id for each in counts for store_id in each.replicas}) if counts[1:] else ():
-        name, colour = f"store {store_id}", colours.get(store_id, 0)
+        name, colour = f"store {store_id}", colours.setdefault(store_id, len(colours))
         steps = [*((each.second, each) for each in counts), (max(summary.seconds, counts[-1].second), counts[-1])]
         held.append(ChartLine(name, [(at, each.replicas.get(store_id, 0)) for at, each in steps], colour))
         led.append(ChartLine(name, [(at, each.leaders.get(store_id, 0)) for at, each in steps], colour))
     return [
-        ChartPanel("Regions of the tables on each store", held, is_step_chart=True),
+        ChartPanel(
+            f"Regions{'' if summary.region_counts else ' of the tables'} on each store", held, is_step_chart=True
+        ),
         ChartPanel("Regions that each store leads", led, is_step_chart=True),
         ChartPanel("CPU of each store, in % of a core", cpu, show_point_markers=dots),
         ChartPanel("Mean sync of the Raft log", syncs, unit="us", show_point_markers=dots),

@@ -18,6 +18,7 @@ from ycsbpy.measure.overview import Glance, downsample_max, format_headline_metr
 from ycsbpy.report.chart import sparkline
 from ycsbpy.report.formatting.details import phase_details, stop_reason
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
+from ycsbpy.report.formatting.impacts import format_impacts
 from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.wording import format_seconds
 
@@ -69,6 +70,7 @@ class ResultView:
         )
         yield ""
         yield from map(Text, format_rate_stage_table(self.summary, service=self.latency_display_mode is Latency.OP))
+        yield from map(Text, format_impacts(self.summary))
         yield _details_table([*phase_details(self.summary, self.latency_display_mode), *self.notes])
         if why := format_diagnosis(self.summary):
             yield ""

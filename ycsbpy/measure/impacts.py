@@ -1,0 +1,101 @@
+"""Data types for the cost of an operation on the database, or of an outage: the periods before, during and after it."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, field
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+__all__ = ["BUCKET_WIDTH", "DEFAULT_STEADY_S", "PERIOD_NAMES", "Impact", "Period", "period_rows"]
+
+PERIOD_NAMES = ("before", "during", "after")
+DEFAULT_STEADY_S = 60.0
+BUCKET_WIDTH = 1 / 16
+"""The greatest relative width of a bucket in the histograms of single seconds."""
+
+
+@dataclass(frozen=True, slots=True)
+class Period:
+    """The throughput and latency before, during or after an operation or an outage.
+
+    - ``start_s``, ``end_s``: the seconds since the run began.
+    - ``rate``: successful operations per second.
+    - ``p50_ns``, ``p99_ns``, ``mean_ns``: their latency; 0 if none succeeded.
+    - ``errors``: the operations that failed or have an unknown outcome.
+    - ``worst_rate``, ``worst_p99_ns``: the lowest rate and the highest p99 over ten seconds.
+    - ``changes``: the relative change from the period before, by field, such as ``{"rate": -0.2}``. A change within
+      the noise is 0. A field is missing if it cannot be compared.
+    """
+
+    start_s: float
+    end_s: float
+    rate: float
+    p50_ns: int
+    p99_ns: int
+    mean_ns: int
+    errors: int
+    worst_rate: float
+    worst_p99_ns: int
+    changes: Mapping[str, float] = field(default_factory=dict)
+
+    @property
+    def seconds(self) -> float:
+        """The length of the period."""
+        return self.end_s - self.start_s
+
+
+@dataclass(frozen=True, slots=True)
+class Impact:
+    """What one operation on the database, or one outage, has cost the clients.
+
+    - ``kind``: ``command`` for one of ``during``, ``stores`` if TiKV's stores joined or left, or ``outage``.
+    - ``title``: the command, or what happened.
+    - ``started_wall_ns``: when it began, in nanoseconds since 1970.
+    - ``returned_s``, ``settled_s``, ``recovered_s``: the seconds from then until the command returned, until PD's last
+      move, and until the clients were back to normal. Each is ``None`` if it was not observed.
+    - ``has_ended``: false if the operation, or the clients' backlog, outlasted the measurement.
+    - ``low_s``: the seconds in which the throughput was below 90 % of that before, beyond the noise.
+    - ``before``, ``during``, ``after``: the periods; ``None`` where the run has no such time.
+    - ``replicas``, ``leaders``: PD's counts before and after, by store id.
+    - ``notes``: sentences on how the end was determined, and on what set the pace.
+    - ``log``: the file with the command's output.
+    """
+
+    kind: str
+    title: str
+    started_wall_ns: int
+    returned_s: float | None = None
+    settled_s: float | None = None
+    recovered_s: float | None = None
+    has_ended: bool = True
+    low_s: float = 0.0
+    before: Period | None = None
+    during: Period | None = None
+    after: Period | None = None
+    replicas: Mapping[int, tuple[int, int]] = field(default_factory=dict)
+    leaders: Mapping[int, tuple[int, int]] = field(default_factory=dict)
+    notes: tuple[str, ...] = ()
+    log: str = ""
+
+    @property
+    def periods(self) -> dict[str, Period]:
+        """The measured periods by name, in the order of time."""
+        return {name: period for name in PERIOD_NAMES if (period := getattr(self, name)) is not None}
+
+
+def period_rows(impacts: Iterable[Impact]) -> list[dict[str, object]]:
+    """Return a row of a data frame for each period, with latencies in milliseconds."""
+    rows = []
+    for number, impact in enumerate(impacts):
+        for name, period in impact.periods.items():
+            row = {"impact": number, "title": impact.title, "period": name, "seconds": period.seconds}
+            for key, value in asdict(period).items():
+                if key != "changes":
+                    row[key.replace("_ns", "_ms")] = (value / 1e6 or None) if key.endswith("_ns") else value
+            row |= {f"{key.removesuffix('_ns')}_change": change for key, change in period.changes.items()}
+            if name == "during":
+                row |= {key: getattr(impact, key) for key in ("returned_s", "settled_s", "recovered_s", "low_s")}
+            rows.append(row)
+    return rows

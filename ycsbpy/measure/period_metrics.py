@@ -1,0 +1,179 @@
+"""Computes the periods before, during and after each operation or outage from a run's time line."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import replace
+from functools import reduce
+from itertools import pairwise
+from statistics import fmean
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.disturbance import DisturbanceEnd, NormalLevel, find_end_of_disturbance
+from ycsbpy.measure.impacts import BUCKET_WIDTH, DEFAULT_STEADY_S, Period
+from ycsbpy.measure.objectives import TimeSpanMetrics, Verdict
+from ycsbpy.measure.window_index import get_time_series_cache
+from ycsbpy.measure.windows import Window
+from ycsbpy.ops import TOTAL
+from ycsbpy.statistics.noise import MIN_SECONDS_FOR_NOISE, Noise
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy.measure.impacts import Impact
+    from ycsbpy.measure.objectives import PeriodObjective
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.measure.window_index import TimeSeriesCache
+
+__all__ = ["has_one_rate", "judge_period", "measure_impacts", "steady_windows_before", "windows_of_operation"]
+
+_WORST_S = 10
+_MIN_RATE_CHANGE = 0.01
+_PERCENTILES = {"p50_ns": 50, "p99_ns": 99}
+
+
+def has_one_rate(summary: Summary) -> bool:
+    """Whether a phase's throughput is meant to be constant: it has neither stages nor several load steps."""
+    return not summary.targets and not (summary.phase == "load" and len(summary.by_kind) > 1)
+
+
+def windows_of_operation(index: TimeSeriesCache, impact: Impact, origin_wall_ns: int, min_s: float = 0.0) -> range:
+    """Return the windows from an operation's start until it has returned and the cluster has settled."""
+    start_s = (impact.started_wall_ns - origin_wall_ns) / NS_PER_SECOND
+    end_s = start_s + max(min_s, impact.returned_s or 0, impact.settled_s or 0) if impact.has_ended else math.inf
+    return range(index.window_at(start_s), index.window_at(end_s) + 1)
+
+
+def steady_windows_before(index: TimeSeriesCache, number: int, steady_s: float, earliest: int = 1) -> range:
+    """Return the steady period that ends before a window. The run's first second is left out, as it includes set-up."""
+    return range(max(earliest, index.window_at(index.starts_ns[number] / NS_PER_SECOND - steady_s + 0.5)), number)
+
+
+def measure_impacts(
+    summary: Summary, operations: Iterable[tuple[Impact, float]], steady_s: float = DEFAULT_STEADY_S
+) -> tuple[Impact, ...]:
+    """Add the periods to each operation or outage. Each comes with the seconds that it is known to have lasted."""
+    index = get_time_series_cache(summary.windows)
+    spans = [
+        (impact, windows_of_operation(index, impact, summary.started_wall_ns, min_s))
+        for impact, min_s in sorted(operations, key=lambda each: each[0].started_wall_ns)
+    ]
+    measured, calm_from, before = [], 1, range(0)
+    for impact, span in spans:
+        steady = steady_windows_before(index, span.start, steady_s, calm_from)
+        if len(steady) >= min(len(before), MIN_SECONDS_FOR_NOISE):  # otherwise it follows the previous one too closely
+            before = steady
+        limit = next((other.start for _, other in spans if other.start >= span.stop), len(summary.windows))
+        normal = NormalLevel(index, before, has_one_rate=has_one_rate(summary))
+        end = find_end_of_disturbance(index, normal, range(span.start, limit), span.stop, steady_s)
+        during = range(span.start, limit if end.after is None else end.after)
+        last = index.window_at(index.ends_ns[during[-1]] / NS_PER_SECOND + steady_s - 0.5)
+        after = range(during.stop, limit if impact.kind == "command" else min(limit, last + 1))
+        timed = replace(
+            impact,
+            has_ended=end.after is not None,
+            recovered_s=_seconds_to_recover(index, end, impact.started_wall_ns - summary.started_wall_ns),
+            low_s=normal.low_seconds(during),
+        )
+        measured.append(_with_periods(timed, summary, index, (before, during, after)))
+        calm_from = max(calm_from, during.stop)
+    return tuple(measured)
+
+
+def _seconds_to_recover(index: TimeSeriesCache, end: DisturbanceEnd, start_ns: int) -> float | None:
+    return None if end.recovered is None else max(0, index.starts_ns[end.recovered] - start_ns) / NS_PER_SECOND
+
+
+def _with_periods(impact: Impact, summary: Summary, index: TimeSeriesCache, spans: Sequence[range]) -> Impact:
+    before, during, after = (
+        _MeasuredPeriod(summary, index, span, looks_back=span is spans[1]) if span else None for span in spans
+    )
+    if before and has_one_rate(summary):
+        for other in filter(None, (during, after)):
+            other.compare_with(before, after or before, has_fixed_rate=summary.target is not None)
+    first, second, third = (one.period if one else None for one in (before, during, after))
+    return replace(impact, before=first, during=second, after=third)
+
+
+class _MeasuredPeriod:
+    """A period with the values of its single seconds, which show its noise. Latencies are kept as logarithms."""
+
+    def __init__(self, summary: Summary, index: TimeSeriesCache, span: range, *, looks_back: bool) -> None:
+        """Read the windows of ``span``.
+
+        With ``looks_back``, the worst ten seconds may begin before the period. Otherwise, an open loop would hide a
+        short stall at its start by catching up.
+        """
+        whole = range(span.start, min(span.stop, max(span.start + 1, index.whole_window_count)))
+        self.values = {"rate": [summary.batch * index.rate(number) for number in whole], "p50_ns": [], "p99_ns": []}
+        block_count = max(1, min(len(span), int(index.seconds(span) + 0.5) // _WORST_S))
+        edges = [span.start + len(span) * number // block_count for number in range(block_count + 1)]
+        total, worst_p99_ns = Window(index.starts_ns[span.start], 0), 0
+        for windows in (summary.windows[first:last] for first, last in pairwise(edges)):
+            for latencies in (part.latencies() for window in windows if (part := window.get())):
+                for name, rank in _PERCENTILES.items():
+                    self.values[name].append(math.log1p(latencies.value_at_percentile(rank)))
+            block = _add_windows(windows)
+            total, worst_p99_ns = total.until(block), max(worst_p99_ns, block.glance().p99_ns)
+        stretches = (
+            range(index.window_at(index.ends_ns[last] / NS_PER_SECOND - _WORST_S + 0.5), last + 1) for last in whole
+        )
+        rates = (index.mean_rate(one) for one in stretches if looks_back or one.start >= span.start)
+        rate, glance = index.mean_rate(whole), total.glance()
+        self.period = Period(
+            start_s=total.start_ns / NS_PER_SECOND,
+            end_s=total.end_ns / NS_PER_SECOND,
+            rate=summary.batch * rate,
+            p50_ns=glance.p50_ns,
+            p99_ns=glance.p99_ns,
+            mean_ns=glance.mean_ns,
+            errors=glance.failed,
+            worst_rate=summary.batch * min([rate, *rates]),
+            worst_p99_ns=max(worst_p99_ns, glance.p99_ns),
+        )
+
+    def compare_with(self, before: _MeasuredPeriod, after: _MeasuredPeriod, *, has_fixed_rate: bool) -> None:
+        """Add the changes from ``before`` to this period. The seconds of ``before`` and ``after`` show the noise."""
+        changes, length = {}, len(self.values["rate"])
+        for name in ("rate", "p50_ns", "p99_ns", "worst_rate", "worst_p99_ns"):
+            metric = name.removeprefix("worst_")
+            seconds = length if name == metric else min(length, _WORST_S)
+            first, second = (Noise.of(one.values[metric]).margin(seconds, length) for one in (before, after))
+            margin = math.sqrt(fmean((first**2, min(second, 2 * first) ** 2)))  # the operation may have added noise
+            old, new = getattr(before.period, name), getattr(self.period, name)
+            if not old or math.isinf(margin) or not (new or metric == "rate"):
+                continue
+            if metric == "rate":
+                is_real = abs(new - old) > max(margin, _MIN_RATE_CHANGE * old)
+                if is_real and has_fixed_rate and new > old:  # catching up is no gain
+                    continue
+            else:
+                is_real = abs(math.log(new / old)) > max(margin, BUCKET_WIDTH)
+            changes[name] = new / old - 1 if is_real else 0.0
+        self.period = replace(self.period, changes=changes)
+
+
+def _add_windows(windows: Iterable[Window]) -> Window:
+    return reduce(Window.until, (Window(one.start_ns, one.end_ns, one.series) for one in windows))
+
+
+def judge_period(slo: PeriodObjective, impact: Impact | None, summary: Summary) -> Verdict:
+    """Evaluate an SLO on its period of one operation. A period that has not ended can miss an SLO, but not meet it."""
+    unknown = Verdict(slo, None, met=False, text=f"{slo} cannot be judged, because the run ended too early")
+    if impact is None or impact.before is None or (period := impact.periods.get(slo.period)) is None:
+        return unknown
+    if slo.figure == "time":
+        verdict = slo.judge_value(period.seconds * NS_PER_SECOND)
+    elif slo.figure == "rate":
+        rate = period.worst_rate if slo.period == "during" else period.rate
+        verdict = slo.judge_value(100 * rate / (impact.before.rate or math.inf) if slo.of_target else rate)
+    else:
+        index = get_time_series_cache(summary.windows)
+        span = range(index.window_at(period.start_s + 1e-6), index.window_at(period.end_s - 1e-6) + 1)
+        whole = _add_windows(summary.windows[number] for number in span)
+        series = {**whole.series, **({TOTAL: total} if (total := whole.get()) else {})}
+        verdict = slo.judge(TimeSpanMetrics(series, period.rate, None))
+        if slo.figure.startswith("p") and verdict.value and abs(verdict.value - slo.limit) < BUCKET_WIDTH * slo.limit:
+            verdict = replace(verdict, text=f"{verdict.text}, but the difference is within a bucket of the histogram")
+    return unknown if verdict.met and slo.period == "during" and not impact.has_ended else verdict

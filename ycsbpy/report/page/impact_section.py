@@ -1,0 +1,32 @@
+"""Renders what an operation or an outage has cost, for HTML pages and notebooks."""
+
+from __future__ import annotations
+
+from html import escape
+from typing import TYPE_CHECKING
+
+from ycsbpy.report.formatting.impacts import build_period_table, describe_impact, format_impact_title
+from ycsbpy.report.page.elements import render_table
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.impacts import Impact
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["render_impact", "render_impacts"]
+
+
+def render_impacts(summary: Summary) -> str:
+    """Render a section for each operation and outage of a phase."""
+    return "\n".join(
+        f"<h2>{escape(format_impact_title(impact, summary.started_wall_ns))}</h2>\n"
+        + render_impact(impact, has_fixed_rate=summary.target is not None)
+        for impact in summary.impacts
+    )
+
+
+def render_impact(impact: Impact, *, has_fixed_rate: bool = False) -> str:
+    """Render the table of periods, and the details below it."""
+    head, *rows = build_period_table(impact)
+    pairs = describe_impact(impact, has_fixed_rate=has_fixed_rate)
+    details = "".join(f"<dt>{title}</dt><dd>{escape(text)}</dd>" for title, text in pairs)
+    return f"{render_table(head, rows, css_class='periods')}\n<dl>{details}</dl>"
