@@ -1,0 +1,153 @@
+"""When a cluster has settled, and what has moved, on a simulated PD."""
+
+from collections import Counter
+from datetime import UTC, datetime
+
+import pytest
+
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.impacts import Impact
+from ycsbpy.observe.settling import SettlingWatcher
+
+START_S = 1000
+
+
+class SimulatedPd:
+    """Has no route that lists Regions, so the watcher cannot use one."""
+
+    def __init__(self, regions=120, *, finds_changes=False):
+        self.now, self.regions = START_S, [[1, 2, 3] for _ in range(regions)]
+        self.counts = self.listing()
+        self.stores = {store: {"state_name": "Up", "node_state": 1} for store in (1, 2, 3)}
+        self.records, self.limit, self.is_down = [], 15, False
+        self.schedulers, self.replicated = ["balance-region-scheduler"], "REPLICATED"
+        self.watcher = SettlingWatcher(self, finds_changes=finds_changes, now_s=lambda: self.now)
+        self.watcher.poll()
+
+    @property
+    def date(self):
+        return datetime.fromtimestamp(self.now, UTC)
+
+    def listing(self):
+        return Counter(store for region in self.regions for store in region)
+
+    def get(self, path):
+        if self.is_down:
+            raise ClusterError("PD does not respond")
+        if path.startswith("/operators/records"):
+            if records := [text for at, text in self.records if at >= int(path.partition("=")[2])]:
+                return records
+            raise ClusterError("PD at pd:2379: [PD:operator:ErrOperatorNotFound]operator not found")
+        stores = [
+            {"store": {"id": store, **state}, "status": {"region_count": self.counts[store]}}
+            for store, state in self.stores.items()
+        ]
+        return {
+            "/stores": {"stores": stores},
+            "/operators": [],
+            "/schedulers": self.schedulers,
+            "/regions/replicated": self.replicated,
+            "/config/schedule": {"store-limit": {str(store): {"add-peer": self.limit} for store in self.stores}},
+        }[path.partition("?")[0]]
+
+    def move(self, region, to, name="balance-region-scheduler"):
+        source, self.regions[region][region % 3] = self.regions[region][region % 3], to
+        self.counts.update({source: -1, to: 1})
+        steps = f"0:{{add learner peer 9 on store {to}}}, 1:{{remove peer on store {source}}}"
+        self.records.append((self.now, f"{name} {{mv}} (region:{region}, size:96, steps:[{steps}]) finished"))
+
+    def wait(self, seconds):
+        for _ in range(seconds):
+            self.now += 1
+            self.watcher.poll()
+
+    def join(self, store):
+        self.stores[store] = {"state_name": "Up", "node_state": 1}
+
+
+def result(change):
+    return change.add_to(Impact("command", "", 0))
+
+
+@pytest.mark.parametrize(("limit", "is_limited"), [(15, True), (200, False)])
+def test_a_drip_of_moves_settles_at_the_last_one_despite_hot_regions(limit, is_limited):
+    pd = SimulatedPd()
+    change, pd.limit = pd.watcher.begin_change(), limit
+    pd.wait(40)
+    pd.join(4)
+    for region in range(30):
+        pd.move(region, 4)
+        pd.wait(4)
+    for region in range(30, 45):
+        assert change.awaited()
+        pd.move(region, 4, "move-hot-write-peer")
+        pd.wait(4)
+    assert not change.awaited()
+    assert (result(change).settled_s, change.moves, bool(result(change).notes)) == (157, 30, is_limited)
+
+
+def test_the_counts_of_100_000_regions_survive_a_change_of_the_leader():
+    pd = SimulatedPd(100_000)
+    before, change = pd.listing(), pd.watcher.begin_change()
+    pd.join(4)
+    for region in range(20_000):
+        pd.move(region, 4)
+        if region == 10_500:  # the new leader has no records, and collects heartbeats before it schedules
+            pd.is_down, pd.records, pd.schedulers = True, [], []
+            pd.wait(70)
+            assert change.awaited()
+            pd.is_down = False
+            pd.wait(300)
+            assert change.awaited()
+            pd.schedulers = ["balance-region-scheduler"]
+        pd.wait(region % 1000 == 0)
+    pd.wait(61)
+    assert not change.awaited()
+    assert result(change).replicas == {store: (before[store], count) for store, count in pd.listing().items()}
+
+
+@pytest.mark.parametrize(
+    "state",
+    [
+        {"stores": {1: {"state_name": "Up"}, 2: {"state_name": "Up", "node_state": 1}}},
+        {"stores": {1: {"state_name": "Offline", "node_state": 2}}},
+        {"stores": {1: {"state_name": "Disconnected", "node_state": 1}}},
+        {"schedulers": ["evict-leader-scheduler"]},
+        {"replicated": "INPROGRESS"},
+        {"is_down": True},
+        {"stores": {"x": {}}},
+    ],
+)
+def test_a_quiet_cluster_has_not_settled_while_something_is_wrong(state):
+    pd = SimulatedPd()
+    change, healthy = pd.watcher.begin_change(), {name: getattr(pd, name) for name in state}
+    vars(pd).update(state)
+    pd.wait(200)
+    assert change.awaited()
+    vars(pd).update(healthy)
+    pd.wait(62)
+    assert not change.awaited()
+
+
+def test_pd_gets_a_minute_from_the_return_of_the_command_to_see_a_change():
+    pd = SimulatedPd()
+    change = pd.watcher.begin_change()
+    pd.wait(159)
+    assert change.awaited(START_S + 100)
+    pd.wait(1)
+    assert not change.awaited(START_S + 100)
+    assert result(change).settled_s is None
+
+
+def test_each_change_of_stores_is_found_without_a_command():
+    pd = SimulatedPd(finds_changes=True)
+    pd.join(4)
+    pd.wait(3)
+    pd.join(5)
+    pd.move(0, 4)
+    pd.wait(30)
+    pd.stores[4]["state_name"] = "Offline"
+    pd.wait(5)
+    joined, left = pd.watcher.found_impacts(0)
+    assert (joined.title, joined.settled_s, joined.replicas[4]) == ("stores 4, 5 joined", 3, (0, 1))
+    assert (left.title, left.settled_s, left.has_ended) == ("store 4 left", None, False)
