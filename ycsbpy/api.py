@@ -42,6 +42,7 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, driver_spe
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.build import LoadAlreadyComplete, build_job, build_resume_job
+from ycsbpy.jobs.during_plan import Action, DuringPlan, plan_during
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_files
@@ -136,6 +137,8 @@ def run(
     fail_inconclusive: bool = False,
     junit: str | Path | None = None,
     check: bool | None = None,
+    during: Action | Sequence[Action] | None = None,
+    steady: str | float | None = None,
     **more: Any,
 ) -> Summary:
     """Run the operations of a workload and return a summary.
@@ -148,6 +151,8 @@ def run(
     - ``junit``: a file for JUnit XML.
     - ``check``: run the scenario's consistency checks afterwards. A failure is listed in ``summary.problems``, with
       ``exit_code`` set to 3.
+    - ``during``: a shell command or a function to run under load, or a list of them. ``summary.impacts`` has what each
+      has cost. ``steady`` is the time to measure before and after each, by default a minute.
     """
     call = _BenchmarkRequest(
         files,
@@ -162,7 +167,7 @@ def run(
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.override_workload_table_name():
-        return _last_phase_summary(call.run(call.build_job("run"), earlier, junit))
+        return _last_phase_summary(call.run(call.build_run_job(during, steady), earlier, junit))
 
 
 async def load_async(
@@ -210,6 +215,8 @@ async def run_async(
     fail_inconclusive: bool = False,
     junit: str | Path | None = None,
     check: bool | None = None,
+    during: Action | Sequence[Action] | None = None,
+    steady: str | float | None = None,
     **more: Any,
 ) -> Summary:
     """Run a workload on the current event loop and return a summary. This is the async version of ``run``."""
@@ -226,7 +233,9 @@ async def run_async(
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.override_workload_table_name():
-        return _last_phase_summary(await call.run_async(await asyncio.to_thread(call.build_job, "run"), earlier, junit))
+        return _last_phase_summary(
+            await call.run_async(await asyncio.to_thread(call.build_run_job, during, steady), earlier, junit)
+        )
 
 
 def capacity(
@@ -436,10 +445,22 @@ class _BenchmarkRequest:
         workload = self.custom_workload
         return nullcontext() if workload is None else override_table(workload, self.build_workload_config())
 
-    def build_job(self, command: Command) -> Job:
+    def build_job(self, command: Command, during: DuringPlan | None = None) -> Job:
         return build_job(
-            command, self.database_name, self.build_workload_config(), driver=self.driver, workload=self.custom_workload
+            command,
+            self.database_name,
+            self.build_workload_config(),
+            driver=self.driver,
+            workload=self.custom_workload,
+            during=during,
         )
+
+    def build_run_job(self, during: object, steady: object) -> Job:
+        given = {name: value for name, value in {"during": during, "steady": steady}.items() if value is not None}
+        declared = self.build_workload_config().properties if given else {}
+        parameters = {name: given.pop(name) for name in list(given) if name in declared}  # a scenario keeps its names
+        request = replace(self, property_values={**self.property_values, **parameters})
+        return request.build_job("run", plan_during(given.get("during"), given.get("steady")))
 
     def build_resume_job(self) -> Job:
         if self.custom_workload is not None:

@@ -155,7 +155,7 @@ def test_each_flag_says_its_variable() -> None:
             for variable in own:
                 assert f"[env var: {variable}" in shown, (path, variable)
             flags = [one for one in one.params if isinstance(one, click.Option) and not one.hidden]
-            assert len(flags) == len(own)
+            assert len([flag for flag in flags if flag.name != "during"]) == len(own)  # no variable may start a command
 
 
 @pytest.mark.parametrize(

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.cli.flags.options import BenchArguments
     from ycsbpy.cli.terminal.printers import ResultPrinter
     from ycsbpy.jobs.baseline import Baseline
+    from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.jobs.job import Job, JobExecutor
     from ycsbpy.measure.problems import Problem
     from ycsbpy.report.document import Document
@@ -63,9 +64,15 @@ def _format_resume_position(job: Job) -> str:
     return f"--resume: the load begins at {job.config._format_record_number(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
 
 
-def execute_run(arguments: BenchArguments, workers: str | None, baseline: Baseline | None, junit_file: str) -> None:
+def execute_run(
+    arguments: BenchArguments,
+    workers: str | None,
+    baseline: Baseline | None,
+    junit_file: str,
+    during: DuringPlan | None,
+) -> None:
     """Execute ``ycsbpy run``: run the benchmark, and print its result."""
-    job = build_job("run", arguments.database, arguments.config())
+    job = build_job("run", arguments.database, arguments.config(), during=during)
     run_and_report(job, arguments, make_worker_executor(workers), baseline, junit_file=junit_file)
 
 

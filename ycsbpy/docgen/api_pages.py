@@ -78,6 +78,8 @@ MAIN_REFERENCE_PAGES = (
             "ycsbpy.measure.count_types",
             "ycsbpy.measure.overview:Glance",
             "ycsbpy.measure.recovery:Recovery",
+            "ycsbpy.measure.impacts:Impact",
+            "ycsbpy.measure.impacts:Period",
             "ycsbpy._native.recording:CoarseCounts",
         ),
     ),

@@ -27,7 +27,7 @@ from ycsbpy.measure.summary import Accounting, to_raw_phase_counts
 from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import PhaseStartBarrier
 from ycsbpy.runner.phase_runner import run_in_process
-from ycsbpy.runner.stop import INTERRUPT, StopSignal
+from ycsbpy.runner.stop import INTERRUPT, StopSignal, clear_stop_after_measurement
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, get_insert_tracker
 from ycsbpy.workload.table_override import inherit_table_override
@@ -289,6 +289,7 @@ class _ProgressSender(NullObserver):
             request.sinks, histogram_sinks=(*request.sinks.histogram_sinks, self), retains_full_time_series=True
         )
         summary = await run_in_process(replace(request, sinks=sinks))
+        clear_stop_after_measurement(request.stop)
         assert self._histograms is not None
         self._histograms = replace(self._histograms, is_final_window=True)
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)

@@ -22,6 +22,8 @@ from ycsbpy.fleet.worker_state import WorkerMetrics, WorkerState
 from ycsbpy.ops import Phase
 from ycsbpy.processes.shared_limits import MAX_CONCURRENT_LOGINS_PER_JOB
 from ycsbpy.report.document import replace_document_fields
+from ycsbpy.runner.phases import LATE_START_THRESHOLD_NS
+from ycsbpy.runner.run_problems import late_start_problem
 from ycsbpy.runner.stop import INTERRUPT
 
 if TYPE_CHECKING:
@@ -249,6 +251,8 @@ class WorkerPool:
         lead_ns = workers[0].link.start_signal_max_latency_ns + _START_DELAY_PER_WORKER_NS * len(workers)
         if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
             lead_ns = max(lead_ns, start_at_ns - time.time_ns())
+            if not self.has_started and (late_ns := time.time_ns() + lead_ns - start_at_ns) >= LATE_START_THRESHOLD_NS:
+                self._running.problems.append(late_start_problem(late_ns))
         start_ns, self.has_started = time.monotonic_ns() + lead_ns, True
         if not self._is_measuring:
             self._started_wall_ns = time.time_ns() + lead_ns
@@ -336,6 +340,8 @@ class WorkerPool:
         all_settings = job.config.everything()  # the merged metrics are checked against these settings
         if job.capacity_search is not None:
             all_settings |= {"target": str(plan.target_rate or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
+        elif job.during is not None:  # without the SLOs on periods
+            all_settings["slo"] = ",".join(map(str, plan.slos))
         documents = {worker.shard: self._worker_report(worker, plan, all_settings) for worker in self._workers}
         return merge_shard_reports(documents, None if self._progress is None else self._progress.windows)
 

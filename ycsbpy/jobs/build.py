@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Command, Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+    from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -47,9 +48,13 @@ def build_job(
     *,
     driver: DriverBase | None = None,
     workload: Workload | None = None,
+    during: DuringPlan | None = None,
 ) -> Job:
     """Build a load or run job. In a run, settings such as ``recordcount`` default to the values that the load stored in
     the database."""
+    if during is not None:
+        job = build_job(command, database, during.configure(config), driver=driver, workload=workload)
+        return replace(job, during=during)
     make = partial(Job.from_config, command, database, driver=driver, workload=workload)
     return (
         build_job_for_run_command(make, database, config, driver)

@@ -200,6 +200,10 @@ class DatabaseUnderTest:
         """Return the settings of the underlying TiKV cluster, if there is one, so that its events can be recorded."""
         return None
 
+    def tikv_cluster_to_watch(self, job: Job) -> TikvSettings | None:
+        """Return the settings of the underlying TiKV cluster, if any. This also works in the parent of workers."""
+        return self._tikv_cluster_settings()
+
     def add_storage_monitoring(self, watcher: ServerStatsWatcher, job: Job) -> ServerStatsWatcher:
         """Extend a collector of server statistics to the database's storage layer, such as TiKV below TiDB. By default,
         return ``watcher`` unchanged."""

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import time
 from contextlib import AsyncExitStack, contextmanager, nullcontext
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
@@ -27,7 +28,7 @@ from ycsbpy.jobs.server_checks import (
     find_or_start_database,
     validate_job_against_server,
 )
-from ycsbpy.jobs.watchers import serve_live_metrics_over_http, with_server_monitoring
+from ycsbpy.jobs.watchers import serve_live_metrics_over_http, with_impact_measurement, with_server_monitoring
 from ycsbpy.jobs.worker_parent import (
     WorkerLauncher,
     run_on_workers,
@@ -140,7 +141,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     if started is not None:
         await connection.aclose()
         with _open_output_files(running, database) as files:
-            await run_on_workers(running, started, files)
+            await run_on_workers(running, database, started, files)
     elif resources is not None:
         await _prepare_and_run(running, database, resources)
 
@@ -150,6 +151,8 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
     running.job = with_server_monitoring(running.job, database, resources.driver)
     with _open_output_files(running, database) as files:
         async with database.record_cluster_events(running), create_table_and_mark_in_use(running, database, resources):
+            phase_runner = with_impact_measurement(running.job.phase_runner, running, database)
+            running.job = replace(running.job, phase_runner=phase_runner)
             await run_phases(
                 running,
                 resources.workload,

@@ -17,7 +17,7 @@ from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
 from ycsbpy.jobs.journal import PartialResultsJournal
-from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
+from ycsbpy.measure.objectives import Objective, PeriodObjective, parse_slos, resolve_slo_operations
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import CapacitySearchFunction, PhaseRunner, RunPhaseArguments, run_in_process
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.jobs.baseline import Baseline
+    from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
@@ -101,6 +102,8 @@ class Job:
     """The function that runs each measured phase, in this process or on workers."""
     capacity_search: CapacitySearchFunction | None = None
     """A search for the highest throughput that meets the SLOs. If set, its trials replace the single measured phase."""
+    during: DuringPlan | None = None
+    """The commands to run during the measured phase."""
     json_file: str = ""
     html_file: str = ""
     junit_file: str = ""
@@ -192,6 +195,11 @@ class Job:
             job = replace(job, **{name: getattr(new, name) for name in _CONFIG_DERIVED_JOB_FIELDS})
         deferred.on_config_completed(job)
         return job
+
+    @property
+    def whole_phase_slos(self) -> tuple[Objective, ...]:
+        """The SLOs that name no period."""
+        return tuple(slo for slo in self.slos if not isinstance(slo, PeriodObjective))
 
     @property
     def database_config(self) -> Config:

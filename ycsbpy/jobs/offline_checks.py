@@ -48,6 +48,8 @@ def validate_job_without_connecting(
 
     Raises ``UsageError`` if the job is invalid, and ``DriverError`` if the driver cannot be imported.
     """
+    if job.during is None and (of_period := [slo for slo in job.slos if slo not in job.whole_phase_slos]):
+        raise job.config.error("slo", f"{of_period[0]}: names a period, so it needs a run with --during COMMAND")
     database = make_database(job.database, job.database_config, job.driver)
     capabilities, settings = database.capabilities, job.settings
     is_new = job.driver is None and not capabilities.keeps_data

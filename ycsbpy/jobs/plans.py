@@ -43,7 +43,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         aborts_if_table_empty=not (
             job.needs_existing_data or job.config.as_go_ycsb or database_may_evict_records(job.config)
         ),
-        slos=tuple(one for one in job.slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
+        slos=tuple(one for one in job.whole_phase_slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
         shard=shard,
         slo_abort_after_s=settings.abort_seconds,
         stages=settings.stages,

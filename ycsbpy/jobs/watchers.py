@@ -1,15 +1,16 @@
-"""Attaches monitoring to a job: the metrics endpoint, and the watcher that collects server statistics."""
+"""Attaches monitoring to a job: the metrics endpoint, and the watchers of server statistics and cluster changes."""
 
 from __future__ import annotations
 
 import asyncio
 import time
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.probes import LivenessProber
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
@@ -23,12 +24,13 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import ServerStatsWatcher
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
+    from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.server_info import LivenessProbe
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.phase_runner import RunPhaseArguments
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
-__all__ = ["serve_live_metrics_over_http", "with_server_monitoring"]
+__all__ = ["serve_live_metrics_over_http", "with_impact_measurement", "with_server_monitoring"]
 
 _MONITORING_TIME_BEFORE_RUN_S = 3.0
 
@@ -44,10 +46,32 @@ async def serve_live_metrics_over_http(
     from ycsbpy.report.export.prometheus import PrometheusMetrics, serve_metrics
 
     host, port = job.outputs.metrics
-    metrics = PrometheusMetrics(job.slos)
+    metrics = PrometheusMetrics(job.whole_phase_slos)
     async with serve_metrics(metrics, host, port) as address:
         notify(f"metrics: {address}")
         yield CompositeProgressObserver(observer, metrics)
+
+
+def with_impact_measurement(run_phase: PhaseRunner, running: RunningJob, database: DatabaseUnderTest) -> PhaseRunner:
+    """Wrap a phase runner, so that it runs the commands of ``--during`` and follows TiKV's stores as they change.
+
+    This happens once for a job: in the parent of its workers, or in its first shard.
+    """
+    job, watcher = running.job, None
+    if running.is_worker or job.settings.shard.index or job.capacity_search is not None:
+        return run_phase
+    asks_pd = job.config.boolean("events") and (job.during is None or job.during.waits_for_pd)
+    if asks_pd and (cluster := database.tikv_cluster_to_watch(job)) is not None:
+        from ycsbpy.observe.pd_http import PdHttp
+        from ycsbpy.observe.settling import SettlingWatcher
+
+        with suppress(ClusterError):  # the certificates may exist only on the workers' machines
+            watcher = SettlingWatcher(PdHttp(cluster.pd, tls=cluster.tls_files), finds_changes=job.during is None)
+    if job.during is not None:
+        from ycsbpy.jobs.during import DuringRun
+
+        run_phase = partial(DuringRun(job.during, running, watcher).run, run_phase)
+    return run_phase if watcher is None else partial(watcher.watch_phase, run_phase)
 
 
 def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: DriverBase) -> Job:

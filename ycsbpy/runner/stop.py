@@ -15,6 +15,7 @@ __all__ = [
     "INCOMPLETE_STEP",
     "INTERRUPT",
     "LOW_DISK",
+    "MEASURED",
     "MISSED_OBJECTIVE",
     "MISSING_RECORDS",
     "MISTAKE",
@@ -22,12 +23,15 @@ __all__ = [
     "REFUSED_CALL",
     "TABLE_LOST",
     "StopSignal",
+    "clear_stop_after_measurement",
 ]
 
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
 MISSED_OBJECTIVE = "a missed objective"
 """The stop reason when an SLO was missed for longer than ``--slo-abort`` allows."""
+MEASURED = "the end of the measurement"
+"""The stop reason when ``--during`` has nothing left to measure. It ends only the phase, not the job."""
 LOW_DISK = "low disk space"
 TABLE_LOST = "the loss of its table"
 REFUSED_CALL = "a refused call"
@@ -83,3 +87,9 @@ class StopSignal:
                 if not self.reason or not task.cancelled():
                     raise
                 return None
+
+
+def clear_stop_after_measurement(stop: StopSignal) -> None:
+    """Let a job go on to its checks after ``MEASURED`` has ended its phase, unless another stop has followed."""
+    if stop.reason == MEASURED:
+        stop.reason = INTERRUPT if stop.forced else ""

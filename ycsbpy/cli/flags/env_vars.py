@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 __all__ = [
     "ENV_PREFIX",
     "OptionWithGlobalEnvVar",
+    "OptionWithoutEnvVar",
     "RepeatableOption",
     "assign_env_vars",
     "list_env_vars",
@@ -35,6 +36,10 @@ ENV_PREFIX = "YCSBPY"
 
 class OptionWithGlobalEnvVar(click.Option):
     """A flag that has the same meaning and the same environment variable in every command."""
+
+
+class OptionWithoutEnvVar(click.Option):
+    """A flag that only the command line can set, because it runs a command."""
 
 
 class RepeatableOption(OptionWithGlobalEnvVar):
@@ -67,6 +72,8 @@ def assign_env_vars(command: click.Command, path: Sequence[str]) -> None:
     ``path`` is the command's full name, such as ``["verify", "data"]``.
     """
     for option in command.params:
+        if isinstance(option, OptionWithoutEnvVar):
+            continue
         if isinstance(option, click.Option) and (not option.hidden or option.callback):  # includes deprecated flags
             shared = isinstance(option, OptionWithGlobalEnvVar)
             option.envvar = "_".join(

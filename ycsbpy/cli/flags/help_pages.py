@@ -19,6 +19,7 @@ _FLAG_GROUPS = {
     "Results": "--report --json --summary --interval --verbose --exporter --hlog --hgrm --metrics-listen "
     "--no-diagnosis --no-events",
     "SLOs and CI": "--slo --check --allow-errors --baseline --fail-on --fail-inconclusive --slo-abort --junit",
+    "Scaling and other operations under load": "--during --steady",
     "Several processes or machines": "--workers --shard --start-at",
     "Logs for verify": "--log --history",
     "Cluster to start": "--kv --backend --tag --version --bin-dir --data-dir --region-split-size --pd.port --kv.port "
@@ -29,7 +30,7 @@ _FLAGS_HIDDEN_IN_SHORT_HELP = (
     "--seed --ignore-manifest --lenient --force --stages --arrivals --catchup --give-up-after --interval --verbose "
     "--exporter --hlog --hgrm --metrics-listen --no-diagnosis --no-events --fail-inconclusive --slo-abort --junit "
     "--shard --start-at --log --history --pd.port --kv.port --pd.binpath --kv.binpath --pd.config --kv.config --tiup "
-    "--wait --before-timeout --max-rate --conncount"
+    "--wait --before-timeout --max-rate --conncount --steady"
 )
 _MAX_UNGROUPED_FLAGS = 12
 """The maximum number of flags that help shows as one complete list, without groups."""

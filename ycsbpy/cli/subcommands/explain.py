@@ -29,6 +29,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import input_files
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.user_command import describe_action
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, check_outputs_safe_to_write, list_report_files
 from ycsbpy.wording import format_count, format_rate, format_seconds
@@ -38,6 +39,7 @@ from ycsbpy.workload.region_boundaries import DEFAULT_STORE_COUNT, region_bounda
 if TYPE_CHECKING:
     from ycsbpy.config import Command
     from ycsbpy.jobs.baseline import Baseline
+    from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.workload.base import Workload
 
 __all__ = ["dry_run", "explain_command", "print_benchmark_plan"]
@@ -76,9 +78,10 @@ def dry_run(
     junit_file: str = "",
     workers: str | None = None,
     resume: bool = False,
+    during: DuringPlan | None = None,
 ) -> None:
     """Implement ``--dry-run``: validate a load or run without connecting, then print its plan and driver."""
-    job = _try_build_benchmark_job(command, arguments)
+    job = _try_build_benchmark_job(command, arguments, during)
     if isinstance(job, UsageError):
         raise job
     if resume:
@@ -91,6 +94,8 @@ def dry_run(
         job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True
     )
     print_benchmark_plan({command: job}, arguments)
+    for action in during.actions if during else ():
+        echo.print_result(f"during   {describe_action(action)}")
     driver = ", ".join(filter(None, (database.choice.name, database.describe_address())))
     echo.print_result(f"driver   {driver}\nNothing was sent: this is a dry run.")
 
@@ -132,14 +137,17 @@ def print_benchmark_plan(jobs: dict[Command, Job | UsageError], arguments: Bench
         write_whole(arguments.json_file, [text, "\n"], private=False)
 
 
-def _try_build_benchmark_job(command: Command, arguments: BenchArguments) -> Job | UsageError:
+def _try_build_benchmark_job(
+    command: Command, arguments: BenchArguments, during: DuringPlan | None = None
+) -> Job | UsageError:
     """Build the load or run job. If the arguments are invalid, return the error instead of raising it."""
     try:
         if "seed" not in arguments.flags:
             arguments = replace(
                 arguments, flags={**arguments.flags, "seed": arguments.config().everything().get("seed") or "1"}
             )
-        return Job.from_config(command, arguments.database, arguments.config())
+        config = during.configure(arguments.config()) if during else arguments.config()
+        return replace(Job.from_config(command, arguments.database, config), during=during)
     except UsageError as error:
         return error
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.cli.flags.env_vars import OptionWithoutEnvVar
 from ycsbpy.cli.flags.options import (
     FILE_NAME_TYPE,
     BenchArguments,
@@ -81,12 +82,21 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
 @bench_options
 @warmup_option
 @click.option("--check", flag_value="true", default=None, help="Run the checks of a scenario afterwards.")
+@click.option("--during", cls=OptionWithoutEnvVar, multiple=True, metavar="COMMAND",
+              help="Run this shell command under load, and show what it costs. Can be repeated.")  # fmt: skip
+@click.option("--steady", metavar="TIME", help="Time to measure before and after each command. [default: 1m]")
 @add_acked_writes_log_option
 @workers_option
 @regression_check_options
 @dry_run_option
 def run(
-    arguments: BenchArguments, dry_run: bool, workers: str | None, baseline: Baseline | None, junit_file: str
+    arguments: BenchArguments,
+    dry_run: bool,
+    workers: str | None,
+    baseline: Baseline | None,
+    junit_file: str,
+    during: tuple[str, ...],
+    steady: str | None,
 ) -> None:
     """Run the operations of a workload on the database DB (default: tikv) and measure them.
 
@@ -96,12 +106,17 @@ def run(
     ycsbpy run -P workloada --threads 64 --warmup 30s --slo 'READ.p99<5ms'
     ycsbpy run mysql -P workloadc -p mysql.port=4000 --report report.html
     """
+    plan = None
+    if during or steady is not None:
+        from ycsbpy.jobs.during_plan import plan_during
+
+        plan = plan_during(during, steady)
     if dry_run:
-        _dry_run("run", arguments, workers=workers, baseline=baseline, junit_file=junit_file)
+        _dry_run("run", arguments, workers=workers, baseline=baseline, junit_file=junit_file, during=plan)
     else:
         from ycsbpy.cli.job_runner import execute_run
 
-        execute_run(arguments, workers, baseline, junit_file)
+        execute_run(arguments, workers, baseline, junit_file, plan)
 
 
 def _dry_run(command: Command, arguments: BenchArguments, **options: Any) -> None:

@@ -72,6 +72,10 @@ class TidbDatabase(DatabaseUnderTest):
     def _tikv_cluster_settings(self) -> TikvSettings | None:
         return self._tikv_settings
 
+    def tikv_cluster_to_watch(self, job: Job) -> TikvSettings | None:
+        cluster = _tikv_settings_from_command_line(job)
+        return cluster if cluster is not None and _as_mysql_driver(self.driver()).is_tidb else None
+
 
 def _tikv_settings_from_command_line(job: Job) -> TikvSettings | None:
     """Return the settings for connecting to the TiKV cluster, or ``None`` unless the command line gives a PD address.

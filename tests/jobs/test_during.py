@@ -1,0 +1,156 @@
+"""How ``--during`` steers a run, on simulated time lines, and which settings it refuses."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+from simulated_timelines import ORIGIN_S, SECOND, queue
+
+import ycsbpy
+from ycsbpy.config import load_config
+from ycsbpy.config.masking import mask_command_line, mask_shell_command
+from ycsbpy.errors import UsageError
+from ycsbpy.jobs.build import build_job
+from ycsbpy.jobs.during import DuringRun
+from ycsbpy.jobs.during_plan import plan_during
+from ycsbpy.jobs.running_job import RunningJob
+from ycsbpy.measure.progress import NullObserver, PhaseProgress
+from ycsbpy.ops import Phase
+from ycsbpy.runner.phase_runner import RunPhaseArguments
+from ycsbpy.runner.stop import StopSignal
+
+
+@pytest.fixture
+def steer(monkeypatch):
+    """Replay a time line. A command is its duration, optionally followed by its failure."""
+    seen = []
+
+    class Command:
+        log, whereabouts = "", "process 77"
+
+        def __init__(self, action):
+            self.title, self.started_s = action, ORIGIN_S + len(seen) + 0.01
+            self.seconds, _, self.failure = action.partition(" ")
+
+        @property
+        def returned_s(self):
+            return at if (at := self.started_s + float(self.seconds)) <= ORIGIN_S + len(seen) else None
+
+        def mask_log(self): ...
+
+    def run(timeline, *commands, **properties):
+        async def replay(request):
+            request.sinks.on_phase_start(ORIGIN_S * SECOND, 0, paced=False)
+            for window in timeline.windows:
+                if not running.stop.reason:
+                    seen.append(window)
+                    request.observer.progress(PhaseProgress(Phase.RUN, window=window))
+            return replace(timeline, windows=seen, stopped_by=running.stop.reason or "time limit")
+
+        config = load_config(["workloadc"], arguments={"maxexecutiontime": len(timeline.windows), **properties})
+        job = build_job("run", "memory", config, during=plan_during(commands, 10))
+        running = RunningJob(job, NullObserver(), lambda _: None, StopSignal())
+        return asyncio.run(DuringRun(job.during, running, None).run(replay, RunPhaseArguments(None, None, None, None)))
+
+    monkeypatch.setattr("ycsbpy.jobs.during.UserCommand", Command)
+    return run
+
+
+def failures(summary):
+    return [problem.kind for problem in summary.problems if problem.exit_code]
+
+
+def test_each_command_waits_for_the_backlog_and_a_steady_period(steer):
+    summary = steer(queue(99, [(11, 4.7)], target=50), "2", "3", slo="during.p99<1s")
+    times = [[(one.start_s, one.end_s) for one in impact.periods.values()] for impact in summary.impacts]
+    assert times == [[(1, 11), (11, 21), (21, 31)], [(21, 31), (31, 35), (35, 45)]]
+    assert [verdict.met for verdict in summary.objectives] == [False, True]
+    assert (summary.stopped_by, failures(summary)) == ("", ["objective_missed"])
+
+
+def test_a_long_outage_is_waited_for(steer):
+    summary = steer(queue(200, [(11, 120.5)]), "1")
+    assert (round(summary.impacts[0].recovered_s), failures(summary)) == (121, [])
+
+
+def test_a_failed_command_ends_the_run_before_the_next(steer):
+    summary = steer(queue(60), "2 has failed", "1")
+    assert (len(summary.impacts), failures(summary)) == (1, ["command_failed", "not_settled"])
+
+
+def test_the_time_limit_fails_the_run_and_names_the_running_command(steer):
+    summary = steer(queue(30), "99", slo="during.time<1h")
+    assert failures(summary) == ["not_settled", "objective_missed"]
+    assert "process 77" in summary.problems[0].text
+
+
+def test_no_command_is_run_on_a_database_that_is_down(steer):
+    summary = steer(queue(30, [(0.5, 99)]), "1")
+    assert (summary.impacts, set(failures(summary))) == ((), {"not_settled"})
+
+
+@pytest.mark.parametrize(("target", "expected"), [(None, []), (80, ["not_settled"])])
+def test_the_wait_for_a_rate_that_never_returns_ends(steer, target, expected):
+    summary = steer(queue(150, target=target, service_s=lambda at: 0.01 if at < 12 else 0.02), "1")
+    assert (failures(summary), summary.impacts[0].recovered_s) == (expected, None)
+    assert len(summary.windows) < 80
+
+
+def test_an_slo_for_errors_allows_them_only_in_its_period(steer):
+    summary = steer(queue(30), "1", slo="during.errors<5%")
+    assert [one.objective.name for one in summary.objectives] == ["during.errors", "before.errors", "after.errors"]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "named"),
+    [
+        ({"during": "true", "stages": "5s:10"}, "stages"),
+        ({"during": "true", "shard": "0/2"}, "shard"),
+        ({"during": "true", "operationcount": 5}, "operationcount"),
+        ({"during": "true", "duration": "90s"}, "--steady"),
+        ({"during": "true", "steady": "soon"}, "--steady"),
+        ({"during": "true", "steady": 0}, "--steady"),
+        ({"during": " "}, "--during"),
+        ({"during": [None]}, "--during"),
+        ({"steady": 5}, "--during"),
+        ({"slo": "during.p99<5ms"}, "--during"),
+        ({"properties": {"during": "true"}}, "during"),
+    ],
+)
+def test_what_cannot_work_is_refused(arguments, named):
+    with pytest.raises(UsageError, match=named):
+        ycsbpy.run("workloadc", database="memory", **arguments)
+
+
+def test_a_scenario_keeps_its_parameters():
+    scenario, seen = ycsbpy.Scenario("s"), set()
+    scenario.parameter("during", "day")
+    scenario.parameter("steady", 1)
+
+    @scenario.operation
+    async def look(db, draw, during, steady):
+        seen.add((during, steady))
+        await db.get(b"a")
+
+    summary = ycsbpy.run(scenario, database="memory", during="night", steady=3, operationcount=2)
+    assert (seen, summary.impacts) == ({("night", 3)}, ())
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "mysql -h db -phunter2 -e 'DO 1'",
+        "PGPASSWORD=hunter2 psql -p 5432",
+        "psql postgres://app:hunter2@db/x -c 'SELECT 1'",
+        "kubectl --token 'hunter2' patch tc",
+        "tool --password=hunter2 run",
+        "redis-cli -p 6379 -a hunter2 failover",
+        "curl -u admin:hunter2 http://db/failover",
+        "etcdctl --user=root:hunter2 defrag",
+        "mysql -e \"ALTER USER a IDENTIFIED BY 'hunter2'\"",
+    ],
+)
+def test_only_the_secret_of_a_command_is_masked(line):
+    masked = line.replace("hunter2", "***")
+    assert mask_command_line(["--during", line, f"--during={line}"]) == ["--during", masked, f"--during={masked}"]
+    assert mask_shell_command(line) == masked

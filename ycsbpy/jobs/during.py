@@ -1,0 +1,210 @@
+"""Steers a run with ``--during``: a steady period, a command, the wait for cluster and clients, and the next period."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.values import printable
+from ycsbpy.errors import RunError
+from ycsbpy.jobs.user_command import UserCommand, describe_action
+from ycsbpy.measure.disturbance import STEADY_PERIODS_TO_RECOVER, NormalLevel, find_end_of_disturbance
+from ycsbpy.measure.impacts import Impact
+from ycsbpy.measure.objectives import PeriodObjective
+from ycsbpy.measure.period_metrics import judge_period, measure_impacts, steady_windows_before, windows_of_operation
+from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
+from ycsbpy.measure.progress import NullObserver
+from ycsbpy.measure.script_errors import select_user_script_errors
+from ycsbpy.measure.window_index import TimeSeriesCache
+from ycsbpy.runner.stop import MEASURED, clear_stop_after_measurement
+from ycsbpy.wording import format_seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Generator, Iterator
+
+    from ycsbpy.jobs.during_plan import Action, DuringPlan
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.objectives import Verdict
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.measure.progress import PhaseProgress
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.observe.settling import ClusterChange, SettlingWatcher
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
+
+__all__ = ["DuringRun"]
+
+_STATUS_INTERVAL_S = 30.0
+_LAST_RESPONSES_TIMEOUT_S = 60.0
+_END_WITHOUT_PD = "so the command's return and the clients' recovery mark the end"
+
+
+class DuringRun(NullObserver):
+    """Runs the user's commands during a phase, stops the phase after the last one, and adds their figures.
+
+    The steps are a generator, which advances with each second's measurements and yields what it waits for.
+    """
+
+    def __init__(self, plan: DuringPlan, running: RunningJob, watcher: SettlingWatcher | None) -> None:
+        self._plan, self._running, self._watcher = plan, running, watcher
+        self._index = TimeSeriesCache()
+        self._origin_wall_ns, self._time_limit_s = 0, running.job.settings.max_seconds or 0.0
+        self._commands: list[UserCommand] = []
+        self._impacts: list[Impact] = []
+        self._problems: list[Problem] = []
+        self._change = watcher.begin_change() if watcher else None
+        self._steps, self._awaited, self._shown_s = self._run_steps(), "the first steady period was not over", 0.0
+
+    async def run(self, run_phase: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        """Run the phase, and return its summary with the impact of each command."""
+        sinks = replace(request.sinks, histogram_sinks=(*request.sinks.histogram_sinks, self))
+        summary = await run_phase(replace(request.with_observer(self), sinks=sinks))
+        clear_stop_after_measurement(self._running.stop)
+        if not self._commands and select_user_script_errors(summary.problems):
+            return summary
+        for command in self._commands:
+            command.mask_log()
+        impacts = measure_impacts(summary, [(impact, 0.0) for impact in self._impacts], self._plan.steady_s)
+        verdicts = tuple(self._judge(summary, impacts))
+        missed = filter(None, (verdict.problem for verdict in verdicts))
+        return replace(
+            summary,
+            impacts=impacts,
+            stopped_by="" if summary.stopped_by == MEASURED else summary.stopped_by,
+            objectives=(*summary.objectives, *verdicts),
+            problems=worst_first((*self._problems, *self._unfinished_work(summary), *summary.problems, *missed)),
+        )
+
+    def on_phase_start(self, started_wall_ns: int) -> None:
+        """Take the start of the time line. With workers, this is the only source of it on this machine's clock."""
+        self._origin_wall_ns = started_wall_ns
+        self._notify(f"measuring {format_seconds(self._plan.steady_s)} before the first command")
+
+    def add_window_latencies(self, *_: object, **__: object) -> None:
+        """Do nothing. ``HistogramSink`` requires this method."""
+
+    def progress(self, progress: PhaseProgress) -> None:
+        if progress.window is None or not self._origin_wall_ns:
+            return
+        if self._running.stop.reason or self._now_s >= self._time_limit_s:
+            if progress.window.end_ns / NS_PER_SECOND > self._now_s + _LAST_RESPONSES_TIMEOUT_S:
+                self._running.stop.request(MEASURED)  # a second request abandons the operations in flight
+            return
+        self._index.add(progress.window)
+        self._awaited = next(self._steps, "")
+        if not self._awaited:
+            self._running.stop.request(MEASURED)
+        elif self._now_s - self._shown_s >= _STATUS_INTERVAL_S:
+            self._notify(self._awaited)
+
+    @property
+    def _now_s(self) -> float:
+        return self._index.ends_ns[-1] / NS_PER_SECOND if self._index.ends_ns else 0.0
+
+    def _notify(self, text: str) -> None:
+        self._shown_s = self._now_s
+        self._running.notify(f"--during: {text}")
+
+    def _fail(self, kind: ProblemKind, text: str) -> bool:
+        self._problems.append(make_problem(kind, text, RunError.exit_code))
+        return False
+
+    def _run_steps(self) -> Iterator[str]:
+        steady_s = self._plan.steady_s
+        while self._now_s < steady_s + 0.5:
+            yield "the steady period before the first command is not over"
+        for action in self._plan.actions:
+            if not any(self._index.has_responses[self._index.window_at(self._now_s - min(10, steady_s) + 0.5) :]):
+                self._fail(ProblemKind.NOT_SETTLED, "nothing succeeded at the end of the steady period")
+                return
+            if self._now_s + steady_s >= self._time_limit_s:
+                self._fail(ProblemKind.NOT_SETTLED, "--duration leaves no time for the next command")
+                return
+            if not ((yield from self._run_command(action)) and (yield from self._wait_for_clients())):
+                return
+
+    def _begin_cluster_change(self) -> tuple[ClusterChange | None, str]:
+        """Begin to follow PD for a new command. Also return the note for the case that PD shows nothing."""
+        if self._watcher is None or self._change is None:
+            return None, f"PD was not asked, {_END_WITHOUT_PD}"
+        if not self._watcher.stores:
+            self._running.warn_once(f"--during: cannot wait for the cluster: {self._change.obstacle}")
+            return None, f"PD could not be read, {_END_WITHOUT_PD}"
+        if not self._commands and (self._change.obstacle or self._change.moves):
+            self._running.warn(f"--during: the cluster was not at rest before the command: {self._change.awaited()}")
+        return self._watcher.begin_change(), f"PD has seen no change, {_END_WITHOUT_PD}"
+
+    def _run_command(self, action: Action) -> Generator[str, None, bool]:
+        """Start a command, and wait until it has returned and the cluster has settled. Return whether it succeeded."""
+        change, note = self._begin_cluster_change()
+        command = UserCommand(action)
+        self._commands.append(command)
+        self._notify(f"started {command.title} ({command.whereabouts})")
+        start_ns = round(command.started_s * NS_PER_SECOND)
+        self._impacts.append(impact := Impact("command", command.title, start_ns, has_ended=False, log=command.log))
+        awaited = "the command is running"
+        while awaited:
+            yield awaited
+            returned_s = command.returned_s
+            if returned_s is not None and impact.returned_s is None:
+                impact = replace(impact, returned_s=returned_s - command.started_s)
+                self._notify(f"the command returned after {format_seconds(returned_s - command.started_s)}")
+            awaited = change.awaited(returned_s or time.time()) if change else ""
+            if returned_s is None:
+                awaited = "; ".join(filter(None, ("the command is running", change.obstacle if change else "")))
+            elif not awaited and not command.failure:
+                is_seen = not self._plan.waits_for_pd or (change and change.active_s)
+                impact = replace(impact, has_ended=True, notes=() if is_seen else (note,))
+            self._impacts[-1] = change.add_to(impact) if change else impact
+            if returned_s is not None and command.failure:
+                return False
+        return True
+
+    def _wait_for_clients(self) -> Generator[str, None, bool]:
+        """Wait for a steady period after the clients' recovery. Return false if their backlog only grows."""
+        index, steady_s = self._index, self._plan.steady_s
+        while True:
+            span, count = windows_of_operation(index, self._impacts[-1], self._origin_wall_ns), len(index.ends_ns)
+            normal = NormalLevel(index, steady_windows_before(index, span.start, steady_s))
+            end = find_end_of_disturbance(index, normal, range(span.start, count), span.stop, steady_s)
+            left_s = steady_s - index.seconds(range(end.after or count, count))
+            if left_s < 0.5:
+                return True
+            if (
+                index.seconds(range(span.stop, count)) >= STEADY_PERIODS_TO_RECOVER * steady_s
+                and normal.has_backlog(earlier := index.window_at(self._now_s - steady_s - 0.5))
+                and index.mean_waits_ns[-1] >= index.mean_waits_ns[earlier]
+            ):
+                text = "the clients' backlog does not shrink: the database no longer sustains the target rate"
+                return self._fail(ProblemKind.NOT_SETTLED, text)
+            is_calm = end.after is not None or span.stop >= count
+            until_s = self._now_s + min(left_s, _STATUS_INTERVAL_S) - 0.5
+            while self._now_s <= until_s:
+                yield "the steady period after the command is not over" if is_calm else "the clients have not recovered"
+
+    def _unfinished_work(self, summary: Summary) -> Iterator[Problem]:
+        parts = []
+        if self._awaited:
+            ending = "the time limit (--duration)" if summary.stopped_by == "time limit" else "the end of the run"
+            parts.append(f"at {ending}, {self._awaited}")
+        for command in self._commands[-1:]:
+            if command.returned_s is None:
+                parts.append(f'"{command.title}" was not stopped ({command.whereabouts})')
+            elif command.failure:
+                text = f'"{command.title}" {command.failure}'
+                yield make_problem(ProblemKind.COMMAND_FAILED, text, RunError.exit_code)
+        parts += [f'"{describe_action(one)}" was not started' for one in self._plan.actions[len(self._commands) :]]
+        if parts:
+            yield make_problem(ProblemKind.NOT_SETTLED, "; ".join(parts), RunError.exit_code)
+
+    def _judge(self, summary: Summary, impacts: tuple[Impact, ...]) -> Iterator[Verdict]:
+        for number, action in enumerate(self._plan.actions):
+            impact = impacts[number] if number < len(impacts) else None
+            if impact and self._awaited and number == len(impacts) - 1:
+                impact = replace(impact, after=None)  # it was cut short
+            name = f'command {number + 1} ("{printable(describe_action(action), 30)}"): ' * bool(self._plan.actions[1:])
+            for slo in self._running.job.slos:
+                if isinstance(slo, PeriodObjective):
+                    verdict = judge_period(slo, impact, summary)
+                    yield replace(verdict, text=name + verdict.text)
