@@ -22,6 +22,7 @@ from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT
+from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.connections import cut_connections
@@ -127,7 +128,10 @@ async def run_jobs_under_faults(
             run_job_async(job, **job_options), *(run_job_async(other, stop=job_options["stop"]) for other in other_jobs)
         )
     events = sorted((*document.events, *injector.faults), key=lambda event: event.wall_ns)
-    return replace(document, events=tuple(events), warnings=(*document.warnings, *dict.fromkeys(injector.failures)))
+    phases = tuple(with_recovery_stats(phase, events) for phase in document.phases)  # names each outage's fault
+    return replace(
+        document, phases=phases, events=tuple(events), warnings=(*document.warnings, *dict.fromkeys(injector.failures))
+    )
 
 
 def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Document) -> Document:

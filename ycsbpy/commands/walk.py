@@ -17,10 +17,10 @@ stops the cluster.
 from __future__ import annotations
 
 import secrets
-import signal
-import sys
+import threading
 import time
-from contextlib import ExitStack, nullcontext, suppress
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from statistics import median
@@ -36,19 +36,22 @@ from ycsbpy.config.user_folders import state_folder
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError, Interrupted, YcsbpyError
 from ycsbpy.formats import VersionedFormat
-from ycsbpy.jobs.execute import most_severe_error, run_job
+from ycsbpy.jobs.build import build_job
+from ycsbpy.jobs.during_plan import DuringPlan
+from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop
+from ycsbpy.jobs.execute import most_severe_error, run_job, run_job_async
 from ycsbpy.jobs.job import Job
+from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.observe.timeline import ClusterStateSample, PdSampler, Timeline
 from ycsbpy.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
-from ycsbpy.processes.child import ProcessSupervisor, log_tail
-from ycsbpy.report.document import read_document
+from ycsbpy.runner.stop import StopSignal
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
     from contextlib import AbstractContextManager
 
     from ycsbpy.config import Command
@@ -57,13 +60,11 @@ if TYPE_CHECKING:
     from ycsbpy.observe.health import Verdict
     from ycsbpy.observe.snapshot import Snapshot
     from ycsbpy.observe.waiting import VerificationResult
-    from ycsbpy.processes.child import Child
     from ycsbpy.report.document import Document
 
 __all__ = ["Plan", "Proof", "Step", "walk"]
 
 REPLICATION_TIMEOUT_S = 120.0
-WORKLOAD_STOP_TIMEOUT_S = 30.0
 WORKLOAD_STALL_TIMEOUT_S = 60.0
 MIN_SAMPLING_INTERVAL_S = 0.5
 """The minimum duration of a throughput and latency sample, in seconds. Shorter samples have too few operations to be
@@ -284,12 +285,7 @@ class _TutorialRunner:
         step.saw = f"{_format_region_count(result.snapshot)}, {result.snapshot.max_replicas} voters each"
 
     def _scale_out(self, step: Step) -> None:
-        with ProcessSupervisor() as supervisor:
-            report = supervisor.create_temp_folder() / "during.json"
-            load = supervisor.start("the workload", self._workload_command(report), report.with_suffix(".log"),
-                                stop_signal=signal.SIGINT)  # fmt: skip
-            _wait_for_first_metrics(load, report.with_suffix(".log"))
-            time.sleep(self.plan.before_s)
+        with self._under_load() as workload:
             joined_s = self.proof.timeline.now_s()
             added = tuple(sorted(store.store_id for store in self._playground.scale_out(self.plan.add)))
             result = verify_balance(
@@ -303,12 +299,7 @@ class _TutorialRunner:
             )
             step.facts["added"] = list(added)
             self._record_check_result(step, result)
-            load.stop(WORKLOAD_STOP_TIMEOUT_S)
-            document = read_document(str(report)) if report.exists() else None
-            if document is None or not document.phases:
-                last = log_tail(report.with_suffix(".log"), 1).strip()
-                raise ClusterError(f"the workload ended early without a result: {last or 'its log is empty'}")
-            during = document.phases[-1]
+        during = workload.result().phases[-1]
         step.facts["during"] = metrics_during_scale_out(during, self.proof.timeline.started_at, joined_s)
         ended = during.accounting
         if ended.failed + ended.not_found or not ended.ok:
@@ -380,22 +371,32 @@ class _TutorialRunner:
             raise problem
         return document
 
-    def _workload_command(self, report: Path) -> list[str]:
-        """Build the command line of the background workload, which runs until it is stopped."""
-        values = {
-            **self._common_job_properties(),
-            "recordcount": self.plan.all_records, "operationcount": 0, "status.interval": 1,
-            "maxexecutiontime": int(self.plan.timeout_s) + 600,
-        }  # fmt: skip
-        given = [word for name, value in values.items() for word in ("-p", f"{name}={value}")]
-        return [sys.executable, "-P", "-m", "ycsbpy", "run", "-P", "workloada", *given, "--json", str(report)]
+    @contextmanager
+    def _under_load(self) -> Iterator[Future[Document]]:
+        """Run the workload on a thread, and measure the ``with`` block like a command of ``--during``."""
+        begun, ended, stop, loop = threading.Event(), threading.Event(), StopSignal(), JobEventLoop()
 
+        def scale_out() -> None:
+            begun.set()
+            ended.wait()
 
-def _wait_for_first_metrics(load: Child, log: Path) -> None:
-    """Wait until the benchmark process logs its first throughput line. On a busy machine, it takes a while to start."""
-    until = time.monotonic() + WORKLOAD_STALL_TIMEOUT_S
-    while load.returncode is None and time.monotonic() < until and " ops/s" not in log_tail(log):
-        time.sleep(0.1)
+        values = {**self._common_job_properties(), "recordcount": self.plan.all_records, "giveupafter": 0}
+        values["maxexecutiontime"] = self.plan.timeout_s + 2 * self.plan.before_s + 600
+        during = DuringPlan((scale_out,), max(1.0, self.plan.before_s), waits_for_pd=False)
+        job = build_job("run", "tikv", load_config(("workloada",), arguments=values), during=during)
+        with ThreadPoolExecutor(1, "workload") as thread:
+            workload = thread.submit(run_and_close_loop, loop, run_job_async(job, stop=stop))
+            try:
+                while not begun.wait(0.1):
+                    if workload.done():
+                        raise ClusterError(f"the workload ended early: {most_severe_error(workload.result())}")
+                yield workload
+                ended.set()
+                workload.result()
+            finally:
+                ended.set()
+                with suppress(RuntimeError):  # the event loop is closed, so the workload has ended
+                    loop.call_soon_threadsafe(stop.request)
 
 
 def _deduplicate_messages(notify: Callable[[str], None]) -> Callable[[str], None]:
@@ -455,6 +456,7 @@ def metrics_during_scale_out(phase: Summary, timeline_began_at: float, joined_s:
         "p99_us_after": median(after) if after else None,
         "joined_s": round(joined_s, 3),
         "seconds": seconds,
+        "impacts": to_json_value(phase.impacts),
     }  # fmt: skip
 
 

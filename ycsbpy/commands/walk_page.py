@@ -9,6 +9,8 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.measure.dataclass_json import from_json_value
+from ycsbpy.measure.impacts import Impact
 from ycsbpy.observe.region_panel import (
     event_markers,
     leaders_per_store_chart,
@@ -18,8 +20,9 @@ from ycsbpy.observe.region_panel import (
 )
 from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 from ycsbpy.report.document import environment
+from ycsbpy.report.page.impact_section import render_impact
 from ycsbpy.report.page.template import render_standalone_page
-from ycsbpy.wording import format_count, format_latency
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from ycsbpy.commands.walk import Proof, Step
@@ -96,13 +99,7 @@ def _render_metrics_during_scale_out(metrics: dict[str, Any], timeline: Timeline
         "record."
     )
     parts = [f"<section>\n<h2>While stores joined</h2>\n<p>{counts}</p>"]
-    if metrics["p99_us_before"] and metrics["p99_us_after"]:
-        before, after = metrics["p99_us_before"], metrics["p99_us_after"]
-        parts.append(
-            f"<p>The p99 latency was {format_latency(before * 1e3)} before "
-            f"stores joined and {format_latency(after * 1e3)} "
-            f"afterwards (medians over all seconds), a factor of {after / before:.1f}.</p>"
-        )
+    parts += map(render_impact, from_json_value(list[Impact], metrics.get("impacts", [])))
     seconds = metrics["seconds"]
     if seconds:
         latency = [
