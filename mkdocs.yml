@@ -75,6 +75,7 @@ nav:
       - Replication tutorial: tutorial.md
       - Local clusters (playgrounds): playground.md
       - Safety checks: safety.md
+      - Scaling under load: scaling.md
       - Consistency and fault tests: consistency.md
       - Transactions: transactions.md
   - Tools and Python:
