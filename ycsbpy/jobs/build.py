@@ -12,6 +12,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
 from ycsbpy.jobs.job import IncompleteJobConfig, Job
 from ycsbpy.jobs.table_queries import is_dataset_metadata_enabled, needs_settings_from_database, query_table
@@ -94,7 +95,11 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
     def make(rest: Config) -> Job:
         job = Job.from_config("load", database, rest, driver=driver)
         if not job.config_matches_workload:
-            raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no checkpoints (describes_table)")
+            name, table = type(job.workload).__name__, printable(job.workload.table)
+            reason = "stores no checkpoints (describes_table)"
+            if job.workload.describes_table:
+                reason = f"stores checkpoints only if the load and --resume both have --table {table}"
+            raise NotSupportedError(f"--resume: {name} {reason}; without --resume, a load writes over its records")
         return job
 
     return _build_job_for_early_validation(

@@ -12,7 +12,7 @@ from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.table_queries import is_dataset_metadata_enabled
 from ycsbpy.jobs.workload_checks import with_consistency_check_hint
-from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.document import write_document
 from ycsbpy.report.export.measurement_writers import check_outputs_writable
 from ycsbpy.report.files import OutputPathUnwritableError, check_writable, write_or_save_elsewhere
@@ -121,8 +121,10 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     is_gone = document.cluster.get("kind") == "embedded"  # it was started for this load
     if job.command != "load" or is_complete or is_gone or not job.config_matches_workload:
         return document
-    is_lost = has_problem(document.problems, ProblemKind.TABLE_LOST)
-    if is_lost or not is_dataset_metadata_enabled(job.database, job.config, job.driver):
+    must_start_over = any(
+        one.kind in (ProblemKind.TABLE_LOST, ProblemKind.LOAD_UNFINISHED) for one in document.problems
+    )
+    if must_start_over or not is_dataset_metadata_enabled(job.database, job.config, job.driver):
         return document
     advice = _SCENARIO_RESUME_ADVICE if make_data_lifecycle(job.workload).are_record_keys_unknown else _RESUME_ADVICE
     if any(error.is_mistake for phase in document.phases for error in phase.errors):

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
@@ -35,6 +36,10 @@ _CONCURRENT_CREATE_ERRORS = ("unique_violation", "duplicate_table", "duplicate_o
 _FALLBACK_DDL_OPTIONS = TableDdlOptions(
     privileges_and_comments=("any partitions, indexes or options (they could not be read)",)
 )
+_CHILD_TABLES_QUERY = """WITH RECURSIVE children (oid) AS (SELECT inhrelid FROM pg_inherits
+        WHERE inhparent IN (SELECT to_regclass(name) FROM json_array_elements_text($1::text::json) AS given (name))
+        UNION SELECT inhrelid FROM pg_inherits JOIN children ON inhparent = children.oid)
+    SELECT (pg_identify_object('pg_class'::regclass, oid, 0)).identity FROM children ORDER BY 1"""
 
 
 class SqlTableAdmin(Catalog):
@@ -134,11 +139,24 @@ class SqlTableAdmin(Catalog):
             return []
         if not layout.is_key_value_table:
             _check_is_ycsb_table(layout, selection)
+        children = await self.child_tables([self._dialect.qualified_name(layout.name)])
+        remarks = (
+            [f"that includes the rows of {', '.join(printable(name, 300) for name in children)}"] if children else []
+        )
         if table in self._recreate_reasons:
-            return await self._truncate_or_drop_before_load(table, selection, self._recreate_reasons[table])
+            return remarks + await self._truncate_or_drop_before_load(table, selection, self._recreate_reasons[table])
         await self._run_command_on_table("DROP TABLE IF EXISTS", table)
         selection.dropped_whole()
-        return []
+        return remarks
+
+    async def child_tables(self, references: Sequence[str]) -> list[str]:
+        """Return the partitions and inheriting tables whose rows PostgreSQL deletes together with these tables."""
+        if self._dialect.syntax.is_mysql or not references:
+            return []
+        rows = await self.optional_queries.try_query(
+            "the partitions", lambda connection: connection.fetch_rows(_CHILD_TABLES_QUERY, [json.dumps(references)])
+        )
+        return [] if isinstance(rows, Result) else [name.decode(errors="replace") for (name,) in rows]
 
     async def _truncate_or_drop_before_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
         """Truncate the table before a load, or drop it if ``why_replaced`` gives a reason. Return messages about the
