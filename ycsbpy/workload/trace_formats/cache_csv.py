@@ -7,7 +7,6 @@ Sources: ``README.md`` of github.com/twitter/cache-trace, and ``KVReplayGenerato
 from __future__ import annotations
 
 import csv
-import math
 import re
 from contextlib import suppress
 from functools import partial
@@ -22,6 +21,7 @@ from ycsbpy.workload.trace_formats.request import (
     LineFormat,
     TraceRequest,
     format_name_list,
+    parse_iso_timestamp,
     validate_key,
 )
 
@@ -39,6 +39,8 @@ _COLUMN_ALIASES = {
     "valuesize": "size",
     "operation": "op",
 }
+_FALLBACK_ALIASES = {"at": "optime", "kind": "op", "command": "op"}
+"""Further names of columns, which apply only if no column has the usual name."""
 _KNOWN_COLUMNS = {
     "key",
     "op",
@@ -54,11 +56,12 @@ _KNOWN_COLUMNS = {
     "",
 }
 _KIND_BY_COMMAND = {
-    **dict.fromkeys(("get", "gets", "get_lease"), int(OpKind.READ)),
-    **dict.fromkeys(("set", "set_lease", "add", "replace", "cas"), int(OpKind.INSERT)),
-    **dict.fromkeys(("append", "prepend", "incr", "decr"), int(OpKind.UPDATE)),
-    "delete": int(OpKind.DELETE),
+    **dict.fromkeys(("get", "gets", "get_lease", "read"), int(OpKind.READ)),
+    **dict.fromkeys(("set", "set_lease", "add", "replace", "cas", "insert", "put"), int(OpKind.INSERT)),
+    **dict.fromkeys(("append", "prepend", "incr", "decr", "update"), int(OpKind.UPDATE)),
+    **dict.fromkeys(("delete", "del"), int(OpKind.DELETE)),
 }
+_WRITE_KINDS = (int(OpKind.INSERT), int(OpKind.UPDATE))
 _MAX_REQUESTS_PER_CSV_ROW = 1_000_000
 _MAX_PARSE_CACHE_ENTRIES, _MAX_CACHED_CELL_LENGTH = 4096, 32
 _Number = TypeVar("_Number")
@@ -74,7 +77,7 @@ def detect_csv_format(line: str) -> CacheCsvFormat | None:
     for separator in ",;\t|":
         cells = _split_cells(line, separator)
         tokens = [cell.strip().lower() for cell in cells]
-        if {"key", "op", "size"} <= set(map(_canonical_column_name, cells)):
+        if {"key", "op", "size"} <= set(_canonical_column_names(cells)):
             return CacheCsvFormat("CSV with a header", cells, separator, has_header=True)
         if len(cells) >= len(_TWITTER_COLUMNS) and tokens[-2] in _KIND_BY_COMMAND:
             return CacheCsvFormat("Twitter's CSV", _TWITTER_COLUMNS, separator)
@@ -93,7 +96,7 @@ class CacheCsvFormat(LineFormat):
     def __init__(self, name: str, columns: Sequence[str], separator: str, *, has_header: bool = False) -> None:
         self.name, self.has_header = name, has_header
         self._columns, self._separator = [column.strip() for column in columns], separator
-        indexes = {_canonical_column_name(column): index for index, column in enumerate(columns)}
+        indexes = {name: index for index, name in enumerate(_canonical_column_names(columns))}
         self._key, self._op = indexes["key"], indexes["op"]
         self._time = self._column_parser(indexes.get("optime"), self._parse_seconds)
         self._size = self._column_parser(indexes.get("size"), partial(_parse_int, maximum=MAX_ROW_BYTES))
@@ -103,6 +106,8 @@ class CacheCsvFormat(LineFormat):
             indexes.get("opcount"), partial(_parse_int, maximum=_MAX_REQUESTS_PER_CSV_ROW, default=1)
         )
         self._has_times = "optime" in indexes
+        self._first_write_without_size = 0
+        """The line of the first write whose size is empty; 0 if there is none."""
 
     def parse_line(self, line: str, number: int) -> list[TraceRequest]:
         cells = _split_cells(line, self._separator)
@@ -126,11 +131,17 @@ class CacheCsvFormat(LineFormat):
         request = TraceRequest(
             time[cells[time.index]], kind, validate_key(key), size[cells[size.index]], ttl[cells[ttl.index]]
         )
+        if not request.value_size and kind in _WRITE_KINDS and not cells[size.index].strip():
+            self._first_write_without_size = self._first_write_without_size or number
         return [request] * count[cells[count.index]]
 
     def warnings(self) -> list[str]:
-        unknown = [column for column in self._columns if _canonical_column_name(column) not in _KNOWN_COLUMNS]
-        return [f"unknown columns are ignored: {format_name_list(unknown)}"] if unknown else []
+        names = zip(self._columns, _canonical_column_names(self._columns), strict=True)
+        unknown = [column for column, name in names if name not in _KNOWN_COLUMNS]
+        lines = [f"unknown columns are ignored: {format_name_list(unknown)}"] if unknown else []
+        if self._first_write_without_size:
+            lines.append(f"writes with an empty size store 0 bytes (from line {self._first_write_without_size})")
+        return lines
 
     def _column_parser(
         self, index: int | None, parse: Callable[[str, str], _Number]
@@ -143,11 +154,11 @@ class CacheCsvFormat(LineFormat):
         if not self._has_times:
             return None
         try:
-            at = float(cell)
+            at: float | None = float(cell)
         except ValueError:
-            at = math.nan
-        if not abs(at) <= MAX_TIMESTAMP:
-            raise _invalid_cell_error(column, cell, "a number of seconds")
+            at = parse_iso_timestamp(cell)
+        if at is None or not abs(at) <= MAX_TIMESTAMP:
+            raise _invalid_cell_error(column, cell, "a number of seconds or an ISO 8601 time")
         if not at.is_integer():
             self.timestamps_are_whole_seconds = False
         return at
@@ -194,9 +205,11 @@ def _parse_scientific_int(text: str) -> int:
     return -1
 
 
-def _canonical_column_name(column: str) -> str:
-    name = re.sub(r"[\W_]", "", column.lower())
-    return _COLUMN_ALIASES.get(name, name)
+def _canonical_column_names(columns: Sequence[str]) -> list[str]:
+    plain = (re.sub(r"[\W_]", "", column.lower()) for column in columns)
+    names = [_COLUMN_ALIASES.get(name, name) for name in plain]
+    aliases = {alias: name for alias, name in _FALLBACK_ALIASES.items() if name not in names}
+    return [aliases.get(name, name) for name in names]
 
 
 def _split_cells(line: str, separator: str) -> list[str]:

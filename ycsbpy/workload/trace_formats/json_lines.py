@@ -29,6 +29,7 @@ from ycsbpy.workload.trace_formats.request import (
     TraceRequest,
     format_name_list,
     pack_request_arguments,
+    parse_iso_timestamp,
     validate_key,
 )
 
@@ -108,6 +109,8 @@ class JsonLinesFormat(LineFormat):
         is_plain = fields is None and values is None and length is None
         details = None if is_plain else pack_request_arguments((fields, values, 1 if length is None else length))
         at = members.get("at")
+        if type(at) is str and ":" in at and (seconds := parse_iso_timestamp(at)) is not None:
+            at = seconds
         if at is not None and not (type(at) is float and -MAX_TIMESTAMP <= at <= MAX_TIMESTAMP):
             at = _parse_number(members, "at", -MAX_TIMESTAMP, MAX_TIMESTAMP, "a number of seconds")
         return TraceRequest(at, kind, key, size, ttl or 0, details)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import marshal
 from abc import ABC, abstractmethod
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.settings import MAX_KEY_BYTES
@@ -21,6 +22,7 @@ __all__ = [
     "TraceRequest",
     "format_name_list",
     "pack_request_arguments",
+    "parse_iso_timestamp",
     "unpack_request_arguments",
     "validate_key",
 ]
@@ -73,6 +75,15 @@ def unpack_request_arguments(data: bytes) -> RequestArguments:
     """Deserialize an operation's fields, values and scan length."""
     details: RequestArguments = marshal.loads(data)  # noqa: S302  this process has packed them
     return details
+
+
+def parse_iso_timestamp(text: str) -> float | None:
+    """Return an ISO 8601 time as seconds since 1970, or ``None`` for other text. The default time zone is UTC."""
+    try:
+        moment = datetime.fromisoformat(text.strip())
+    except ValueError:
+        return None
+    return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
 
 
 def validate_key(key: bytes) -> bytes:
