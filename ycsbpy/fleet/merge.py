@@ -38,7 +38,13 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["merge_shard_reports", "problem_group_key", "validate_and_merge_reports"]
+__all__ = [
+    "align_time_series",
+    "merge_shard_reports",
+    "problem_group_key",
+    "validate_and_merge_reports",
+    "with_load_generator_info",
+]
 
 MAX_START_SKEW_NS = NS_PER_SECOND
 """The largest difference between shards' start times that still counts as a simultaneous start."""
@@ -121,8 +127,8 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     begun = [part.started_wall_ns for part in parts.values()]
     first, *others = (
         replace(
-            to_raw_phase_counts(_with_load_generator_info(shard, documents[shard], part)),
-            windows=_align_time_series(part, min(begun)),
+            to_raw_phase_counts(with_load_generator_info(shard, documents[shard], part)),
+            windows=align_time_series(part, min(begun)),
         )
         for shard, part in parts.items()
     )
@@ -178,7 +184,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in find_problems(plan, merged, seen)))
 
 
-def _align_time_series(summary: Summary, origin_ns: int) -> Sequence[Window]:
+def align_time_series(summary: Summary, origin_ns: int) -> Sequence[Window]:
     """Pad a load generator's time series with empty intervals at the front, so that it begins at ``origin_ns``.
 
     ``origin_ns`` is the start time of the earliest load generator.
@@ -201,7 +207,7 @@ def _parse_slos(document: Document) -> Iterable[Objective]:
     return map(Objective.parse, filter(None, document.everything.get("slo", "").split(",")))
 
 
-def _with_load_generator_info(shard: Shard, document: Document, summary: Summary) -> Summary:
+def with_load_generator_info(shard: Shard | str, document: Document, summary: Summary) -> Summary:
     """Add the load generator's host, throughput and CPU use to a shard's summary, if they are missing."""
     if summary.load_generators:
         return summary

@@ -16,6 +16,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.legacy import merge_legacy_reports
 from ycsbpy.fleet.merge import validate_and_merge_reports
+from ycsbpy.fleet.merge_concurrent import merge_concurrent_reports
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.document import read_document
@@ -40,7 +41,8 @@ def merge_files(paths: Iterable[str]) -> Document:
         begun = [phase.started_wall_ns for document in documents.values() for phase in document.phases]
         if begun and max(begun) - min(begun) > _DAY_NS:
             raise UsageError("these reports began more than a day apart, so they are not of the same run")
-        merged = validate_and_merge_reports(
+        are_shards = len(documents) == 1 or any("shard" in document.config for document in documents.values())
+        merged = (validate_and_merge_reports if are_shards else merge_concurrent_reports)(
             {path: _validate_settings(path, document) for path, document in documents.items()}
         )
     return replace(merged, private=any(document.is_private for document in documents.values()))

@@ -19,6 +19,9 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     The result is that of a single load generator. Percentiles are exact, because the reports contain histograms. The
     exit code is that of the whole run.
 
+    Reports without --shard are merged by the wall clock, if they ran at the same time. The result says when they
+    overlapped.
+
     \b
     ycsbpy run -P workloada --seed 1 --shard 0/2 --json 0.json   (on one machine)
     ycsbpy run -P workloada --seed 1 --shard 1/2 --json 1.json   (on another)

@@ -1,0 +1,89 @@
+"""Merges the reports of independent load generators that ran at the same time, by the wall clock.
+
+Unlike shards, they can have different workloads, limits and SLOs. So each keeps its own verdicts.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.errors import UsageError
+from ycsbpy.fleet.merge import align_time_series, with_load_generator_info
+from ycsbpy.measure.summary import summary_from_counts, to_raw_phase_counts
+from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.document import Document
+
+__all__ = ["merge_concurrent_reports"]
+
+
+def merge_concurrent_reports(documents: Mapping[str, Document]) -> Document:
+    """Merge reports, given by their names. Raises ``UsageError`` unless they are alike and all overlap in time."""
+    parts = _measured_phases(documents)
+    notes = [_describe_overlap(parts.values())]
+    origin_ns = min(part.started_wall_ns for part in parts.values())
+    counts = [replace(to_raw_phase_counts(one), windows=align_time_series(one, origin_ns)) for one in parts.values()]
+    merged = replace(
+        summary_from_counts(sum(counts[1:], counts[0])),
+        elapsed_ns=max(map(_end_ns, parts.values())) - origin_ns,
+        target=None,  # the sum of the targets did not apply all the time
+        targets=(),
+        problems=(),
+    )
+    if len({part.target is None for part in parts.values()}) > 1:
+        notes.append("only some reports have a target rate, so merged latencies omit the wait before sending")
+    first_name, first = next(iter(documents.items()))
+    if settings := {name for one in documents.values() for name, _ in one.config.items() ^ first.config.items()}:
+        notes.append(f"the reports differ in {', '.join(sorted(settings))}; the settings are those of {first_name}")
+    problems = []
+    for name, document in documents.items():
+        notes += [f"{name}: {line}" for line in deduplicated_warnings(document)]
+        problems += [replace(one, text=f"{name}: {one.text}") for one in document.headlines]
+    return replace_document_fields(first, phases=(merged,), warnings=tuple(notes), problems=tuple(problems), proofs=())
+
+
+def _measured_phases(documents: Mapping[str, Document]) -> dict[str, Summary]:
+    parts: dict[str, Summary] = {}
+    kinds, names_by_run = set(), dict[object, str]()
+    for name, document in documents.items():
+        if document.capacity is not None or not document.phases or document.phases[-1].phase != document.command:
+            raise UsageError(f"{name}: has no measured load or run to merge")
+        part = parts[name] = with_load_generator_info(name, document, document.phases[-1])
+        kinds.add((document.command, document.database, part.batch, bool(part.sql_scenario)))
+        if len(kinds) > 1:
+            raise UsageError(f"{name}: differs from the others in its command, database, batch size or use of SQL")
+        for generator in part.load_generators:
+            if (other := names_by_run.setdefault((generator.throughput, generator.cpu), name)) != name:
+                raise UsageError(f"{name}: contains the same {document.command} as {other}")
+    return parts
+
+
+def _end_ns(part: Summary) -> int:
+    return part.started_wall_ns + part.elapsed_ns
+
+
+def _describe_overlap(parts: Collection[Summary]) -> str:
+    """Say when all load generators ran, and their throughput in that time. Raises ``UsageError`` if they never did."""
+    begin_ns, end_ns = max(part.started_wall_ns for part in parts), min(map(_end_ns, parts))
+    seconds = (end_ns - begin_ns) / NS_PER_SECOND
+    if seconds <= 0:
+        raise UsageError(f"these reports are not shards, and one ended {-seconds:,.1f} s before another began")
+    operations = 0.0
+    for part in parts:
+        for window in part.windows:
+            inside_ns = min(window.end_ns, end_ns - part.started_wall_ns)
+            inside_ns -= max(window.start_ns, begin_ns - part.started_wall_ns)
+            if inside_ns > 0 and (series := window.get()) is not None:
+                operations += series.count * inside_ns / (window.end_ns - window.start_ns)
+    begin = datetime.fromtimestamp(begin_ns / NS_PER_SECOND, UTC)
+    return (
+        f"the reports overlap for {seconds:,.1f} s from {begin:%H:%M:%S} UTC, at {operations / seconds:,.0f} ops/s; "
+        "the other metrics cover the time from the first start to the last end"
+    )
