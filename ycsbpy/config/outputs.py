@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.settings import add_property_names_to_error, conflicting_properties_error
 from ycsbpy.config.values import printable
 
@@ -60,6 +62,8 @@ class OutputSettings:
     log_unit: str = "ns"
     """The unit of the latencies in interval logs: ``ns`` or ``us``."""
     warnings: tuple[str, ...] = ()
+    time_series_ms: int = 0
+    """The length of each interval in an exporter's time series; 0 for no time series."""
 
     @classmethod
     def from_config(cls, config: Config) -> OutputSettings:
@@ -67,9 +71,12 @@ class OutputSettings:
         raw = config.text("measurementtype") in _RAW_MEASUREMENT_TYPES
         raw_file, tables_file = _latency_log_and_summary_paths(config, raw=raw)
         exporter, style = config.text("exporter"), config.text("outputstyle")
+        time_series_ms, chosen_by = _parse_time_series_granularity(config), "exporter"
+        if time_series_ms and exporter == "none":
+            exporter, chosen_by = "text", "measurementtype"
         if exporter != "none" and config.was_set("outputstyle") and style != "plain":
             raise conflicting_properties_error(
-                config, "both set the output format; use only one", "exporter", "outputstyle"
+                config, "both set the output format; use only one", chosen_by, "outputstyle"
             )
         if config.text("writelog") and config.text("dataintegrity") != "strict":
             reason = "only tables that were loaded with dataintegrity=strict have such a log"
@@ -96,8 +103,14 @@ class OutputSettings:
             metrics=_parse_listen_address(config, "metrics.listen"),
             logs=_file_prefix_if_enabled(config, "hdrhistogram.fileoutput", "hdrhistogram.output.path"),
             log_unit=config.text("hdrhistogram.unit"),
-            warnings=_histogram_unit_warnings(config),
+            warnings=(*_histogram_unit_warnings(config), *_unused_granularity_warnings(config)),
+            time_series_ms=time_series_ms,
         )
+
+    @property
+    def measurement_window_s(self) -> float:
+        """How often latencies are collected: every second, or more often if the time series needs that."""
+        return math.gcd(self.time_series_ms, 1000) / 1000
 
     @property
     def raw_on_stdout(self) -> bool:
@@ -112,6 +125,20 @@ class OutputSettings:
         """
         tables = self.summary and not self.tables_file and (self.style == "json" or self.exporter != "none")
         return not self.as_go_ycsb and (self.raw_on_stdout or tables)
+
+
+def _parse_time_series_granularity(config: Config) -> int:
+    if config.text("measurementtype") != "timeseries":
+        return 0
+    if (milliseconds := config.integer("timeseries.granularity")) <= 0 or milliseconds % 10:
+        raise config.error("timeseries.granularity", "is in milliseconds; write a positive multiple of 10")
+    return milliseconds
+
+
+def _unused_granularity_warnings(config: Config) -> tuple[str, ...]:
+    if config.is_default("timeseries.granularity") or config.text("measurementtype") == "timeseries":
+        return ()
+    return (no_effect_warning("timeseries.granularity", "it needs measurementtype=timeseries"),)
 
 
 def _histogram_unit_warnings(config: Config) -> tuple[str, ...]:

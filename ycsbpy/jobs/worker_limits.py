@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 __all__ = ["error_if_job_cannot_use_workers"]
 
 
-def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:
+def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:  # noqa: PLR0911  one for each reason
     """Return the error that explains why the job cannot run on workers, or ``None`` if it can."""
     if job.driver is not None:
         return UsageError("workers: they cannot use an open driver of this process; name a database instead")
@@ -22,6 +22,8 @@ def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:
         return NotSupportedError("--workers: --history must record all writes in one process; leave one of the two out")
     if job.outputs.raw or job.outputs.write_log:
         return NotSupportedError("--workers: single operations are not recorded; use --shard on each machine for that")
+    if job.outputs.measurement_window_s < 1:
+        return job.config.error("timeseries.granularity", "workers report once a second; write a multiple of 1000")
     if job.config.number("deleteproportion") > 0:
         return job.config.error("deleteproportion", "--workers: they would still read the deleted records; write 0")
     return None

@@ -16,6 +16,7 @@ from ycsbpy.measure.merge_rules import (
     make_summed_field,
 )
 from ycsbpy.measure.phase_counts import PhaseCounts
+from ycsbpy.measure.sql_throughput import count_queries
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -75,6 +76,12 @@ class PhaseProgress:
     """The record count and batch size of each data-loading function in the user's script. Counts cover all workers."""
     records_in_window: Mapping[str, int] = make_summed_dict_field()
     """The number of records that each data-loading function wrote in the latest measurement interval."""
+    queries: int = make_summed_field(default=0)
+    """An SQL scenario's queries so far. This is a field, because workers do not send the counts of each statement."""
+
+    def __post_init__(self) -> None:
+        if self.counts.sql_scenario and not self.queries:
+            object.__setattr__(self, "queries", sum(map(count_queries, self.counts.calls.values())))
 
     @property
     def begun(self) -> int:

@@ -74,6 +74,9 @@ class ResultPrinter(ABC):
         self._printed_messages: set[str] = set()
         self._few_clients_warning: Problem | None = None
         """The warning about too few clients, if one was printed during the run."""
+        self._queries: int | None = None
+        """The queries so far, in a run of an SQL scenario."""
+        self._queries_before_interval = 0
 
     def set_job(self, job: Job) -> None:
         """Replace the job whose settings are printed.
@@ -106,6 +109,7 @@ class ResultPrinter(ABC):
     def progress(self, progress: PhaseProgress) -> None:
         """Update the live status line."""
         click.echo(nl=False)  # flush standard output, which ends the run if nobody can read it any more
+        self._queries = progress.queries if progress.counts.sql_scenario and self._job.command == "run" else None
         if self._live_line is not None:
             self._live_line.progress(progress)
 
@@ -157,7 +161,11 @@ class ResultPrinter(ABC):
         glance = interval.glance(service=self._job.settings.shown_latency is Latency.OP)
         batch = self._job.settings.batch  # the lines count calls
         target = "" if interval.target is None else f"   target {format_rate(interval.target / batch)}"
-        return glance.line(interval.end_ns / NS_PER_SECOND) + target
+        qps = ""
+        if self._queries is not None and interval.seconds:
+            qps = f"   {(self._queries - self._queries_before_interval) / interval.seconds:,.0f} QPS"
+            self._queries_before_interval = self._queries
+        return glance.line(interval.end_ns / NS_PER_SECOND) + qps + target
 
 
 class HumanReadablePrinter(ResultPrinter):

@@ -33,9 +33,11 @@ _STATUS_NAMES = {
 }
 
 
-def export_summary(exporter: str, summary: Summary, show: Latency, percentiles: Sequence[float]) -> str:
+def export_summary(
+    exporter: str, summary: Summary, show: Latency, percentiles: Sequence[float], time_series_ms: int = 0
+) -> str:
     """Format a phase's metrics for ``exporter`` (``text``, ``json`` or ``jsonarray``), with a final newline."""
-    return format_entries(exporter, list(_summary_entries(summary, show, percentiles)))
+    return format_entries(exporter, list(_summary_entries(summary, show, percentiles, time_series_ms)))
 
 
 def format_entries(exporter: str, entries: Sequence[ExportEntry]) -> str:
@@ -48,11 +50,14 @@ def format_entries(exporter: str, entries: Sequence[ExportEntry]) -> str:
     return f"[ {', '.join(objects)} ]\n" if exporter == "jsonarray" else " ".join(objects) + "\n"
 
 
-def _summary_entries(summary: Summary, show: Latency, percentiles: Sequence[float]) -> Iterator[ExportEntry]:
+def _summary_entries(
+    summary: Summary, show: Latency, percentiles: Sequence[float], time_series_ms: int
+) -> Iterator[ExportEntry]:
     yield "OVERALL", "RunTime(ms)", summary.elapsed_ns // 1_000_000
     yield "OVERALL", "Throughput(ops/sec)", float(summary.throughput)
     series = {name: entry for name, entry in with_inner(summary.series, summary.inner).items() if name != TOTAL}
     returns = _status_count_entries(series, summary.block_sizes)
+    over_time = _sum_latencies_by_interval(summary, time_series_ms) if time_series_ms else {}
     for row in build_stats_rows(series, summary.seconds, show, percentiles, summary.block_sizes):
         # Java marks intended latencies only if it shows both.
         series_name = row.name.removeprefix(INTENDED) if show is Latency.INTENDED else row.name
@@ -64,8 +69,24 @@ def _summary_entries(summary: Summary, show: Latency, percentiles: Sequence[floa
         for percentile, value in stats.percentiles_ns.items():
             yield name, f"{format_percentile_ordinal(percentile)}PercentileLatency(us)", _to_microseconds(value)
         yield from returns.pop(series_name, [])
+        for start_ms, (sum_ns, count) in over_time.get(row.name, {}).items():
+            yield name, str(start_ms), sum_ns / count / 1000
     for entries in returns.values():  # kinds without a successful operation
         yield from entries
+
+
+def _sum_latencies_by_interval(summary: Summary, interval_ms: int) -> dict[str, dict[int, tuple[int, int]]]:
+    """Return the sum and the count of each series' latencies, by the start of each interval that has any."""
+    sums: dict[str, dict[int, tuple[int, int]]] = {}
+    for window in summary.windows:
+        middle_ms = (window.start_ns + window.end_ns) // 2_000_000
+        start_ms = middle_ms - middle_ms % interval_ms
+        for name, series in window.series.items():
+            for row, counts in ((name, series.service), (INTENDED + name, series.response)):
+                if counts is not None and counts.total:
+                    sum_ns, count = sums.setdefault(row, {}).get(start_ms, (0, 0))
+                    sums[row][start_ms] = (sum_ns + counts.sum_ns, count + counts.total)
+    return sums
 
 
 def _status_count_entries(

@@ -188,5 +188,5 @@ def open_measurement_writers(
 def format_final_metrics(settings: OutputSettings, summary: Summary, show: Latency) -> str:
     """Format a phase's metrics in the configured style or exporter format, with a final newline."""
     if settings.exporter != "none":
-        return export_summary(settings.exporter, summary, show, settings.percentiles)
+        return export_summary(settings.exporter, summary, show, settings.percentiles, settings.time_series_ms)
     return "".join(f"{line}\n" for line in summary_table(summary, show, settings))
