@@ -1,7 +1,7 @@
 """A custom workload: a session store that writes a session, then reads it several times.
 
 To run it on the command line, in this folder:
-    ycsbpy run memory -p workload=own_workload:Sessions -p recordcount=1 -p operationcount=50000
+    ycsbpy run memory -P own_workload.py -p recordcount=1 -p operationcount=50000
 """
 
 import ycsbpy
@@ -23,7 +23,7 @@ class Sessions(ycsbpy.Workload):
 
 if __name__ == "__main__":
     driver = ycsbpy.MemoryDriver()
-    summary = ycsbpy.run(workload=Sessions(), driver=driver, recordcount=1, operationcount=50_000)
+    summary = ycsbpy.run(Sessions(), driver=driver, recordcount=1, operationcount=50_000)
 
     assert summary.by_kind["INSERT"].ok == 10_000
     assert summary.by_kind["READ"].ok == 40_000

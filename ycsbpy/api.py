@@ -23,7 +23,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import time
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
@@ -57,9 +57,10 @@ from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.table_override import override_table
+from ycsbpy.workload.user_errors import WorkloadCodeError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from typing import Any
 
     from ycsbpy.commands.drop import Dropped
@@ -72,7 +73,8 @@ if TYPE_CHECKING:
 
 __all__ = ["capacity", "compare", "drop", "load", "load_async", "replay", "run", "run_async", "table", "verify_data"]
 
-Files: TypeAlias = "str | Path | Scenario | Sequence[str | Path | Scenario]"
+WorkloadSource: TypeAlias = "str | Path | Scenario | Workload | type[Workload]"
+Files: TypeAlias = "WorkloadSource | Sequence[WorkloadSource]"
 
 
 def load(
@@ -92,7 +94,7 @@ def load(
     """Load the records of a workload and return a summary.
 
     - ``files``: property files or names of built-in workloads. Later ones override earlier ones. One of them may be a
-      scenario, or a scenario's Python file.
+      scenario, a ``Workload`` class or object, or a Python file that defines either.
     - ``database``: a database's name or a connection URL.
     - ``driver``: an open driver to use instead of ``database``. It stays open. If you opened it on an event loop, call
       ``load_async`` on that loop.
@@ -115,7 +117,7 @@ def load(
         files, database, {**(properties or {}), **more}, driver, workload, workers, save, stop, on_progress
     )
     try:
-        with call.override_workload_table_name():
+        with call.using_workload():
             return _last_phase_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
     except LoadAlreadyComplete:
         return _empty_load_summary()
@@ -166,7 +168,7 @@ def run(
         on_progress,
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    with call.override_workload_table_name():
+    with call.using_workload():
         return _last_phase_summary(call.run(call.build_run_job(during, steady), earlier, junit))
 
 
@@ -192,7 +194,7 @@ async def load_async(
         files, database, {**(properties or {}), **more}, driver, workload, workers, save, stop, on_progress
     )
     try:
-        with call.override_workload_table_name():
+        with call.using_workload():
             job = await asyncio.to_thread(call.build_resume_job) if resume else call.build_job("load")
             return _last_phase_summary(await call.run_async(job))
     except LoadAlreadyComplete:
@@ -232,7 +234,7 @@ async def run_async(
         on_progress,
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    with call.override_workload_table_name():
+    with call.using_workload():
         return _last_phase_summary(
             await call.run_async(await asyncio.to_thread(call.build_run_job, during, steady), earlier, junit)
         )
@@ -266,7 +268,7 @@ def capacity(
     call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = make_capacity_search_executor(minutes, call.make_job_executor(), max_rate)
-    with call.override_workload_table_name():
+    with call.using_workload():
         job = build_capacity_job(
             call.database_name, call.build_workload_config(), minutes, driver=driver, workload=call.custom_workload
         )
@@ -297,7 +299,7 @@ def replay(
     The other arguments are those of ``load``.
     """
     call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, report_path=save)
-    config = call.build_workload_config()
+    config = call.config_without_workload_object()
     with prepare_trace_replay(
         trace, call.database_name, config, speed=speed, preload=preload, keep_misses=keep_misses, driver=driver
     ) as job:
@@ -328,7 +330,7 @@ def verify_data(
     names = [str(log) for log in ((logs,) if isinstance(logs, str | Path) else logs)]
     result = verified(
         call.database_name,
-        call.build_workload_config(),
+        call.config_without_workload_object(),
         call.run,
         logs=names,
         driver=driver,
@@ -361,7 +363,7 @@ def drop(
     call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver)
     if driver is not None and not driver.needs_tikv:
         _reject_loop_bound_driver(driver, "name the database instead")
-    return dropping.drop(call.database_name, call.build_workload_config(), all_keys=all_keys, driver=driver)
+    return dropping.drop(call.database_name, call.config_without_workload_object(), all_keys=all_keys, driver=driver)
 
 
 def table(summary: Summary) -> str:
@@ -389,7 +391,7 @@ class _BenchmarkRequest:
         driver, workload = self.driver, self.workload
         if driver is not None and not isinstance(driver, Driver | SyncDriver):
             raise UsageError(f'driver: pass an open driver, not {driver!r:.80}; to name one, write database="memory"')
-        if workload is not None and not isinstance(workload, Workload | Scenario):
+        if workload is not None and not isinstance(workload, Workload | Scenario) and not _is_workload_class(workload):
             to_name = 'write properties={"workload": "closedeconomy"}'
             raise UsageError(f"workload: pass a Workload object, not {workload!r:.80}; to name one, {to_name}")
         if inspect.iscoroutinefunction(self.on_progress):
@@ -400,17 +402,20 @@ class _BenchmarkRequest:
         return parse_database_name_or_url(self.database)[0] if self.driver is None else self.driver.name
 
     @property
+    def _sources(self) -> list[Any]:
+        given = self.workload_sources
+        sources = [given] if isinstance(given, str | Path | Scenario | Workload | type) else list(given)
+        return sources if self.workload is None else [*sources, self.workload]
+
+    @property
     def custom_workload(self) -> Workload | None:
-        return self.workload if isinstance(self.workload, Workload) else None
+        workloads = [source for source in self._sources if isinstance(source, Workload)]
+        if len(workloads) > 1:
+            raise UsageError(f"a command runs one workload, not {len(workloads)}")
+        return workloads[0] if workloads else None
 
     def build_workload_config(self) -> Config:
-        files = (
-            [self.workload_sources]
-            if isinstance(self.workload_sources, str | Path | Scenario)
-            else list(self.workload_sources)
-        )
-        if isinstance(self.workload, Scenario):
-            files.append(self.workload)
+        files = [source for source in self._sources if not isinstance(source, Workload)]
         values = {**self.property_values, **self._parameters_named_like_arguments()}
         duration, check = values.pop("duration", None), values.pop("check", None)
         flags: dict[str, str] = {}
@@ -421,12 +426,18 @@ class _BenchmarkRequest:
             extra = driver_properties(database, str(values.get("tikv.driver")))
         if duration is not None:
             flags["maxexecutiontime"] = Placed(to_property_text(duration), "duration")
-        names = [file if isinstance(file, Scenario) else str(file) for file in files]
+        names = [file if isinstance(file, Scenario) or _is_workload_class(file) else str(file) for file in files]
         config = load_config_with_scenario(names, flags=flags, arguments=values, extra=extra)
         if check is None:
             return config
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter
         return config.with_value(name, str(check).lower(), "check")
+
+    def config_without_workload_object(self) -> Config:
+        """Build the configuration for a function that would ignore a ``Workload`` object, and its table."""
+        if self.custom_workload is not None:
+            raise UsageError("only load, run and capacity take a Workload object; pass its class or its file")
+        return self.build_workload_config()
 
     def _parameters_named_like_arguments(self) -> dict[str, object]:
         """Return the values of ``stop`` and ``on_progress`` that are meant for a scenario's parameters."""
@@ -441,9 +452,16 @@ class _BenchmarkRequest:
                 values[name] = value
         return values
 
-    def override_workload_table_name(self) -> AbstractContextManager[None]:
+    @contextmanager
+    def using_workload(self) -> Iterator[None]:
+        """Point a workload object at the configured table, and let the program catch its workload's own exceptions."""
         workload = self.custom_workload
-        return nullcontext() if workload is None else override_table(workload, self.build_workload_config())
+        try:
+            with nullcontext() if workload is None else override_table(workload, self.build_workload_config()):
+                yield
+        except WorkloadCodeError as error:
+            original = error.__cause__ or error  # a worker sends only the message
+            raise original from original.__cause__
 
     def build_job(self, command: Command, during: DuringPlan | None = None) -> Job:
         return build_job(
@@ -493,6 +511,10 @@ class _BenchmarkRequest:
         file = "" if self.report_path is None else str(self.report_path)
         json_file, html_file = ("", file) if file.endswith(".html") else (file, "")
         return with_report_files(job, json_file, html_file, baseline, str(junit or ""))
+
+
+def _is_workload_class(source: object) -> bool:
+    return isinstance(source, type) and issubclass(source, Workload)
 
 
 def _run_and_wait(job: Job, executor: JobExecutor) -> Document:

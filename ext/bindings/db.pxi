@@ -128,36 +128,51 @@ cdef class DbHandleBase:
         self._session = calls
 
     def get(self, key, *, lock=True):
+        """Read a key's value, or ``None`` if it is missing. A pessimistic transaction locks the key, unless ``lock`` is
+        false."""
         return self.track_key_value_call("db.get", self._session.get(key, for_update=lock), VALUE, key, 0)
 
     def get_many(self, keys, *, lock=True):
+        """Read several keys, and return those that exist with their values."""
         keys = tuple(keys)
         return self.track_key_value_call("db.get_many", self._session.get_many(keys, for_update=lock), VALUES, keys, 0)
 
     def put(self, key, value, *, ttl=None):
+        """Write a key. On TiKV's raw API, the key expires after ``ttl`` seconds; the default is ``tikv.ttl``."""
         return self.track_key_value_call(
             "db.put", self._session.put(key, value, ttl=ttl), WRITE, bytes_length(key) + bytes_length(value), 1
         )
 
     def put_many(self, pairs, *, ttl=None):
+        """Write several keys. With TiKV's non-transactional API (RawKV), this is not atomic."""
         cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
         return self.track_key_value_call(
             "db.put_many", self._session.put_many(plain, ttl=ttl), WRITE, total_key_value_bytes(plain), 1
         )
 
     def delete(self, key):
+        """Delete a key, if it exists."""
         return self.track_key_value_call("db.delete", self._session.delete(key), WRITE, bytes_length(key), 1)
 
     def delete_many(self, keys):
+        """Delete several keys. With TiKV's non-transactional API (RawKV), this is not atomic."""
         cdef dict different = dict.fromkeys(keys)
         call = self._session.delete_many(list(different))
         return self.track_key_value_call("db.delete_many", call, WRITE, total_key_value_bytes(different), 1)
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
+        """Write a key only if it has the ``expected`` value, and return whether it was written.
+
+        ``None`` expects a missing key. This needs ``Scenario(atomic=True)`` and, on TiKV, the non-transactional API
+        (RawKV).
+        """
         call = (self._non_txn_db or self)._session.compare_and_swap(key, expected, value, ttl=ttl)
         return self.track_key_value_call("db.compare_and_swap", call, SWAP, bytes_length(key) + bytes_length(value), 1)
 
     def sql(self, text, /, *values):
+        """Execute a statement on PostgreSQL or MySQL, with ``values`` as the parameters ``$1``, ``$2`` and so on.
+        Return the rows as a list of tuples. The list's ``changed`` is the number of rows inserted, updated or
+        deleted."""
         if self._try_merge is not None and (size := self._try_merge(text, values)) is not None:
             return self.make_buffered_insert_awaitable(size)
         try:

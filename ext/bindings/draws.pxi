@@ -86,6 +86,14 @@ cdef class OperationRngFactory:
 @cython.no_gc
 @cython.freelist(256)
 cdef class Draw:
+    """Draw(source, number)\n--\n
+
+    The random generator of one operation.
+
+    Its results depend only on the seed, the phase, the operation's number and the earlier calls. Wrong arguments raise
+    ``TypeError`` or ``ValueError``.
+    """
+
     cdef readonly unsigned long long number
     cdef readonly Py_ssize_t operation
     cdef OperationRngFactory _source
@@ -104,12 +112,14 @@ cdef class Draw:
         return f"<Draw of operation number {self.number}>"
 
     def restart(self):
+        """Restart the random sequence, so that a retried transaction makes the same choices."""
         self._restart_rng()
 
     cdef object _random_below(self, n):
         return self._draws.random_uint64() if n == TWO_POW_64 else self._draws.uniform(n)
 
     def uniform(self, n):
+        """Return a uniformly distributed integer from 0 to n - 1."""
         cdef int64_t count = 0
         if parse_small_int(n, &count) and count > 0:
             return self._draws.uniform(count)
@@ -119,6 +129,7 @@ cdef class Draw:
         return self._random_below(n)
 
     def between(self, low, high):
+        """Return a random integer from `low` to `high`, including both."""
         cdef int64_t first = 0, last = 0
         if parse_small_int(low, &first) and parse_small_int(high, &last) and first <= last:
             return first + <int64_t> self._draws.uniform(last - first + 1)
@@ -129,16 +140,22 @@ cdef class Draw:
         return low + self._random_below(n)
 
     def zipfian(self, n, exponent=0.99, *, cbool scattered=False):
+        """Return a Zipf-distributed integer from 0 to n - 1. 0 is the most frequent, unless `scattered` is true."""
         cdef uint64_t count = require_int_in_range(n, 1, kMaxRecords, "draw.zipfian: n")
         cdef double skew = require_float_in_range(exponent, kMaxExponent, "draw.zipfian: exponent")
         return self._draws.zipfian(self._source._zipf, count, skew, scattered)
 
     def latest(self, n, exponent=0.99):
+        """Return a Zipf-distributed integer from 0 to n - 1, where n - 1 is the most frequent."""
         cdef uint64_t count = require_int_in_range(n, 1, kMaxRecords, "draw.latest: n")
         cdef double skew = require_float_in_range(exponent, kMaxExponent, "draw.latest: exponent")
         return count - 1 - self._draws.zipfian(self._source._zipf, count, skew, False)
 
     def hotspot(self, n, data=0.2, operations=0.8):
+        """Return a random integer from 0 to n - 1, with a hot range at the start.
+
+        The hot range is the fraction `data` of the integers, and is chosen with the probability `operations`.
+        """
         return self._draws.hotspot(
             require_int_in_range(n, 1, kMaxRecords, "draw.hotspot: n"),
             require_float_in_range(data, 1, "draw.hotspot: data"),
@@ -146,13 +163,16 @@ cdef class Draw:
         )
 
     def random(self):
+        """Return a random number from 0 to less than 1."""
         return self._draws.random()
 
     def chance(self, probability):
+        """Return true with the given probability."""
         cdef double threshold = require_float_in_range(probability, 1, "draw.chance: the probability")
         return self._draws.random() < threshold
 
     def choice(self, items, weights=None):
+        """Return a random item, optionally chosen by `weights`."""
         cdef vector[double] sums
         if not isinstance(items, (list, tuple)) and (hasattr(items, "keys") or not hasattr(items, "__getitem__")):
             raise TypeError(f"draw.choice needs a sequence, such as a list, not {type(items).__name__}")
@@ -167,6 +187,8 @@ cdef class Draw:
         return items[self._draws.weighted_index(sums)]
 
     def sample(self, n, count, exponent=0):
+        """Return `count` distinct random integers from 0 to n - 1, unsorted. An `exponent` skews them like
+        `zipfian`."""
         cdef uint64_t size = require_int_in_range(n, 0, kMaxRecords, "draw.sample: n")
         cdef uint64_t wanted = require_int_in_range(count, 0, min(size, MAX_SAMPLE_SIZE), "draw.sample: count")
         cdef double skew = require_float_in_range(exponent, kMaxExponent, "draw.sample: exponent")
@@ -202,12 +224,14 @@ cdef class Draw:
         return list(taken)
 
     def text(self, length):
+        """Return a string of random ASCII digits and letters in both cases."""
         cdef size_t size = require_int_in_range(length, 0, kMaxFieldLength, "draw.text: the length")
         value = PyUnicode_New(size, 127)
         self._draws.fill_text(<char*> PyUnicode_DATA(value), size)
         return value
 
     def bytes(self, length):
+        """Return random printable bytes, like the values of the core workload."""
         cdef size_t size = require_int_in_range(length, 0, kMaxFieldLength, "draw.bytes: the length")
         value = PyBytes_FromStringAndSize(NULL, size)
         self._draws.fill_random_bytes(PyBytes_AS_STRING(value), size)

@@ -79,6 +79,15 @@ BACKLOG_POLICY_DROP = <int> CatchUp.none
 @cython.final
 @cython.freelist(256)
 cdef class Operation:
+    """Operation(number, kind, key, *, key_number=0, fields=None, values=None, scan_length=0)\n--\n
+
+    A read, update, insert, scan, read-modify-write or delete to execute, with its key and data.
+
+    `kind` is an ``OpKind``. `values` maps the fields to write to their values, in the order of the table's columns. A
+    key or a value that is a ``str`` is encoded as UTF-8. `fields` names the fields to read, by default all.
+    `scan_length` is the maximum number of records that a scan reads.
+    """
+
     cdef public unsigned long long number
     cdef public int kind
     cdef public bytes key
@@ -91,7 +100,7 @@ cdef class Operation:
         self,
         unsigned long long number,
         int kind,
-        bytes key not None,
+        key,
         *,
         unsigned long long key_number=0,
         fields=None,
@@ -100,10 +109,10 @@ cdef class Operation:
     ):
         self.number = number
         self.kind = kind
-        self.key = key
+        self.key = key if type(key) is bytes else encode_text_key(key)
         self.key_number = key_number
         self.fields = fields
-        self.values = values
+        self.values = encode_text_values(values) if isinstance(values, dict) else values
         self.scan_length = scan_length
 
     def __repr__(self):
@@ -111,6 +120,20 @@ cdef class Operation:
             f"Operation({self.number}, {self.kind}, {self.key!r}, key_number={self.key_number}, "
             f"fields={self.fields!r}, values={self.values!r}, scan_length={self.scan_length})"
         )
+
+
+cdef bytes encode_text_key(key):
+    if not isinstance(key, str):
+        raise TypeError(f"a key must be str or bytes, not {key!r:.40}")
+    return key.encode()
+
+
+cdef object encode_text_values(values):
+    """Return the values with each str as UTF-8. They are copied only if there is a str."""
+    for value in values.values():
+        if isinstance(value, str):
+            return {name: each.encode() if isinstance(each, str) else each for name, each in values.items()}
+    return values
 
 
 cdef inline string_view as_string_view(bytes text) noexcept:

@@ -23,7 +23,7 @@ from ycsbpy.workload.trace_formats.json_lines import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
 
 READ, UPDATE, INSERT, SCAN, _, DELETE = list(OpKind)[:6]
-TWITTER = "7,a:1,4,30,9,set,60\n7,a:1,4,30,8,gets,0\n8,b,2,3,0,9,get,0\n8,c,1,5,9,incr,0\n8,a:1,4,0,9,delete,0\n8,d,1,12,9,get,0"  # noqa: E501
+TWITTER = "7,a:1,4,30,9,set,60\n7,a:1,4,30,8,gets,0\n8,b,2,3,0,9,get,0\n8,c,1,5,9,incr,0\n8,a:1,4,0,9,delete,0\n8,d,1,12,9,get,0"
 CACHELIB = "op_time,key,key_size,op,op_count,size,cache_hits,ttl\n5,1,3,SET,1,9,0,0\n6,10,3,GET_LEASE,2,0,0,0\n"
 BASIC = """Loading workload...
 ***************** properties *****************

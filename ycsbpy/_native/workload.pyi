@@ -24,19 +24,20 @@ _Item = TypeVar("_Item")
 class Operation:
     """A read, update, insert, scan, read-modify-write or delete to execute, with its key and data.
 
-    Custom workloads may create operations themselves. `values` must list the fields in the order of the table's
-    columns. `scan_length` is the maximum number of records that a scan reads.
+    `kind` is an ``OpKind``. `values` maps the fields to write to their values, in the order of the table's columns. A
+    key or a value that is a ``str`` is encoded as UTF-8. `fields` names the fields to read, by default all.
+    `scan_length` is the maximum number of records that a scan reads.
     """
 
     def __init__(
         self,
         number: int,
         kind: int,
-        key: bytes,
+        key: bytes | str,
         *,
         key_number: int = 0,
         fields: Sequence[str] | None = None,
-        values: Mapping[str, bytes] | None = None,
+        values: Mapping[str, bytes] | dict[str, str] | dict[str, bytes | str] | None = None,
         scan_length: int = 0,
     ) -> None: ...
     number: int

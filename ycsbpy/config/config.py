@@ -127,12 +127,15 @@ class Config:
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
+    _own_field_names: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
+    """The fields of a user's workload, which replace the numbered ones in an SQL table."""
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""
         return self.settings[name].value
 
     def integer(self, name: str) -> int:
+        """Return the value of an integer property."""
         value = self.value(name)
         if type(value) is not int:
             raise _wrong_type_error(name, value, "a whole number")
@@ -150,6 +153,7 @@ class Config:
         return float(value)
 
     def boolean(self, name: str) -> bool:
+        """Return the value of a property that is true or false."""
         value = self.value(name)
         if not isinstance(value, bool):
             raise _wrong_type_error(name, value, "true or false")
@@ -179,6 +183,7 @@ class Config:
         return value
 
     def allowed_errors(self, name: str = "allowerrors") -> AllowedErrors:
+        """Return the value of a property that limits errors, as a count or a percentage."""
         value = self.value(name)
         if not isinstance(value, AllowedErrors):
             raise _wrong_type_error(name, value, "a number of errors")

@@ -34,7 +34,10 @@ __all__ = [
 
 
 class Kind(enum.Enum):
-    """The data type of a property. Each member's value is the type's description in the documentation."""
+    """The data type of a property. Each member's value is the type's description in the documentation.
+
+    Drivers mostly use ``TEXT``, ``INT``, ``FLOAT``, ``BOOL``, ``CHOICE``, ``LIST``, ``PATH`` and ``DURATION``.
+    """
 
     INT = "whole number"
     FLOAT = "number"

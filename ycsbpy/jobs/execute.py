@@ -40,6 +40,7 @@ from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
 from ycsbpy.runner.common_start import PhaseStartBarrier, format_start_time
 from ycsbpy.runner.stop import StopSignal
+from ycsbpy.workload.user_errors import locate_workload_errors
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -100,7 +101,7 @@ async def run_job_async(
         is_worker=start is not None,
     )
     reads = force_leader_reads() if job.needs_existing_data else nullcontext()  # a verification must see every write
-    with translate_memory_errors(), use_connection_log(ConnectionLog()), reads:
+    with translate_memory_errors(), locate_workload_errors(job.workload), use_connection_log(ConnectionLog()), reads:
         async with AsyncExitStack() as stack:
             await _validate_and_run_job(running, workers, stack)
     return running.build_report()

@@ -162,6 +162,7 @@ class Series:
         return self.service if self.response is None or service else self.response
 
     def __add__(self, other: Series) -> Series:
+        """Merge two series. The result has response times only if both have them."""
         service = self.service.copy()
         service.add(other.service)
         if self.response is None or other.response is None:

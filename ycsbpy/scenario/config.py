@@ -5,6 +5,8 @@ from __future__ import annotations
 
 from copy import copy
 from dataclasses import dataclass, fields, replace
+from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, is_scenario_script
@@ -28,7 +30,7 @@ from ycsbpy.scenario.definition import (
     validate_weight,
 )
 from ycsbpy.scenario.load_config import DataLoadingConfig
-from ycsbpy.scenario.script import ScenarioSourceFile, load_scenario, raise_if_importing_user_script
+from ycsbpy.scenario.script import ScenarioSourceFile, load_scenario, load_script, raise_if_importing_user_script
 from ycsbpy.scenario.signatures import check_signature
 from ycsbpy.scenario.step_executor import bind_parameters, call_with_scenario_parameters
 from ycsbpy.scenario.workers_property import (
@@ -37,6 +39,8 @@ from ycsbpy.scenario.workers_property import (
     make_worker_count_property,
     workers_setting,
 )
+from ycsbpy.workload.base import Workload
+from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkloadClass
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -196,9 +200,9 @@ def _data_size_callbacks(scenario: Scenario) -> list[RegisteredFunction]:
 
 
 def load_config_with_scenario(
-    files: Sequence[str | Scenario], *more: Any, extra: Sequence[Property] = (), **options: Any
+    files: Sequence[str | Scenario | type[Workload]], *more: Any, extra: Sequence[Property] = (), **options: Any
 ) -> Config:
-    """Load a configuration from property files and at most one scenario (a workload scripted in Python).
+    """Load a configuration from property files and at most one scenario or ``Workload`` class.
 
     Pass the scenario in ``files``, as an object, a Python file or a built-in name. For safety, property files cannot
     refer to scenarios, so they never run code. Other arguments go to ``load_config``.
@@ -211,7 +215,11 @@ def load_config_with_scenario(
     if len(named) > 1:
         raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
     source = ScenarioSourceFile.read(named[0]) if isinstance(named[0], str) else named[0]
-    scenario = load_scenario(source) if isinstance(source, ScenarioSourceFile) else source
+    scenario = _load_definition(source)
+    if isinstance(scenario, type):
+        extra = [*extra, _checksum_property(source.checksum if isinstance(source, ScenarioSourceFile) else None)]
+        return _with_workload_class(load_config(others, *more, extra=extra, **options), scenario, source)
+    assert not isinstance(source, type)
     extra = [*extra, *_scenario_properties(scenario, _checksum_of(source))]
     if all(entry.name != WORKERS_PROPERTY for entry in extra):
         extra.append(make_worker_count_property(is_stateless=scenario._traits.uses_no_global_state))  # noqa: SLF001  ours
@@ -228,6 +236,28 @@ def load_config_with_scenario(
     read = (*config.files, source.path) if isinstance(source, ScenarioSourceFile) else config.files
     config = replace(config, settings=settings, warnings=warnings, files=read)
     return ScenarioConfig(**{each.name: getattr(config, each.name) for each in fields(Config)}, source=source)
+
+
+def _load_definition(source: object) -> Any:
+    return load_script(source) if isinstance(source, ScenarioSourceFile) else source
+
+
+def _with_workload_class(config: Config, workload_class: type[Workload], source: object) -> Config:
+    """Return the configuration for running a ``Workload`` class. ``source`` is its file, or the class itself."""
+    files = [source.path] if isinstance(source, ScenarioSourceFile) else []
+    name = f"{Path(files[0]).stem if files else workload_class.__module__}:{workload_class.__name__}"
+    if config.text("workload") not in (name, *CORE_WORKLOAD_NAMES):
+        raise config.error("workload", f"{name} is the workload")
+    settings = {**config.settings, "workload": Setting(name, name, Rank.FILE)}
+    if isinstance(table := workload_class.table, str) and table != Workload.table and not config.was_set("table"):
+        settings["table"] = Setting(table, name, Rank.FILE)  # for commands such as drop
+    config = replace(config, settings=settings, files=(*config.files, *files))
+    values = {each.name: getattr(config, each.name) for each in fields(Config)}
+    return ConfigWithWorkloadClass(**values, find_workload_class=partial(_load_definition, source))
+
+
+def _checksum_property(checksum: str | None) -> Property:
+    return Property(CHECKSUM_PROPERTY, Kind.TEXT, checksum, "Shows whether two results are of the same scenario.")
 
 
 def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
@@ -275,7 +305,7 @@ def _scenario_properties(scenario: Scenario, checksum: str | None) -> list[Prope
             timestamps,
             "Whether a get outside a transaction asks PD for a timestamp.",
         ),
-        Property(CHECKSUM_PROPERTY, Kind.TEXT, checksum, "Shows whether two results are of the same scenario."),
+        _checksum_property(checksum),
     ]
 
 

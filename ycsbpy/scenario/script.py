@@ -1,32 +1,32 @@
-"""Loads a scenario from its Python file, and maps exceptions to lines in that file."""
+"""Loads a scenario or a ``Workload`` class from its Python file."""
 
 from __future__ import annotations
 
 import inspect
 import threading
-import traceback
 from contextvars import ContextVar
 from dataclasses import dataclass
 from hashlib import blake2b
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, builtin_scenario_paths
-from ycsbpy.config.masking import make_record_text_printable
+from ycsbpy.config.user_code import format_error_with_location
 from ycsbpy.config.values import printable
-from ycsbpy.errors import UsageError, YcsbpyError
+from ycsbpy.errors import UsageError
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.module_isolation import ScenarioModules
+from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import AsyncUserFunction
 
 __all__ = [
     "ScenarioSourceFile",
-    "format_error_with_location",
     "load_scenario",
+    "load_script",
     "raise_if_importing_user_script",
     "source_file_of",
     "source_location_of",
@@ -76,13 +76,13 @@ class ScenarioSourceFile:
         Raises ``UsageError``."""
         with _script_cache_lock:
             try:
-                return _execute_script(self.path, self.source).scenario
+                return cast("Scenario", _execute_script(self.path, self.source).definition)
             finally:
                 load_scenario(self)
 
 
 class _LoadedScript(NamedTuple):
-    scenario: Scenario
+    definition: Scenario | type[Workload]
     modules: ScenarioModules
 
 
@@ -102,7 +102,12 @@ def raise_if_importing_user_script() -> None:
 
 
 def load_scenario(script: ScenarioSourceFile) -> Scenario:
-    """Return the scenario that a script defines, and make its local modules importable.
+    """Return the scenario of a script that is known to define one."""
+    return cast("Scenario", load_script(script))
+
+
+def load_script(script: ScenarioSourceFile) -> Scenario | type[Workload]:
+    """Return the scenario or the ``Workload`` class that a script defines, and make its local modules importable.
 
     As with an import, the script is executed only once. Raises ``UsageError``.
     """
@@ -115,7 +120,7 @@ def load_scenario(script: ScenarioSourceFile) -> Scenario:
             name = printable(script.path)
             raise UsageError(f"{name}: the modules beside it have changed since the command started")
         loaded.modules.make_importable()
-        return loaded.scenario
+        return loaded.definition
 
 
 def _execute_script(file: str, source: bytes) -> _LoadedScript:
@@ -136,10 +141,27 @@ def _execute_script(file: str, source: bytes) -> _LoadedScript:
         raise UsageError(format_error_with_location(error, file)) from error
     finally:
         _is_executing_script.reset(loading)
-    found = {value for value in vars(module).values() if isinstance(value, Scenario)}
-    if len(found) != 1:
-        raise UsageError(f'{path.name}: has {len(found)} scenarios; write one, as NAME = ycsbpy.Scenario("NAME")')
-    return _LoadedScript(found.pop(), modules)
+    return _LoadedScript(_find_definition(module, path), modules)
+
+
+def _find_definition(module: ModuleType, path: Path) -> Scenario | type[Workload]:
+    """Return a script's only scenario, or else its only ``Workload`` class that is not the base of another."""
+    values = vars(module).values()
+    scenarios = {value for value in values if isinstance(value, Scenario)}
+    if len(scenarios) == 1:
+        return scenarios.pop()
+    classes = {one for one in values if isinstance(one, type) and one.__module__ == module.__name__}
+    workloads = {one for one in classes if issubclass(one, Workload) and classes.isdisjoint(one.__subclasses__())}
+    if scenarios or not workloads:
+        advice = 'write one, as NAME = ycsbpy.Scenario("NAME")'
+        if classes and not scenarios:
+            advice += f", or a subclass of ycsbpy.Workload; for a driver, write {path.stem}:CLASS as the database"
+        raise UsageError(f"{path.name}: has {len(scenarios)} scenarios; {advice}")
+    if len(workloads) > 1:
+        raise UsageError(
+            f"{path.name}: has {len(workloads)} workloads; choose with -p workload={path.stem}:CLASS instead of the file"
+        )
+    return workloads.pop()
 
 
 def source_file_of(function: AsyncUserFunction) -> str:
@@ -152,13 +174,3 @@ def source_location_of(function: AsyncUserFunction) -> str:
     """Return where a function is defined, such as ``files.py:12``."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return f"{Path(code.co_filename).name}:{code.co_firstlineno}" if code else repr(function)
-
-
-def format_error_with_location(error: BaseException, file: str, message: str = "") -> str:
-    """Format an exception on one line, prefixed with its innermost location in ``file``. ``message`` replaces the
-    exception's text."""
-    lines = [line for frame, line in traceback.walk_tb(error.__traceback__) if frame.f_code.co_filename == file]
-    where = Path(file).name + (f":{lines[-1]}" if lines else "")
-    text = " ".join(make_record_text_printable(message or str(error)).split())
-    kind = "" if message or (text and isinstance(error, YcsbpyError | AssertionError)) else type(error).__name__
-    return printable(": ".join(filter(None, (where, kind, text))), 400)

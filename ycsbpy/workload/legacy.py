@@ -18,6 +18,7 @@ from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.key_order import PerKeySequencer
 from ycsbpy.workload.table_override import inherit_table_override
+from ycsbpy.workload.user_errors import check_draw_method
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -67,6 +68,7 @@ def adapt_legacy_workload_plugin(workload: Workload) -> Workload:
     """
     if _is_defined_by_ycsbpy(type(workload)):
         return workload
+    check_draw_method(type(workload))
     overridden = {name for name in _WORKLOAD_MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
     usable = {
         name

@@ -8,24 +8,24 @@
 
 from __future__ import annotations
 
-import sys
+import traceback
 from abc import ABC, abstractmethod
-from contextlib import contextmanager, nullcontext
+from dataclasses import dataclass, field
 from importlib import import_module
 from importlib.metadata import entry_points
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Config
-from ycsbpy.config.origins import Origin, is_setting_source_one_of
-from ycsbpy.errors import UsageError, did_you_mean
+from ycsbpy.config.user_code import format_error_with_location, import_path_for
+from ycsbpy.errors import UsageError, YcsbpyError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin
 from ycsbpy.workload.table_override import instantiate_workload
+from ycsbpy.workload.user_errors import check_draw_method, locate_workload_errors
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from ycsbpy.config import Command
 
@@ -33,6 +33,7 @@ __all__ = [
     "BANK_TRANSFER_WORKLOAD_NAME",
     "CORE_WORKLOAD_NAMES",
     "ConfigWithWorkload",
+    "ConfigWithWorkloadClass",
     "make_workload",
     "workload_names",
 ]
@@ -84,6 +85,13 @@ class ConfigWithWorkload(Config, ABC):
         """Return the configuration with the defaults for ``load`` or ``run`` applied."""
 
 
+@dataclass(frozen=True, kw_only=True)
+class ConfigWithWorkloadClass(Config):
+    """A configuration whose ``Workload`` class comes from a file or a program, and cannot be imported by name."""
+
+    find_workload_class: Callable[[], type[Workload]] = field(compare=False)
+
+
 def workload_names() -> list[str]:
     """Return the values accepted by the ``workload`` property, excluding YCSB's Java class names."""
     return ["core", BANK_TRANSFER_WORKLOAD_NAME, *sorted(point.name for point in entry_points(group=ENTRY_POINT_GROUP))]
@@ -103,24 +111,16 @@ def make_workload(config: Config, seed: int) -> Workload:
         from ycsbpy.workload.closed_economy import BankTransferWorkload
 
         return BankTransferWorkload.from_config(config, seed)
-    return adapt_legacy_workload_plugin(
-        instantiate_workload(_import_workload_class(name, config.origin("workload")), config, seed)
-    )
-
-
-@contextmanager
-def _cwd_on_import_path() -> Iterator[None]:
-    """Temporarily append the working directory to ``sys.path``.
-
-    Use this only for workloads named on the command line: a property file from elsewhere must not run code from the
-    working directory.
-    """
-    folder = str(Path.cwd())
-    sys.path.append(folder)
-    try:
-        yield
-    finally:
-        sys.path.remove(folder)
+    if isinstance(config, ConfigWithWorkloadClass):
+        workload_class = config.find_workload_class()
+    else:
+        workload_class = _import_workload_class(name, config.origin("workload"))
+    with locate_workload_errors():
+        try:
+            return adapt_legacy_workload_plugin(instantiate_workload(workload_class, config, seed))
+        except TypeError:
+            check_draw_method(workload_class)  # only now, because an abstract class's from_config may choose a subclass
+            raise
 
 
 def _import_workload_class(name: str, origin: str) -> type[Workload]:
@@ -131,11 +131,7 @@ def _import_workload_class(name: str, origin: str) -> type[Workload]:
     try:
         if ":" in name:
             module, _, attribute = name.partition(":")
-            with (
-                _cwd_on_import_path()
-                if is_setting_source_one_of(origin, Origin.PROPERTY_FLAG, Origin.VARY_FLAG)
-                else nullcontext()
-            ):
+            with import_path_for(origin):
                 workload = getattr(import_module(module), attribute)
         else:
             points = [point for point in entry_points(group=ENTRY_POINT_GROUP) if point.name == name]
@@ -144,6 +140,11 @@ def _import_workload_class(name: str, origin: str) -> type[Workload]:
             workload = points[0].load()
     except (ImportError, AttributeError) as error:
         raise UsageError(f"{origin}: workload: {name} could not be imported: {error}") from error
+    except YcsbpyError:
+        raise
+    except Exception as error:  # a bug in the user's module
+        files = (frame.filename for frame in traceback.extract_tb(error.__traceback__) if frame.name == "<module>")
+        raise UsageError(format_error_with_location(error, next(files, name))) from error
     if not (isinstance(workload, type) and issubclass(workload, Workload)):
         raise UsageError(f"{origin}: workload: {name} is not a subclass of ycsbpy.Workload")
     return workload

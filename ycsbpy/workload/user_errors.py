@@ -1,0 +1,72 @@
+"""Reports a bug in a user's ``Workload`` class as ``file:line: cause``."""
+
+from __future__ import annotations
+
+import inspect
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.user_code import format_error_with_location
+from ycsbpy.errors import RunError, UsageError, YcsbpyError
+from ycsbpy.workload.base import Workload
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from types import FrameType
+
+__all__ = ["WorkloadCodeError", "check_draw_method", "locate_workload_errors"]
+
+
+class WorkloadCodeError(RunError):
+    """A method of a user's workload has raised the exception in ``__cause__``."""
+
+
+def _location_of(definition: object) -> str:
+    try:
+        return f"{Path(inspect.getfile(definition)).name}:{inspect.getsourcelines(definition)[1]}"  # type: ignore[arg-type]
+    except (OSError, TypeError):  # it has no source file
+        return "workload"
+
+
+def check_draw_method(workload_class: type[Workload]) -> None:
+    """Raise ``UsageError`` unless the class has a ``draw`` that ycsbpy can call."""
+    draw, usage = inspect.getattr_static(workload_class, "draw"), "write def draw(self, phase, number)"
+    if draw is Workload.draw:
+        raise UsageError(f"{_location_of(workload_class)}: {workload_class.__name__} has no draw; {usage}")
+    if inspect.iscoroutinefunction(draw):
+        raise UsageError(f"{_location_of(draw)}: draw only describes an operation, so it is not async; {usage}")
+    if inspect.isfunction(draw):
+        try:
+            inspect.signature(draw, follow_wrapped=False).bind("self", "phase", "number")
+        except TypeError:
+            raise UsageError(f"{_location_of(draw)}: draw has the wrong arguments; {usage}") from None
+
+
+def _is_in_user_workload(frame: FrameType) -> bool:
+    owner = frame.f_locals.get("cls", type(frame.f_locals.get("self")))
+    is_ours = frame.f_globals.get("__name__", "").startswith("ycsbpy.")
+    return isinstance(owner, type) and issubclass(owner, Workload) and not is_ours
+
+
+@contextmanager
+def locate_workload_errors(workload: Workload | None = None) -> Iterator[None]:
+    """Add the file and line to exceptions from a user's workload. Unlike a wrapper, this costs operations nothing."""
+    try:
+        yield
+    except (YcsbpyError, MemoryError):
+        raise
+    except Exception as error:
+        trace = error.__traceback__
+        while trace is not None and not _is_in_user_workload(trace.tb_frame):
+            trace = trace.tb_next
+        if trace is not None:
+            message = format_error_with_location(error, trace.tb_frame.f_code.co_filename)
+            raise WorkloadCodeError(message) from error.with_traceback(trace)
+        is_custom = workload is not None and not type(workload).__module__.startswith("ycsbpy.")
+        if is_custom and isinstance(error, AttributeError) and error.name == "kind":  # what clients read first
+            assert workload is not None
+            raise RunError(
+                f"{_location_of(workload.draw)}: draw must return an Operation, not {error.obj!r:.40}"
+            ) from None
+        raise
