@@ -27,5 +27,7 @@ def test_compiled_classes_have_the_text_of_their_stubs(compiled):
     if compiled.__name__ in ycsbpy.__all__:
         assert inspect.getdoc(compiled) == ast.get_docstring(stub)
     for method in stub.body:
-        if isinstance(method, ast.FunctionDef | ast.AsyncFunctionDef) and not method.name.startswith("_"):
+        if isinstance(method, ast.FunctionDef | ast.AsyncFunctionDef) and not (
+            method.name.startswith("_") or method.decorator_list
+        ):
             assert inspect.getdoc(getattr(compiled, method.name)) == ast.get_docstring(method)

@@ -20,6 +20,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import validate_and_merge_reports
+from ycsbpy.fleet.merge_concurrent import merge_concurrent_reports
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -47,6 +48,24 @@ def documents(count: int = 3, **changes: Any) -> dict[str, Document]:
 
 def changed(document: Document, **changes: Any) -> Document:
     return replace(document, phases=(replace(document.phases[0], **changes),))
+
+
+def test_independent_runs_are_merged_by_the_wall_clock() -> None:
+    def lasting_four_seconds(document: Document, start_s: int, **changes: Any) -> Document:
+        whole = functools.reduce(lambda one, other: one.until(other), document.phases[0].windows)
+        windows = [replace(whole, start_ns=at * SECOND, end_ns=(at + 1) * SECOND) for at in range(4)]
+        return changed(document, started_wall_ns=start_s * SECOND, elapsed_ns=4 * SECOND, windows=windows, **changes)
+
+    one, other = documents(2).values()
+    early = lasting_four_seconds(one, 0)
+    late = lasting_four_seconds(other, 3, problems=(make_problem(ProblemKind.OBJECTIVE_MISSED, "slow", 5),))
+    merged = merge_concurrent_reports({"late": late, "early": early})
+    assert [window.glance().count for window in merged.phases[0].windows] == [50, 50, 50, 100, 50, 50, 50]
+    assert (merged.phases[0].seconds, merged.exit_code, merged.headlines[0].text) == (7, 5, "late: slow")
+    assert "1.0 s from 00:00:03 UTC, at 100 ops/s" in merged.warnings[0]
+    for wrong, reason in ((lasting_four_seconds(other, 5), "1.0 s before"), (early, "same run"), (merged, "same run")):
+        with pytest.raises(UsageError, match=reason):
+            merge_concurrent_reports({"early": early, "wrong": wrong})
 
 
 def test_the_whole_is_that_of_one_load_generator() -> None:

@@ -23,7 +23,7 @@ from ycsbpy.workload.trace_formats.json_lines import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
 
 READ, UPDATE, INSERT, SCAN, _, DELETE = list(OpKind)[:6]
-TWITTER = "7,a:1,4,30,9,set,60\n7,a:1,4,30,8,gets,0\n8,b,2,3,0,9,get,0\n8,c,1,5,9,incr,0\n8,a:1,4,0,9,delete,0\n8,d,1,12,9,get,0"
+TWITTER = "7,a:1,4,30,9,set,60\n7,a:1,4,30,8,gets,0\n8,b,2,3,0,9,get,0\n8,c,1,5,9,incr,0\n8,a:1,4,0,9,delete,0\n8,d,1,12,9,get,0"  # noqa: E501
 CACHELIB = "op_time,key,key_size,op,op_count,size,cache_hits,ttl\n5,1,3,SET,1,9,0,0\n6,10,3,GET_LEASE,2,0,0,0\n"
 BASIC = """Loading workload...
 ***************** properties *****************
@@ -152,8 +152,10 @@ def test_preload(job_of, how, loaded, missing):
         (TWITTER + "\n6,e,1,1,1,get,0", "times go back, first in line 7"),
         ("DELETE carts a", "operations on carts go to the table usertable"),
         (BASIC + "RAED usertable u1", "skipped: 1, from line 11"),
+        ("key,op,size\na,get,\na,set,0\na,SET,", "0 bytes (from line 4)"),
+        ("key,op,size,kind\na,get,1,photo", "ignored: kind"),
     ],
-    ids=range(6),
+    ids=range(8),
 )
 def test_what_is_not_replayed_is_named(job_of, text, warning):
     with job_of(text) as job:
@@ -174,7 +176,7 @@ def test_what_is_not_replayed_is_named(job_of, text, warning):
         ('{"key": ' + "[" * 100_000, ":1: arrays and objects are nested too deeply"),
         ("[" * 100_000, ":1: not a trace; expected lines like"),
         ("7,a,1\n" + TWITTER, ":1: expected 7 columns, not 3: timestamp, key,"),
-        (CACHELIB + "7,a,1,PUT,1,1,1,1", ':4: op is "PUT"; expected one of get,'),
+        (CACHELIB + "7,a,1,POP,1,1,1,1", ':4: op is "POP"; expected one of get,'),
         (CACHELIB + "7,a,1,SET,1,9999999999,1,1", ':4: size is "9999999999"; expected a whole number from 0 to'),
         (BASIC + "SCAN usertable u1 [ ]", ":11: expected SCAN TABLE KEY COUNT [ FIELD … ]"),
     ],
@@ -184,6 +186,16 @@ def test_errors_name_the_line_and_the_form(read, text, message):
     with pytest.raises(UsageError) as raised:
         read(text)
     assert message in str(raised.value)
+
+
+@pytest.mark.parametrize(
+    "at", ["60.5", "1970-01-01T00:01:00.5Z", "1970-01-01 00:01:00.500", "1970-01-01T01:01:00.5+01:00"]
+)
+def test_csv_with_the_names_of_json_and_iso_times(tmp_path, at):
+    line = json.dumps({"at": at if ":" in at else 60.5, "kind": "insert", "key": "a", "size": 3})
+    for text in (f"at,kind,key,size\n{at},insert,a,3", line):
+        (tmp_path / "trace").write_text(text)
+        assert [request[:4] for request in TraceReader(tmp_path / "trace", "t")] == [(60.5, INSERT, b"a", 3)]
 
 
 ANY_JSON = st.recursive(

@@ -159,7 +159,7 @@ def _find_definition(module: ModuleType, path: Path) -> Scenario | type[Workload
         raise UsageError(f"{path.name}: has {len(scenarios)} scenarios; {advice}")
     if len(workloads) > 1:
         raise UsageError(
-            f"{path.name}: has {len(workloads)} workloads; choose with -p workload={path.stem}:CLASS instead of the file"
+            f"{path.name}: has {len(workloads)} workloads; instead of the file, write -p workload={path.stem}:CLASS"
         )
     return workloads.pop()
 

@@ -27,10 +27,10 @@ _SAMPLED_OPERATIONS = 1000
 
 def with_fields_of_workload(config: Config, workload: Workload, database: str, *, is_load: bool) -> Config:
     """Return a driver's configuration, with the names and the length of the workload's fields if it needs columns."""
-    if not _has_columns(database):
+    workload = getattr(workload.draw, "__self__", workload)  # the user's object, if this is a proxy
+    if type(workload).__module__.startswith("ycsbpy.") or not _has_columns(database):
         return config
     names, length = set(field_names(config)), config.integer("fieldlength")
-    workload = getattr(workload.draw, "__self__", workload)  # the user's object, if this is a proxy
     lengths = _sample_field_lengths(workload, names, length)
     if not lengths.keys() <= names:
         config = replace(config, _own_field_names=tuple(lengths))
@@ -43,15 +43,15 @@ def with_fields_of_workload(config: Config, workload: Workload, database: str, *
 
 
 def _has_columns(database: str) -> bool:
-    if database in SERVER_DRIVERS:
-        return "sql" in capabilities_of(driver_class(database)).supported_query_apis
-    return database == "sqlite"
+    if database == "sqlite":
+        return True
+    return database in SERVER_DRIVERS and "sql" in capabilities_of(driver_class(database)).supported_query_apis
 
 
 def _sample_field_lengths(workload: Workload, usual_names: set[str], usual_length: int) -> dict[str, int]:
     """Return the greatest length of each field in the first operations; empty for a workload with YCSB's fields."""
     lengths: dict[str, int] = {}
-    if type(workload).__module__.startswith("ycsbpy.") or _has_shared_counter(workload):
+    if _has_shared_counter(workload):
         return lengths
     for phase in (Phase.LOAD, Phase.RUN):
         with suppress(Exception):  # it may have fewer operations, and the job reports its bugs
@@ -66,11 +66,20 @@ def _sample_field_lengths(workload: Workload, usual_names: set[str], usual_lengt
 
 
 def _has_shared_counter(workload: Workload) -> bool:
-    """Whether ``draw`` uses a counter outside its object, which even a copy of the workload would advance."""
-    if not inspect.isfunction(draw := type(workload).draw):
-        return True
-    outer = inspect.getclosurevars(draw)
-    shared = (*outer.globals.values(), *outer.nonlocals.values(), *vars(type(workload)).values())
-    return any(isinstance(value, Iterator) for value in shared) or any(
-        one.opname == "STORE_GLOBAL" for one in dis.get_instructions(draw)
-    )
+    """Whether the workload's code uses a counter outside its object, which even a copy would advance."""
+    methods = inspect.getmembers_static(workload, inspect.isfunction)
+    shared = [*vars(type(workload)).values(), *(method for _, method in methods)]
+    visited = set()
+    while shared:
+        if isinstance(value := shared.pop(), Iterator):
+            return True
+        if inspect.isfunction(value) and value not in visited and not str(value.__module__).startswith("ycsbpy."):
+            visited.add(value)
+            for instruction in dis.get_instructions(value):
+                is_nonlocal = instruction.opname == "STORE_DEREF" and instruction.argval in value.__code__.co_freevars
+                if is_nonlocal or instruction.opname == "STORE_GLOBAL":
+                    return True
+            with suppress(ValueError):  # a variable of the closure has no value yet
+                outer = inspect.getclosurevars(value)
+                shared += (*outer.globals.values(), *outer.nonlocals.values())
+    return False
