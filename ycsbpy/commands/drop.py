@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import NotSupportedError
+from ycsbpy.errors import NotSupportedError, YcsbpyError
 from ycsbpy.jobs.database import DatabaseUnderTest, make_database
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.actions.drop import Dropped, TableDropper
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
-from ycsbpy.workload.registry import ConfigWithWorkload
+from ycsbpy.workload.own_fields import with_fields_of_workload
+from ycsbpy.workload.registry import ConfigWithWorkload, ConfigWithWorkloadClass, make_workload
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -40,6 +42,9 @@ def drop(
     If ``UsageError`` is raised, nothing has been deleted. ``ClusterError`` means that the cluster is missing or has
     failed. The table may then be partly deleted; call this function again to delete the rest.
     """
+    if isinstance(config, ConfigWithWorkloadClass):
+        with suppress(YcsbpyError):  # the class may need properties that only a load has
+            config = with_fields_of_workload(config, make_workload(config, 0), name, is_load=True)
     database = make_database(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.can_manage_tables:
         raise _make_cannot_drop_error(database)

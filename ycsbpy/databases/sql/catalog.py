@@ -138,7 +138,7 @@ class SqlTableAdmin(Catalog):
         if not layout.exists:
             return []
         if not layout.is_key_value_table:
-            _check_is_ycsb_table(layout, selection)
+            _check_is_ycsb_table(layout, selection, set(map(self._dialect.fold_column_case, self._statements.fields)))
         children = await self.child_tables([self._dialect.qualified_name(layout.name)])
         remarks = (
             [f"that includes the rows of {', '.join(printable(name, 300) for name in children)}"] if children else []
@@ -388,11 +388,11 @@ class SqlTableAdmin(Catalog):
             return await self._calls.run_admin_call(self._admin_pool, attempt)
 
 
-def _check_is_ycsb_table(layout: TableLayout, selection: Selection) -> None:
+def _check_is_ycsb_table(layout: TableLayout, selection: Selection, workload_fields: set[str]) -> None:
     """Refuse to drop a table whose columns are not those of a benchmark's records."""
     columns = layout.columns
     if not columns:
         selection.refuse("the user may not see its columns")
     if KEY_COLUMN.lower() not in columns or len(columns) == 1:
         selection.refuse(f"it lacks the column {KEY_COLUMN} or fields")
-    selection.check_fields(name for name in columns if name != KEY_COLUMN.lower())
+    selection.check_fields(name for name in columns if name != KEY_COLUMN.lower() and name not in workload_fields)

@@ -205,9 +205,9 @@ def test_python_takes_over_where_only_its_driver_knows_the_outcome(
 @on(Redis, TIKV)
 def test_engine_native_refuses_an_operation_that_needs_python(server, table):
     def operation(number):
-        return Operation(number, OpKind.INSERT, b"k", values={"field0": "text" if number == 25 else b"bytes"})
+        return Operation(number, OpKind.INSERT, b"k", values={"field0": bytearray(1) if number == 25 else "text"})
 
-    with pytest.raises(NotSupportedError, match="because operation 25 has a value of the type str"):
+    with pytest.raises(NotSupportedError, match="because operation 25 has a value of the type bytearray"):
         work(ycsbpy.run, server, Drawing(table, operation), operationcount=30, engine="native")
     summary = work(ycsbpy.run, server, Drawing(table, operation), operationcount=30)
     assert (summary.engine, summary.accounting.done) == ("mixed", 30)
