@@ -158,9 +158,7 @@ def _find_definition(module: ModuleType, path: Path) -> Scenario | type[Workload
             advice += f", or a subclass of ycsbpy.Workload; for a driver, write {path.stem}:CLASS as the database"
         raise UsageError(f"{path.name}: has {len(scenarios)} scenarios; {advice}")
     if len(workloads) > 1:
-        raise UsageError(
-            f"{path.name}: has {len(workloads)} workloads; instead of the file, write -p workload={path.stem}:CLASS"
-        )
+        raise UsageError(f"{path.name}: has {len(workloads)} workloads; write only -p workload={path.stem}:CLASS")
     return workloads.pop()
 
 
