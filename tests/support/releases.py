@@ -7,7 +7,18 @@ from pathlib import Path
 from ycsbpy.config import builtin_workloads
 
 RELEASED = Path(__file__).parents[1] / "released"
-RELEASES = ("31b200c", "aa55b3b", "b6362a7", "b1cd6dfe", "69d794f3", "5c4d0ef7", "8416b153", "c8ebf5db", "dd26457a")
+RELEASES = (
+    "31b200c",
+    "aa55b3b",
+    "b6362a7",
+    "b1cd6dfe",
+    "69d794f3",
+    "5c4d0ef7",
+    "8416b153",
+    "c8ebf5db",
+    "dd26457a",
+    "81683839",
+)
 """The oldest first."""
 
 

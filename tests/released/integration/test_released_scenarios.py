@@ -32,7 +32,7 @@ class RestoredDatabase(AppDatabase):
 
     def restore(self, dump):
         """A restore gives the objects new numbers, so their identities in the notes are replaced."""
-        self.sql(dump)
+        self.sql(re.sub("' {80,}'", "''", dump))  # the server pads them again, and a command line is limited
         for text in self.sql("SELECT note FROM ycsbpy_notes WHERE name IN ('created', 'kept')").splitlines():
             note = json.loads(text)
             for table, identity in note.get("tables", {}).items():
@@ -299,11 +299,12 @@ def test_a_table_of_the_user_that_0_6_has_listed_stays(restored, files_0_6, monk
 
 @on_sql
 @pytest.mark.parametrize(("model", "verdict"), [("oltp", "all 40 rows"), ("tpcb", "20 payments"), ("tpcc", "hold")])
+@pytest.mark.parametrize("release", ["dd26457a", "81683839"])
 @pytest.mark.each_value_once
-def test_a_model_of_0_7(restored, files_0_7, model, verdict):
-    database = restored(model, files_0_7)
+def test_a_model_since_0_7(restored, tmp_path, release, model, verdict):
+    database = restored(model, unpacked(release, "servers", tmp_path))
     assert "dropdata" in command(database.address, f"load -P {model}", 2)
-    baseline = files_0_7 / f"{database.server.name}.{model}.json"
+    baseline = tmp_path / f"{database.server.name}.{model}.json"
     assert "p99" in command(database.address, f"run -P {model} -p operationcount=5 --threads 1 --baseline {baseline}")
     run_verify_and_drop(database.address, model, verdict)
     database.assert_is_empty()
@@ -311,19 +312,22 @@ def test_a_model_of_0_7(restored, files_0_7, model, verdict):
 
 @on_sql
 @pytest.mark.parametrize(
-    "name", ["oltp-half", "oltp-gap", "oltp-unindexed", "tpcb-half", "tpcc-stock", "tpcc-orders", "tpcc-unindexed"]
+    ("release", "name"),
+    [("dd26457a", name) for name in ("oltp-half", "oltp-gap", "oltp-unindexed", "tpcb-half")]
+    + [("dd26457a", name) for name in ("tpcc-stock", "tpcc-orders", "tpcc-unindexed")]
+    + [("81683839", name) for name in ("oltp-stripes", "oltp-workers", "tpcc-stripes", "tpcb-ranges")],
 )
 @pytest.mark.each_value_once
-def test_a_killed_load_of_0_7_gets_the_rows_that_the_release_would_write(restored, files_0_7, name):
-    database, model = restored(name, files_0_7), name.partition("-")[0]
+def test_a_killed_load_gets_the_rows_that_the_release_would_write(restored, tmp_path, release, name):
+    database, model = restored(name, unpacked(release, "servers", tmp_path)), name.partition("-")[0]
     verdict, indexes = {
         "oltp": ("rows", {"oltp_rows_k", "oltp_rows2_k"}),
         "tpcb": ("5 payments", set()),
         "tpcc": ("hold", {"tpcc_customer_names", "tpcc_history_payers"}),
     }[model]
     assert "--resume" in command(database.address, f"run -P {model} -p operationcount=5", 1)
-    command(database.address, f"load -P {model} --resume")
-    assert database.row_digests() == json.loads((files_0_7 / f"{database.server.name}.resumed.json").read_text())[name]
+    command(database.address, f"load -P {model} --resume" + " --workers 2" * name.endswith("workers"))
+    assert database.row_digests() == json.loads((tmp_path / f"{database.server.name}.resumed.json").read_text())[name]
     assert indexes <= set(database.index_names())
     run_verify_and_drop(database.address, model, verdict)
     database.assert_is_empty()
