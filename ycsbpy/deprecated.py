@@ -46,6 +46,8 @@ _MOVED_MODULES = {
         for package in ("ycsbpy.drivers", _OLD_TIKV_PACKAGE)
         for old, new in _MOVED_TIKV_MODULES.items()
     },
+    "ycsbpy.measure.server_facts": "ycsbpy.measure.server_info",
+    "ycsbpy.measure.store_facts": "ycsbpy.measure.store_info",
     "ycsbpy.nullcluster": "ycsbpy.minicluster.null_cluster",
     "ycsbpy.parts": "ycsbpy.workload.compose",
     "ycsbpy.walk": "ycsbpy.commands.walk",
@@ -66,6 +68,21 @@ _DEPRECATED_NAMES = {
     "ycsbpy.measure.summary": {"WindowStats": "ycsbpy.measure.window_stats.WindowStats"},
     "ycsbpy.workload.base": {"Phase": "ycsbpy.ops.Phase"},
 }
+_PICKLED_NAMES = {
+    "ycsbpy.measure.call_counts": {"_Statements": "_StatsByFullOrLegacySqlText"},
+    "ycsbpy.measure.capacity": {"Capacity": "CapacitySearchResult", "Limit": "CapacityLimitReason"},
+    "ycsbpy.measure.diagnosis": {"Subject": "MostTimeConsumingCall"},
+    "ycsbpy.measure.histogram": {"decode": "decode_histogram_base64"},
+    "ycsbpy.measure.server_facts": {
+        "Counters": "ServerCounters",
+        "LowHitRate": "StatementPlanCacheStats",
+        "Probe": "LivenessProbe",
+        "Setup": "DatabaseSetup",
+    },
+    "ycsbpy.measure.store_facts": {"StorePoint": "StoreMetricsSample"},
+    "ycsbpy.measure.waits": {"Wait": "SessionActivityTime", "Waits": "SessionWaitStats"},
+}
+"""The internal names in results that earlier releases have pickled. They emit no warning."""
 _OLD_TO_NEW_PARAMETER_NAMES = {
     "Judged": {"picture": "snapshot"},
     "Picture": {name: name for name in ("stores", "regions", "operators", "schedulers", "schedule", "replication")},
@@ -106,15 +123,21 @@ class MovedModuleFinder:
 
     def exec_module(self, module: ModuleType) -> None:
         new, old_names = import_module(_MOVED_MODULES[module.__name__]), _DEPRECATED_NAMES.get(module.__name__, {})
-        _warn_deprecated(module.__name__, new.__name__)
+        if module.__name__ not in _PICKLED_NAMES:
+            _warn_deprecated(module.__name__, new.__name__)
         vars(module).update({name: one for name, one in vars(new).items() if name[0] != "_" and name not in old_names})
         vars(module)["__all__"] = new.__all__
         install_deprecated_aliases(module.__name__)
 
 
 def install_deprecated_aliases(path: str) -> None:
-    """Install the deprecated aliases of a module's names, class members and keyword arguments."""
+    """Install the deprecated aliases of a module's names, class members and keyword arguments, and let its dataclasses
+    load the pickles of earlier releases."""
     module = sys.modules[path]
+    vars(module).update({old: getattr(module, new) for old, new in _PICKLED_NAMES.get(path, {}).items()})
+    for value in vars(module).values():
+        if isinstance(value, type) and {"__dataclass_fields__", "__setstate__"} <= vars(value).keys():
+            value.__setstate__ = _unpickle_with_defaults  # type: ignore[attr-defined]
     for qualified_name, (old, new) in _RENAMED_KEYWORD_ARGUMENTS.get(path, {}).items():
         owner, name = _resolve_dotted_name(module, qualified_name)
         there = vars(owner)[name]
@@ -125,6 +148,18 @@ def install_deprecated_aliases(path: str) -> None:
         setattr(owner, name, _DeprecatedMember(qualified_name, new))
     if path in _DEPRECATED_NAMES:
         _add_deprecated_names(module, _DEPRECATED_NAMES[path])
+
+
+def _unpickle_with_defaults(instance: Any, values: list[object]) -> None:
+    """Restore a frozen dataclass with slots. Its pickle lists the values by position, so new fields must come last."""
+    from dataclasses import MISSING, fields
+
+    declared = fields(instance)
+    added = [
+        one.default if one.default_factory is MISSING else one.default_factory() for one in declared[len(values) :]
+    ]
+    for field, value in zip(declared, values + added, strict=False):
+        object.__setattr__(instance, field.name, value)
 
 
 def hide_flag_if_deprecated(command: click.Command, option: Any) -> bool:

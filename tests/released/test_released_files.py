@@ -1,5 +1,6 @@
 """The files of released versions can be read whole. Those of newer versions are refused."""
 
+import dataclasses
 import json
 import pickle
 
@@ -46,6 +47,29 @@ def test_a_report_loses_nothing(release, tmp_path):
     for source in (path, copy):
         write_document(pickle.loads(pickle.dumps(read_document(str(source)))), str(copy))
         assert_within(json.loads(path.read_text()) | {"schema": 2}, json.loads(copy.read_text()))
+
+
+def read_every_field(value):
+    if dataclasses.is_dataclass(value):
+        value = [getattr(value, field.name) for field in dataclasses.fields(value)]
+    assert value is not dataclasses.MISSING
+    if isinstance(value, dict | list | tuple):
+        for part in value.values() if isinstance(value, dict) else value:
+            read_every_field(part)
+
+
+@pytest.mark.parametrize("release", RELEASES[RELEASES.index("dd26457a") :])
+@pytest.mark.parametrize("name", ["summary", "tikv", "tpcc", "capacity"])
+def test_a_pickled_result_loses_nothing(release, name, tmp_path):
+    """A new field must come last, with a default, in a module that ends with ``install_deprecated_aliases``."""
+    report, copy = unpacked(release, "pickles", tmp_path) / f"{name}.json", tmp_path / "copy.json"
+    result = pickle.loads(report.with_suffix(".pickle").read_bytes())
+    read_every_field(result)
+    if name == "summary":
+        assert "UPDATE" in result._repr_html_()
+        result = dataclasses.replace(read_document(str(report)), phases=(result,))
+    write_document(pickle.loads(pickle.dumps(result)), str(copy))
+    assert_within(json.loads(report.read_text()), json.loads(copy.read_text()))
 
 
 def test_seconds_of_schema_1_have_their_figures_and_no_others():

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any
 
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.statement_names import to_legacy_statement_name
 from ycsbpy.measure.windows import added
@@ -175,3 +176,6 @@ def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
         f"{share:.0%} of the statements found no row, so the server did less work; the IDs have gaps, or this run or "
         "an earlier one deleted rows",
     )
+
+
+install_deprecated_aliases(__name__)

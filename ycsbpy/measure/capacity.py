@@ -6,6 +6,7 @@ from dataclasses import asdict, dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.objectives import Objective
 
@@ -113,3 +114,6 @@ class CapacitySearchResult:
             "points": points,
         }
         return dataclass_from_json(cls, {**data, **changed})
+
+
+install_deprecated_aliases(__name__)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
 from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 from ycsbpy.measure.store_info import Store, stores_from_json, stores_to_json
@@ -326,3 +327,6 @@ def _parse_key_heat_map(data: Mapping[str, Any]) -> KeyMap:
     if [*map(len, keys.rates)] != [len(keys.first_keys)] * len(keys.ends_s):
         raise ValueError("the map of keys needs one rate for each range and time")
     return keys
+
+
+install_deprecated_aliases(__name__)
