@@ -98,7 +98,7 @@ def _describe_clients(impact: Impact) -> str:
     if impact.recovered_s is None:
         text = "did not return to their earlier level" if impact.has_ended else "were not seen to recover"
     elif impact.recovered_s:
-        text = f"recovered after {format_seconds(impact.recovered_s)}"
+        text = f"recovered within {format_seconds(impact.recovered_s)}"
     else:
         text = "had no stall, backlog or dip beyond the noise"
     low = f"; the throughput was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}"
