@@ -1,7 +1,7 @@
 """What ycsbpy adds to a blocking driver, beside go-ycsb. ``contestants.py`` says how CPU time is counted.
 
 - nothing: workload A on a driver that does nothing, and on go-ycsb's ``basic``.
-- sleep: the median latency of a call that sleeps for 2 ms, and that of the same call in a bare loop on one thread.
+- sleep: the median latency of a call that sleeps for 2 ms, and of the same call in bare loops on as many threads.
 - sqlite: both tools with their default of one connection, each on a file that the other has loaded.
 
 ``YCSBPY_GO_YCSB`` must name a go-ycsb that was built with ``-tags libsqlite3``.
@@ -14,7 +14,7 @@ import os
 import sys
 import tempfile
 import time
-import timeit
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from statistics import median
 
@@ -25,7 +25,7 @@ from rounds import ratios, with_range
 
 MAX_CPU_RATIOS = {1: 1.5, 16: 3.0, 64: 3.0}
 MAX_LATENCY_RATIO = 1.1
-MAX_SQLITE_CPU_RATIO = 2.0
+MAX_SQLITE_CPU_RATIO = 1.2
 HEAD = """
 | Case | Threads | ycsbpy, CPU µs | go-ycsb, CPU µs | CPU ÷ go-ycsb's | Throughput ÷ go-ycsb's |
 | --- | --: | --: | --: | --: | --: |"""
@@ -62,12 +62,25 @@ def nothing(rounds: int) -> bool:
     return passed
 
 
+def bare_latency_us(threads: int) -> float:
+    def loop(_: int) -> float:
+        latencies = []
+        for _ in range(300):
+            start = time.monotonic()
+            time.sleep(CALL_S)
+            latencies.append(time.monotonic() - start)
+        return median(latencies)
+
+    with ThreadPoolExecutor(threads) as pool:
+        return median(pool.map(loop, range(threads))) * 1e6
+
+
 def sleep(rounds: int) -> bool:
     print("\n| Threads | Bare p50, µs | Reported p50, µs | Reported p99, µs |\n| --: | --: | --: | --: |")
     passed = True
     for threads in MAX_CPU_RATIOS:
         given: dict[str, object] = {"recordcount": 1000, "operationcount": 300 * threads, "threadcount": threads}
-        bare_us = median(timeit.repeat(lambda: time.sleep(CALL_S), number=1, repeat=100)) * 1e6
+        bare_us = bare_latency_us(threads)
         runs = [ours("blocking_drivers:Sleeping", "A", given, subtract_start=False) for _ in range(rounds)]
         p50, p99 = [run.p50_us for run in runs], [run.p99_us for run in runs]
         print(f"| {threads} | {bare_us:,.0f} | {with_range(p50, 0)} | {with_range(p99, 0)} |", flush=True)

@@ -11,17 +11,17 @@ OK = Result(Outcome.OK)
 class Nothing(SyncDriver):
     """Does nothing, like go-ycsb's ``basic``."""
 
-    def read(self, table: str, key: bytes, argument: object = None) -> Result:
+    def read(self, table: str, key: bytes, fields: object = None) -> Result:
         return OK
 
-    insert = update = delete = read
+    insert = update = delete = read  # type: ignore[assignment]
 
 
 class Sleeping(SyncDriver):
     """Releases the GIL for a known time, like a call to a server."""
 
-    def read(self, table: str, key: bytes, argument: object = None) -> Result:
+    def read(self, table: str, key: bytes, fields: object = None) -> Result:
         time.sleep(CALL_S)
         return OK
 
-    insert = update = delete = read
+    insert = update = delete = read  # type: ignore[assignment]

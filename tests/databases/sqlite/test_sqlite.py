@@ -2,12 +2,13 @@
 
 import asyncio
 import sqlite3
-import time
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
 from go_ycsb import go_ycsb, needs_go_ycsb
+from servers import eventually
 
 import ycsbpy
 from ycsbpy import Operation, OpKind, Outcome
@@ -117,8 +118,7 @@ def test_a_waiting_client_is_not_overtaken(file):
             connections.release(connection)
 
         threads.submit(use, "waiting")
-        while not connections._waiters:
-            time.sleep(0.001)
+        assert eventually(lambda: connections._waiters)
         connections.release(first)
         use("later")
     assert served == ["waiting", "later"]
@@ -141,3 +141,6 @@ def test_records_are_exchanged_with_go_ycsb(tmp_path, loader):
     before = set(sql(file, "SELECT * FROM usertable"))
     go_ycsb("run", "sqlite", "workloada", {**given, "readproportion": 0})
     assert len(set(sql(file, "SELECT * FROM usertable")) - before) == 20
+    with pytest.raises(subprocess.CalledProcessError):  # those values were random, so both checks must notice
+        go_ycsb("run", "sqlite", "workloadc", checked)
+    assert ycsbpy.run("workloadc", database="sqlite", profile="go-ycsb", **checked).accounting.ok == 0
