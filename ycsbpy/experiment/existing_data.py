@@ -93,7 +93,7 @@ def _fill_config_and_check_data_match(stored: Manifest, config: Config) -> tuple
     config = stored.apply_stored_properties(
         config, {**stored.properties, **stored.properties_for_load_phase, **given}, ""
     )
-    wanted = Manifest.from_config(config)
+    wanted = Manifest.from_config(config).spell_like(stored, config)
     unknown = [name for name in stored.ddl_params_with_unknown_values(config) if not is_set_by_user(config, name)]
     known = {name: text for name, text in wanted.properties.items() if name not in unknown}
     has_records = known == {**stored.properties, **stored.size_params_reduced_since_load(config)}

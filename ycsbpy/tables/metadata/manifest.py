@@ -7,7 +7,7 @@ A load stores the manifest in the database, outside the loaded table. Later comm
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
@@ -87,14 +87,24 @@ def properties_that_define_dataset(config: Config) -> dict[str, str]:
     everything = config.everything()
     names, usual = (
         (*_DATASET_PROPERTIES, *_parameters_affecting_load(config)),
-        _defaults_for_omitted_properties(config),
+        _defaults_to_omit(config),
     )
     return {name: everything[name] for name in names if everything[name] != usual.get(name)}
 
 
 def _defaults_for_omitted_properties(config: Config) -> dict[str, str]:
-    """Return the values to assume for properties that are absent from a table's saved load settings. The values match
-    the behaviour of older releases, which lacked these properties."""
+    """Return the values to assume for properties that are absent from a manifest. A copy of a built-in scenario stores
+    all its parameters, but can read the manifests of the original."""
+    if not (names := _parameters_affecting_load(config)):
+        return _defaults_to_omit(config)
+    from ycsbpy.scenario.builtin_identity import parameters_omitted_from_manifest
+
+    omitted = parameters_omitted_from_manifest(config.text("workload").removeprefix("scenario "))
+    return {name: omitted[name] for name in names if name in omitted} | _defaults_to_omit(config)
+
+
+def _defaults_to_omit(config: Config) -> dict[str, str]:
+    """Return the values that a load does not store. They match older releases, which lacked these properties."""
     return {
         **_OPTIONAL_DEFAULTS,
         **(config.defaults_for_legacy_metadata() if isinstance(config, ConfigWithWorkload) else {}),
@@ -266,6 +276,20 @@ class Manifest:
                 _raise_conflict_with_loaded_data(
                     config, name, f"was created with {printable(stored)}; use the same setting, or drop the table"
                 )
+
+    def spell_like(self, stored: Manifest | None, config: Config) -> Manifest:
+        """Return this manifest of ``config``, omitting the same defaults as ``stored``.
+
+        A built-in scenario and its copy omit different ones, and the names of checkpoints depend on that.
+        """
+        usual = _defaults_for_omitted_properties(config)
+        if stored is None or not self.is_from_scenario or stored.workload != self.workload:
+            return self
+        values = usual | dict(self.properties)
+        names = [*stored.properties, *(name for name in self.properties if values[name] != usual.get(name))]
+        if {*names} != stored.properties.keys() or {*names} - values.keys():
+            return self
+        return replace(self, properties={name: values[name] for name in names})
 
     def matches_workload(self, config: Config) -> bool:
         """Return whether the configured workload can use the records that this manifest describes."""
