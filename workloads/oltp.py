@@ -206,6 +206,16 @@ async def dialect(db: Db) -> str:
     return "mysql" if version[0].isdigit() else "postgres"
 
 
+@oltp.before_run
+async def loaded_rows_left(db: Db, names: list[str], recordcount: int, test: str) -> tuple[int, int] | None:
+    """Look up a fixed sample of the ids, for the tests that may not notice deleted rows. Comparisons use the result."""
+    if test not in ("select_random_points", "select_random_ranges", "read_only"):
+        return None
+    ids = random.Random(0).sample(range(1, recordcount + 1), min(recordcount, 900))  # noqa: S311
+    [(found,)] = await db.sql(f"SELECT COUNT(*) FROM {names[0]} AS sampled WHERE id IN ({', '.join(map(str, ids))})")
+    return found, len(ids)
+
+
 async def count_tables(db: Db, names: list[str]) -> int:
     """Count the tables in ``names`` that exist, stopping at the first missing one."""
     schema = "DATABASE()" if await dialect(db) == "mysql" else "ANY (current_schemas(false))"

@@ -14,6 +14,8 @@ from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.progress import ProgressObserver
@@ -50,6 +52,8 @@ class RunningJob:
     has_run_measured_phase: bool = False
     table_starts_empty: bool = False
     """Whether a sample of reads before the run found none of the expected records."""
+    records_left: Sequence[int] = ()
+    """How many of how many loaded records were left when the run began; empty if that is unknown."""
     checkpointer: Checkpointer | None = None
     """Saves a load's progress for ``--resume``. ``None`` for a run, and for a load that cannot store checkpoints."""
     cluster_info: dict[str, str] = field(default_factory=dict)
@@ -111,4 +115,6 @@ class RunningJob:
             problems=problems,
             events=with_ddl_job_events(self.events, phases),
         )
-        return replace_document_fields(document, proofs=tuple(self.passed_checks))
+        left = self.records_left or getattr(self.job.workload, "_ycsbpy_records_left", ())
+        environment = {**document.environment, "records_left": list(left)} if left else document.environment
+        return replace_document_fields(document, proofs=tuple(self.passed_checks), environment=environment)

@@ -209,6 +209,9 @@ async def _workload_for_existing_records(
         await check_not_dropped(table)
     if not job.needs_existing_data:  # a verification has chosen its records
         workload, line = await limit_run_to_existing_records(job, running.report_problem, driver, table)
+        if isinstance(workload, CoreWorkload) and isinstance(job.workload, CoreWorkload):
+            loaded = job.workload.settings.insertcount
+            running.records_left = min(workload.settings.insertcount, loaded), loaded
         if line:
             running.warnings.append(line)
             running.notify(line)

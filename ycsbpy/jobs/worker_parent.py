@@ -131,6 +131,7 @@ async def run_on_workers(
     running.warnings += deduplicated_warnings(shards)
     running.problems += shards.problems
     running.passed_checks += shards.proofs
+    running.records_left = shards.environment.get("records_left", ())
     running.events += shards.events
     if running.has_run_measured_phase:
         await finish_output_files(running, files, running.phase_summaries[-1])

@@ -67,6 +67,8 @@ _ENVIRONMENT_FIELD_TYPES = {
     "unused_parameters": list[str],
     "unused_settings": dict[str, str],
     "load_parameters": list[str],
+    "records_left": list[int],
+    "sweep_block": str,
     "python": str,
     "system": str | None,
     "hostname": str | None,

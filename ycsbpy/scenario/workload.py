@@ -76,6 +76,14 @@ class ScenarioWorkload(OperationChooser, Workload):
         self.checks_table = bool(scenario.checks)
         self.batches = scenario.loads_in_blocks
 
+    @property
+    def _ycsbpy_records_left(self) -> tuple[int, ...]:
+        """How many of how many rows the hook ``loaded_rows_left`` of ``oltp``, or of a copy of it, has found."""
+        match self._before_run_results.get("loaded_rows_left"):
+            case (int(found), int(sampled)):
+                return found, sampled
+        return ()
+
     def _ycsbpy_workload_for_load_phase(self) -> Workload:
         return replace(self.config, is_load_command=True).make_workload(self.seed)
 
