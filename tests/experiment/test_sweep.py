@@ -29,7 +29,7 @@ def test_variants_take_turns_and_only_missing_runs_are_repeated(tmp_path) -> Non
 
     arguments = {"vary": {"threads": [1, 2]}, "repeat": 2, "out": tmp_path, "before": before, **SMALL}
     first = sweep("workloadc", **arguments)
-    assert seen == ["1", "2", "1", "2"]
+    assert seen == ["1", "2", "2", "1"]
     assert str(first).startswith("✗ threadcount=2: Failed: before raised ValueError: no such version")
     assert (first.exit_code, first.table()[2][-1]) == (1, "1 failed")
     second = sweep("workloadc", **arguments)
@@ -130,8 +130,8 @@ def test_the_databases_take_turns_before_other_values_change() -> None:
     assert [" ".join(run.case.varied_settings.values()) for run in plan.runs] == [
         "memory 1",
         "tikv 1",
-        "memory 2",
         "tikv 2",
+        "memory 2",
     ]
 
 
@@ -149,7 +149,7 @@ def test_several_databases_get_the_flag_that_compares_them(databases) -> None:
         ("-P oltp --vary test=insert,read_only", "4 loads of 9 records; --reload never needs only 1"),
         ("-P oltp --vary tables=1,2", "3 loads of 9 records, 3 loads of 18 records"),
         ("-P oltp --vary mysql.session.tidb_txn_mode=optimistic,pessimistic", "1 load of 9 records"),
-        ("-P oltp --vary mysql.session.default_storage_engine=InnoDB,Aria", "6 loads of 9 records"),
+        ("-P oltp --vary mysql.session.default_storage_engine=InnoDB,Aria", "4 loads of 9 records"),
         ("-P workloada --vary tidb.cluster_index=true,false", "2 loads of 9 records"),
     ],
 )

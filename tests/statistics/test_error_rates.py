@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import pytest
 
+from ycsbpy.report.sweep.run_info import RunEnvironment
 from ycsbpy.report.sweep.server_comparison import compare_servers
 from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, TIME_SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
@@ -20,6 +21,10 @@ class Noise(NamedTuple):
     spread: Callable[[int, random.Random], float] = lambda *_: 0.01
     drift: float = 0.0
     outliers: float = 0.0
+    common: float = 0.0
+    """The spread of a disturbance that hits both runs of a pair."""
+    load: float = 0.0
+    """The spread between equal loads."""
 
 
 STEADY = Noise()
@@ -33,6 +38,8 @@ NOISES = {
     "outliers": Noise(outliers=0.05),
     "everything": Noise(lambda _, rng: 0.01 * rng.lognormvariate(0, 0.7), drift=0.03, outliers=0.05),
 }
+NOISES["drift, a quarter 3 %"] = NOISES["a quarter 3 %"]._replace(drift=0.05)
+NOISES["common, a quarter 10 %"] = NOISES["a quarter 10 %"]._replace(common=0.03)
 
 
 def run(rng, spread, level=0.0):
@@ -41,18 +48,25 @@ def run(rng, spread, level=0.0):
     return estimate._replace(value=estimate.value + rng.gauss(level, spread))
 
 
-def report(rng, rows, noise=STEADY, drop=0.0, repeat=3):
+def report(rng, rows, noise=STEADY, drop=0.0, repeat=3, *, is_paired=True):
     """The changes of a sweep in whose first row the new server's throughput drops. The p95 varies independently of the
     throughput, which is the worst case for false verdicts."""
     spreads = [noise.spread(row, rng) for row in range(rows)]
     points = {variant: [] for variant in product(range(rows), ("old", "new"))}
-    order = list(points) * repeat
+    blocks = product(range(repeat), range(rows))
+    order = [(row, server) for turn, row in blocks for server in ("old", "new")[:: -1 if (turn + row) % 2 else 1]]
+    common = [noise.common and rng.gauss(0, noise.common) for _ in range(rows * repeat)]
+    loads = {server: noise.load and rng.gauss(0, noise.load) for server in ("old", "new")}
     for index, (row, server) in enumerate(order):
         level = -noise.drift * index / len(order) - (rng.random() < noise.outliers) * rng.uniform(0.05, 0.3)
+        level += common[index // 2] + loads[server]
+        info = RunEnvironment(block=str(index // 2 if is_paired else index), table=server)
         planted = math.log1p(-drop) if (row, server) == (0, "new") else 0
         p95 = run(rng, 3 * spreads[row], -level)._replace(spread=0.11)
         points[row, server].append(
-            SweepRunResult("", figures={THROUGHPUT_METRIC_KEY: run(rng, spreads[row], level + planted), "p95": p95})
+            SweepRunResult(
+                "", figures={THROUGHPUT_METRIC_KEY: run(rng, spreads[row], level + planted), "p95": p95}, _run_info=info
+            )
         )
     return compare_servers(
         [SweepVariant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points]
@@ -83,9 +97,10 @@ def test_a_small_sample_of_reports():
 
 @pytest.mark.release
 @pytest.mark.parametrize("rows", [4, 12, 30])
-def test_a_drop_of_five_percent_is_found(rows):
-    share = share_found(300, rows, drop=0.05)
-    print(f"{rows} rows: found in {share:.1%}")
+@pytest.mark.parametrize("drift", [0, 0.05])
+def test_a_drop_of_five_percent_is_found(rows, drift):
+    share = share_found(300, rows, drop=0.05, noise=Noise(drift=drift))
+    print(f"{rows} rows, drift {drift:.0%}: found in {share:.1%}")
     assert share >= 0.8
 
 
@@ -118,3 +133,19 @@ def test_a_noisy_row_keeps_its_wide_interval_among_steady_ones():
     steady, *_, noisy = (each.metric_change for each in report(random.Random(1), 12, NOISES["a quarter 10 %"])[:12])
     assert steady.high - steady.low < 0.15
     assert noisy.high - noisy.low > 0.3
+
+
+@pytest.mark.parametrize(("rows", "repeat", "noise"), [(4, 3, Noise(drift=0.2)), (1, 8, Noise(common=0.1))])
+def test_only_runs_that_were_back_to_back_lose_their_drift(rows, repeat, noise):
+    paired, apart = (
+        share_found(10, rows, noise=noise, drop=0.07, repeat=repeat, is_paired=each) for each in (True, False)
+    )
+    assert paired >= 0.8
+    assert apart <= 0.2
+
+
+def test_changes_that_come_from_a_single_load_are_marked():
+    rng = random.Random(1)
+    changes = [each for _ in range(10) for each in report(rng, 4, Noise(load=0.01), repeat=10)]
+    assert {each.may_come_from_load for each in changes if each.verdict in ("slower", "faster")} == {True}
+    assert not report(rng, 4, drop=0.2)[0].may_come_from_load

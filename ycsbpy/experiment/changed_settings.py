@@ -83,8 +83,8 @@ def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool
     the user."""
     if name == "table":
         return document.everything.get(name, "").startswith("sweep_")
-    if name == "tikv.pd":
-        return not case.config.items(name)
+    if name in ("tikv.pd", "native.threads"):
+        return not case.config.value(name)
     manifest = Manifest.from_config(case.config)
     return name in {*manifest.properties, *manifest.properties_for_load_phase} and not is_set_by_user(case.config, name)
 

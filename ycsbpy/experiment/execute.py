@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import secrets
 import sys
 import time
 from contextlib import AsyncExitStack, suppress
@@ -17,6 +18,7 @@ from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import execute_pre_run_command
 from ycsbpy.experiment.clusters import SweepClusterManager
+from ycsbpy.experiment.equal_clients import EqualClients
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
 from ycsbpy.experiment.tables import SweepTableManager
 from ycsbpy.fleet.launcher import check_dask_workers_usable, make_worker_executor
@@ -91,6 +93,9 @@ class _SweepRunner:
         self._plan, self._options, self._folder = plan, plan.options, folder
         self._stop, self._notify, self._observer = stop, notify, observer
         self._clusters = SweepClusterManager(stack, notify)
+        self._clients = EqualClients(plan)
+        self._invocation = secrets.token_hex(4)
+        """Distinguishes the two parts of a block that was interrupted and resumed."""
         self._tables = SweepTableManager(plan, folder, self._run_load_locally, self._notify_indented)
         self._groups_without_script_error = {_settings_that_affect_scenario(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
@@ -147,6 +152,7 @@ class _SweepRunner:
             document = None
         if document is not None and not self._stop.reason:
             environment = {**document.environment, "arguments": _masked_command_line(self._plan)}
+            environment["sweep_block"] = f"{self._invocation}-{run.block}"
             if "label" in run.case.varied_settings and not self._options.before:
                 environment["unused_settings"] = {
                     **environment.get("unused_settings", {}),
@@ -185,7 +191,8 @@ class _SweepRunner:
             return None
         if case.redacted_settings and not config.was_set("label"):
             config = config.with_value("label", case.name, "the sweep")
-        executor = make_worker_executor(options.workers)
+        config = self._clients.with_engine_threads(config)
+        executor = make_worker_executor(options.workers, self._clients.max_auto_workers)
         executor = (
             make_capacity_search_executor(options.minutes, executor, options.max_rate) if options.capacity else executor
         )

@@ -31,6 +31,9 @@ from ycsbpy.jobs.job_files import measurement_output_files
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
+from ycsbpy.report.comparison.work import Work
+from ycsbpy.report.named_document import NamedReport, differing_settings
+from ycsbpy.report.sweep.comparability import ADDRESS_PROPERTY_SUFFIXES, find_varied_server_setting
 from ycsbpy.report.sweep.variants import WORKLOAD_SETTING_NAME, variant_name
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinScenarioVersion, builtin_scenario_version
 from ycsbpy.scenario.config import ScenarioConfig
@@ -63,17 +66,6 @@ _YCSB_WORKLOADS_IN_RUN_ORDER = ("a", "b", "c", "f", "d", "e")
 """The order in which ``--suite`` runs the YCSB workloads. D and E come last, because their inserts force a reload of
 the table."""
 _DATABASE_SETTING_NAME, _FILE_SETTING_NAME, _ENV_PREFIX = "database", "file", "env."
-_ADDRESS_PROPERTY_SUFFIXES = (
-    ".host",
-    ".hostaddr",
-    ".port",
-    ".socket",
-    ".url",
-    ".db",
-    ".addr",
-    ".instances",
-    ".endpoints",
-)
 _MYSQL_SESSION_PREFIX = "mysql.session."
 _CONNECTION_SETTING_PATTERN = re.compile(
     r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
@@ -205,7 +197,7 @@ class SweepCase:
         return [
             values.get(entry.name, "").partition("?")[0]
             for entry in properties
-            if entry.name.endswith(_ADDRESS_PROPERTY_SUFFIXES)
+            if entry.name.endswith((".db", *ADDRESS_PROPERTY_SUFFIXES))
         ]
 
     @cached_property
@@ -304,6 +296,8 @@ class SweepRun(NamedTuple):
 
     case: SweepCase
     repetition: int
+    block: int = 0
+    """The number of the group of runs with which this one is made back to back."""
 
     @property
     def report_file_name(self) -> str:
@@ -313,7 +307,7 @@ class SweepRun(NamedTuple):
         return f"{safe}{f'-{short_hash(name)}' * (safe != name)}.{self.repetition}.json"
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class SweepPlan:
     """All combinations of settings that a parameter sweep will benchmark, and the options that they share."""
 
@@ -355,18 +349,28 @@ class SweepPlan:
             options = replace(options, reload="always")
         return cls(tuple(cases), options)
 
-    @property
+    @cached_property
     def runs(self) -> list[SweepRun]:
         """All benchmark runs in execution order.
 
-        Repetitions are interleaved (A, B, A, B), so that performance drift affects all configurations alike. Within a
-        round, configurations that differ only in the database are adjacent, because they are compared with each other.
+        Each round runs every variant once. Compared variants form a block, and run back to back. Their order is
+        reversed from block to block and from round to round (AB BA, BA AB), so that drift favours none of them.
         """
-        rivals: dict[str, list[SweepCase]] = {}
-        for case in self.cases:
-            rivals.setdefault(variant_name({**case.redacted_settings, _DATABASE_SETTING_NAME: ""}), []).append(case)
-        cases = [case for group in rivals.values() for case in group]
-        return [SweepRun(case, number) for number in range(1, self.options.repeat + 1) for case in cases]
+        blocks, runs = self._group_compared_cases(), list[SweepRun]()
+        for number, (turn, (row, block)) in enumerate(product(range(self.options.repeat), enumerate(blocks))):
+            runs += (SweepRun(case, turn + 1, number) for case in (block[::-1] if (turn + row) % 2 else block))
+        return runs
+
+    def _group_compared_cases(self) -> list[list[SweepCase]]:
+        """Group the variants that differ only in the server. With one server, group those that do the same work."""
+        settings: list[Mapping[str, str]] = [case.redacted_settings for case in self.cases]
+        if not (server := find_varied_server_setting(settings)):
+            settings = [Work.from_report(NamedReport("", case.job.build_report(()))).settings for case in self.cases]
+        names = [name for name in differing_settings(settings) if name != server]
+        groups: dict[object, list[SweepCase]] = {}
+        for case, each in zip(self.cases, settings, strict=True):
+            groups.setdefault(tuple(map(each.get, names)), []).append(case)
+        return list(groups.values())
 
     @property
     def folder_name(self) -> str:

@@ -37,7 +37,7 @@ __all__ = ["check_dask_workers_usable", "make_launcher", "make_worker_executor"]
 _MAIN_MODULE_PREFIX = "__main__:"
 
 
-def make_worker_executor(workers_spec: str | None) -> JobExecutor:
+def make_worker_executor(workers_spec: str | None, max_auto_workers: int = MAX_SHARDS) -> JobExecutor:
     """Return a function that runs a job on workers, with the interface of ``run_job_async``.
 
     ``workers_spec`` is a number of local processes, ``auto``, or a Dask scheduler's address like
@@ -45,7 +45,7 @@ def make_worker_executor(workers_spec: str | None) -> JobExecutor:
     """
 
     async def run_job(job: Job, *, notify: Notify = lambda _: None, **options: Any) -> Document:
-        workers = make_launcher(job, workers_spec)
+        workers = replace(make_launcher(job, workers_spec), max_auto_workers=max_auto_workers)
 
         def notify_and_record(line: str) -> None:
             workers.shown_status_lines.add(line)
@@ -106,6 +106,7 @@ class _WorkerLauncher:
     shown_status_lines: set[str] = field(default_factory=set)
     """The status lines already shown, so that the workers' duplicates can be suppressed."""
     pool: WorkerPool | None = None
+    max_auto_workers: int = MAX_SHARDS
 
     @property
     def uses_remote_workers(self) -> bool:
@@ -118,7 +119,7 @@ class _WorkerLauncher:
             links = await stack.enter_async_context(connect_to_dask_workers(self.worker_count_or_dask_address))
             count = self._limit_worker_count(running, len(links))
         elif self.worker_count_or_dask_address == AUTO_WORKERS_KEYWORD:
-            count = _auto_worker_count(running, database)
+            count = _auto_worker_count(running, database, self.max_auto_workers)
         else:
             count = self._limit_worker_count(running, int(self.worker_count_or_dask_address))
         job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_dask_address)
@@ -163,10 +164,13 @@ class _WorkerLauncher:
         return min(max_workers, count)
 
 
-def _auto_worker_count(running: RunningJob, database: DatabaseUnderTest) -> int:
+def _auto_worker_count(running: RunningJob, database: DatabaseUnderTest, limit: int) -> int:
     """Choose the number of processes for ``--workers auto``."""
     job = running.job
-    if error_if_job_cannot_use_workers(job) is not None or (count := _max_useful_workers(job, database)) == 1:
+    if (
+        error_if_job_cannot_use_workers(job) is not None
+        or (count := min(limit, _max_useful_workers(job, database))) == 1
+    ):
         return 1
     try:
         _pack_job(job)

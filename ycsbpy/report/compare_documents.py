@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
@@ -23,16 +23,16 @@ from ycsbpy.report.comparison.rows import (
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
 from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.comparison.unused_settings import unused_settings
+from ycsbpy.report.comparison.work import Work, WorkDifference, find_work_difference
 from ycsbpy.report.formatting.caveats import (
     ClientImplementation,
-    HitRatio,
+    ClientSize,
     describe_min_detectable_regression,
     format_truncated_list,
-    hit_ratio_mismatch_warning,
     is_limited_by_client,
     native_vs_python_client_warning,
-    thread_count_mismatch_warning,
     too_few_runs_warning,
+    unequal_clients_warning,
 )
 from ycsbpy.report.formatting.durability import (
     differing_server_settings,
@@ -90,7 +90,8 @@ class Comparison:
     Two fields list problems that count as regressions even if no metric got worse:
 
     - ``failed``: the worst problem of each new run that failed.
-    - ``behind``: a problem for each new run that missed its target rate, although the old runs reached it.
+    - ``behind``: a problem for each new run that missed its target rate, although the old runs reached it, and one
+      if the new runs did not do their work, for example because more of their operations failed.
     """
 
     old: tuple[str, ...]
@@ -156,10 +157,6 @@ def compare_run_reports(
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _capacity_search_warnings(runs) if is_search else _comparability_warnings(runs)
     warnings += changed_statement_warnings([each.settings for each in runs])
-    if text := hit_ratio_mismatch_warning(
-        [HitRatio.from_summary(each.measured_phase) for each in side if each.has_metrics] for side in (old, new)
-    ):
-        warnings.append(text)
     warnings += _client_side_warnings(runs)
     warnings += _server_differences(runs)
     warnings += _embedded_cluster_warnings(runs)
@@ -174,7 +171,7 @@ def compare_run_reports(
             describe_min_detectable_regression([row.change for row in overall if row.name == "p95"], repetitions, "p95")
         )
     notes += [*_advice_for_inconclusive(old, new, rows, conditions), too_few_runs_warning(repetitions)]
-    return Comparison(
+    comparison = Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),
         tuple(rows),
@@ -187,6 +184,31 @@ def compare_run_reports(
         fail_inconclusive=fail_inconclusive,
         is_service=is_service,
         overall=tuple(overall),
+    )
+    difference = find_work_difference(*([Work.from_report(each) for each in side] for side in (old, new)))
+    return comparison if difference is None else _without_winner(comparison, difference)
+
+
+def _without_winner(comparison: Comparison, difference: WorkDifference) -> Comparison:
+    """Replace all verdicts of a comparison whose sides did different work."""
+
+    def unranked(row: ComparisonRow) -> ComparisonRow:
+        change = replace(row.change, speed=PerformanceVerdict.DIFFERENT_WORK)
+        if difference.at_fault == "old":  # its speed must not fail the gate of sound runs
+            change = replace(change, low=-1.0, high=math.inf)
+        return replace(row, change=change)
+
+    behind = comparison.behind
+    if difference.at_fault == "new":
+        text = "the new runs did not complete the same operations as the old ones"
+        behind += (make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code),)
+    return replace(
+        comparison,
+        rows=tuple(map(unranked, comparison.rows)),
+        overall=tuple(map(unranked, comparison.overall)),
+        notes=(),
+        behind=behind,
+        warnings=(str(difference), *comparison.warnings),
     )
 
 
@@ -371,12 +393,10 @@ def _client_side_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
         yield f"the client limited {names}: the database may do better, so a change may be the client's"
     if paths := native_vs_python_client_warning((each.name, ClientImplementation.from_report(each)) for each in runs):
         yield f"the runs took different paths: {paths}"
-    generators = dict.fromkeys(max(1, len(each.measured_phase.load_generators)) for each in runs if each.has_metrics)
-    if len(generators) > 1:
-        counts = " and ".join(map(str, generators))
-        yield f"the runs had {counts} processes (--workers), so a change may be the client's"
-    elif threads := thread_count_mismatch_warning(each.measured_phase for each in runs if each.has_metrics):
-        yield threads
+    if text := unequal_clients_warning(
+        [ClientSize.from_summary(each.measured_phase) for each in runs if each.has_metrics]
+    ):
+        yield text
 
 
 def _embedded_cluster_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:

@@ -38,7 +38,14 @@ from ycsbpy.report.formatting.durability import (
 )
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.report.named_document import NamedReport, differing_settings
-from ycsbpy.report.sweep.comparability import find_equivalent_variants, group_by_workload_and_size
+from ycsbpy.report.sweep.comparability import (
+    compare_clients,
+    compare_work,
+    find_equivalent_variants,
+    group_by_workload_and_size,
+    has_one_load_each,
+    pair_with_baseline_server,
+)
 from ycsbpy.report.sweep.server_comparison import (
     ServerComparison,
     compare_servers,
@@ -53,7 +60,13 @@ from ycsbpy.report.sweep.variants import (
     format_metric,
     get_run_environment,
 )
-from ycsbpy.report.sweep.winner import WinnerDecision, pick_winners, ranking_metric, select_client_limited_variants
+from ycsbpy.report.sweep.winner import (
+    SINGLE_LOAD_NOTE,
+    WinnerDecision,
+    pick_winners,
+    ranking_metric,
+    select_client_limited_variants,
+)
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict, compare
 from ycsbpy.wording import format_count, format_latency, format_rate
 
@@ -141,7 +154,8 @@ class SweepResult:
     @cached_property
     def notes(self) -> list[str]:
         """Caveats and advice for reading the result, such as the smallest change that the runs could detect."""
-        notes = list(dict.fromkeys(note for each in self._winners_per_workload for note in each.notes))
+        notes = [SINGLE_LOAD_NOTE for each in self._changes_vs_baseline_server if each.may_come_from_load]
+        notes = list(dict.fromkeys(notes + [note for each in self._winners_per_workload for note in each.notes]))
         if len(
             group_by_workload_and_size([row for row in self.rows if row.figures])
         ) == 1 and not find_equivalent_variants(self.rows):
@@ -242,7 +256,10 @@ class SweepResult:
             if each.is_headline_metric and (each.metric == "p95") == is_paced
         ]
         return describe_min_detectable_regression(
-            [each.metric_change for each in rows if each.metric_change], runs, "p95" if is_paced else ""
+            [each.metric_change for each in rows if each.metric_change],
+            runs,
+            "p95" if is_paced else "",
+            needs_reloads=any(has_one_load_each(each.old_server_results, each.new_server_results) for each in rows),
         )
 
     def _collect_problems(self) -> Iterator[Problem]:
@@ -267,7 +284,7 @@ class SweepResult:
 
     def _comparability_warnings(self) -> Iterator[Problem]:
         """Yield a warning for each difference that makes comparing the runs unfair."""
-        for text in self._scenario_change_warnings():
+        for text in (*self._scenario_change_warnings(), *self._unequal_pair_warnings()):
             yield make_problem(ProblemKind.UNEQUAL_RUNS, text)
         for reason in dict.fromkeys(find_equivalent_variants(self.rows).values()):
             yield make_problem(ProblemKind.SAME_WORK, f"{reason}, so the differences between its values are noise")
@@ -309,6 +326,13 @@ class SweepResult:
             ):
                 yield make_problem(ProblemKind.DIFFERENT_PATHS, paths)
 
+    def _unequal_pair_warnings(self) -> Iterator[str]:
+        """Yield how the work and the clients of two servers differ, each for the first such row."""
+        pairs = [(old, new) for old, new in pair_with_baseline_server(self.variants) if old.figures and new.figures]
+        for check in (compare_work, compare_clients):
+            if texts := [f"{new.name}: {found}" for old, new in pairs if (found := check(old, new))]:
+                yield texts[0] + (f" (also {format_count(len(texts) - 1, 'other row')})" if texts[1:] else "")
+
     def _scenario_change_warnings(self) -> list[str]:
         settings = [point.settings for point in self.points]
         return changed_statement_warnings(settings) + dataset_mismatch_warnings(
@@ -325,6 +349,8 @@ class SweepResult:
             change = compare(old, [new], 0.025, more_is_faster=name == THROUGHPUT_METRIC_KEY)
             if change.speed in (PerformanceVerdict.FASTER, PerformanceVerdict.SLOWER):
                 words.append(f"{change.speed.value} ({name} {format_percent_change(change.change)})")
+        if difference := compare_work(SweepVariant({}, tuple(points[:-1])), SweepVariant({}, (points[-1],))):
+            words = [str(difference)]
         yield f"The last run against the {len(points) - 1} before it: {', '.join(words) or 'no change is proven'}"
 
     def _build_rows_for_export(self, *, runs: bool) -> list[dict[str, object]]:
@@ -347,6 +373,11 @@ class SweepResult:
             records.append(record | _variant_to_export_row(row))
         changes = [] if runs else [each for each in self._changes_vs_baseline_server if each.metric != "tpmc"]
         reasons, scenario_changes = find_equivalent_variants(self.variants), self._scenario_change_warnings()
+        reasons |= {
+            each.new_server_results.name: "the change may come from the load; use --reload always"
+            for each in changes
+            if each.may_come_from_load
+        }
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         for index, row in enumerate(rows):
             added = _metric_columns(row, OVERALL_METRICS) | _server_comparison_columns(

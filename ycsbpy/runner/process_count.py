@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["choose_process_count", "max_auto_processes", "python_bottleneck_advice"]
+__all__ = ["choose_process_count", "local_addresses", "max_auto_processes", "python_bottleneck_advice"]
 
 _MEMORY_BYTES_PER_PROCESS = 200 * 2**20
 _MIN_CLIENTS_PER_PROCESS = 2
@@ -36,6 +36,12 @@ def max_processes() -> int:
     return max(1, min(usable_cores(), memory_limit() // _MEMORY_BYTES_PER_PROCESS))
 
 
+def local_addresses(driver: DriverBase) -> tuple[bool, ...]:
+    """Return for each address of the driver's server whether it is on this machine."""
+    address_of = capabilities_of(driver).get_server_address
+    return () if address_of is None else tuple(map(is_on_this_machine, address_of(driver).split(",")))
+
+
 def max_auto_processes(driver: DriverBase) -> int:
     """Return the maximum process count for ``--workers auto``, leaving half of the cores to a server on the same
     machine.
@@ -43,8 +49,7 @@ def max_auto_processes(driver: DriverBase) -> int:
     An SQL server needs several times the client's CPU time for an operation. Further client processes would take the
     server's cores, and lower the throughput.
     """
-    address_of = capabilities_of(driver).get_server_address
-    if address_of is None or not any(map(is_on_this_machine, address_of(driver).split(","))):
+    if not any(local_addresses(driver)):
         return max_processes()
     return max(1, min(max_processes(), (os.cpu_count() or 1) // 2))
 

@@ -138,6 +138,8 @@ class PerformanceVerdict(Enum):
     UNKNOWN = "inconclusive"
     """The results are too noisy to decide: the difference is not statistically significant, but could still be
     large."""
+    DIFFERENT_WORK = "different work"
+    """The runs did not do the same work, so neither side is faster."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -321,10 +323,12 @@ class PooledRunToRunVariance:
     A single configuration has too few runs for a reliable estimate.
 
     The measurements are passed as ``rows[configuration][server][repetition]``. Configurations must be independent, so
-    no run may appear in two of them, even with different metrics.
+    no run may appear in two of them, even with different metrics. ``freedom`` is the fraction of the runs' degrees of
+    freedom that ``remove_drift`` has left.
     """
 
-    def __init__(self, rows: Iterable[Sequence[Sequence[MetricWithUncertainty]]]) -> None:
+    def __init__(self, rows: Iterable[Sequence[Sequence[MetricWithUncertainty]]], freedom: float = 1.0) -> None:
+        self.freedom = freedom
         self._row_of: dict[tuple[float, ...], int] = {}
         likelihoods: list[list[float]] = []
         for row in rows:
@@ -332,7 +336,7 @@ class PooledRunToRunVariance:
                 self._row_of |= dict.fromkeys(map(_metric_values_as_dict_key, run_groups), len(likelihoods))
                 likelihoods.append(
                     normalize_log_weights(
-                        sum(side.log_likelihood_of_runs for side in case)
+                        freedom * sum(side.log_likelihood_of_runs for side in case)
                         for case in _average_runs_at_each_noise_level(run_groups).values()
                     )
                 )
@@ -466,14 +470,12 @@ def _posterior_of_metric_means(
 
     ``shared`` supplies results of other benchmarks, which make the probabilities more accurate.
     """
-    fits, prior = (
-        _average_runs_at_each_noise_level(run_groups),
-        (shared or PooledRunToRunVariance([run_groups])).stddev_prior_probabilities(run_groups),
-    )
+    shared = shared or PooledRunToRunVariance([run_groups])
+    fits, prior = _average_runs_at_each_noise_level(run_groups), shared.stddev_prior_probabilities(run_groups)
     weights = normalize_log_weights(
         math.log(probability)
         - math.log1p((spread / MAX_RUN_TO_RUN_STDDEV) ** 4)
-        + sum(side.log_likelihood_of_runs for side in case)
+        + shared.freedom * sum(side.log_likelihood_of_runs for side in case)
         for probability, (spread, case) in zip(prior, fits.items(), strict=True)
     )
     return list(fits.values()), weights

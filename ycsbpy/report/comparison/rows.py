@@ -121,7 +121,8 @@ class RegressionCheck(NamedTuple):
     def result(self) -> Literal["passed", "failed", "inconclusive"]:
         """Whether the metric stayed within the ``--fail-on`` limit.
 
-        The result is ``inconclusive`` if the limit lies inside the confidence interval of the metric's change.
+        The result is ``inconclusive`` if the limit lies inside the confidence interval of the metric's change. Runs
+        that did different work never pass.
         """
         change = self.row.change
         min_regression, max_regression = (
@@ -129,7 +130,8 @@ class RegressionCheck(NamedTuple):
         )
         if min_regression > self.condition.share:
             return "failed"
-        return "passed" if max_regression <= self.condition.share else "inconclusive"
+        is_fair = change.speed is not PerformanceVerdict.DIFFERENT_WORK
+        return "passed" if is_fair and max_regression <= self.condition.share else "inconclusive"
 
 
 def format_percent_change(change: float) -> str:

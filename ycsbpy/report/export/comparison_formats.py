@@ -138,6 +138,9 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
     _, new_label = comparison.labels
     names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
     rows = {speed: [row for row in comparison.rows if row.change.speed is speed] for speed in PerformanceVerdict}
+    if rows[unranked := PerformanceVerdict.DIFFERENT_WORK]:
+        yield ComparisonConclusion(f"{names}: different work, so neither side is faster", unranked)
+        return
     for speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER):
         if not rows[speed]:  # otherwise the overall rows would only repeat the change
             rows[speed] = [row for row in comparison.overall if row.change.speed is speed]

@@ -58,7 +58,7 @@ def comparison_junit(comparison: Comparison) -> str:
     An inconclusive test is marked as skipped. ``--fail-inconclusive`` marks it as failed instead.
     """
     outcomes: dict[str, _Outcome] = {"failed": "failure", "slower": "failure"}
-    outcomes["inconclusive"] = "failure" if comparison.fail_inconclusive else "skipped"
+    outcomes["inconclusive"] = outcomes["different work"] = "failure" if comparison.fail_inconclusive else "skipped"
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
     cases = [_problems_to_test_case("new runs", (*comparison.failed, *comparison.behind))]
     for name, row, result in tests or [(row.name, row, format_change_verdict(row.change)) for row in comparison.rows]:

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import math
-from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.measure.call_counts import missing_share
 from ycsbpy.measure.capacity import CapacityLimitReason
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
@@ -21,14 +19,13 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ClientImplementation",
-    "HitRatio",
+    "ClientSize",
     "describe_min_detectable_regression",
     "format_truncated_list",
-    "hit_ratio_mismatch_warning",
     "is_limited_by_client",
     "native_vs_python_client_warning",
-    "thread_count_mismatch_warning",
     "too_few_runs_warning",
+    "unequal_clients_warning",
 ]
 
 _MIN_RUNS_FOR_VARIANCE = 3
@@ -36,7 +33,6 @@ _RELATIVE_SLOWDOWN_TO_DETECT = 0.05
 """A typical slowdown between two database releases. Reports state how many repetitions could detect a slowdown of this
 size."""
 _MAX_ADVISED_RUNS = 30
-_MAX_HIT_RATIO_DIFFERENCE = 0.02
 _MAX_NAMES_SHOWN = 4
 _CLIENT_IMPLEMENTATION_LABELS = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
@@ -74,48 +70,30 @@ def native_vs_python_client_warning(runs: Iterable[tuple[str, ClientImplementati
     return f"{phrases}; Python adds more of its own time to each operation"
 
 
-def thread_count_mismatch_warning(runs: Iterable[Summary]) -> str:
-    """Return a warning if runs with the same client count used different numbers of native engine threads; otherwise an
-    empty string."""
-    threads_by_clients: dict[int, list[int]] = {}
-    for run in runs:
-        if run.engine == "native" and run.client_load is not None:
-            threads_by_clients.setdefault(run.clients, []).append(run.client_load.threads)
-    for threads in threads_by_clients.values():
-        if len(set(threads)) > 1:
-            counts = " and ".join(map(str, dict.fromkeys(threads)))
-            return f"the runs had {counts} engine threads (native.threads), so a change may be the client's"
-    return ""
+class ClientSize(NamedTuple):
+    """A run's clients, and the processes and engine threads that ran them; 0 if unknown."""
 
-
-class HitRatio(NamedTuple):
-    """The fraction of a run's requests that found their row. A miss is far less work for the server."""
-
-    fraction: float = 1.0
-    operation_count: int = 1
+    clients: int = 0
+    processes: int = 0
+    threads: int = 0
 
     @classmethod
-    def from_summary(cls, run: Summary) -> HitRatio:
-        operations = max(1, run.accounting.done)
-        return cls(1 - max(missing_share(run.calls), run.accounting.not_found / operations), operations)
+    def from_summary(cls, run: Summary) -> ClientSize:
+        threads = run.client_load.threads if run.engine == "native" and run.client_load else 0
+        return cls(run.clients, max(1, len(run.load_generators)), threads)
 
 
-def hit_ratio_mismatch_warning(compared_run_groups: Iterable[Sequence[HitRatio]]) -> str:
-    """Return a warning if requests found their rows significantly more often in some runs than in others.
-
-    Each item of the argument is one set of runs in the comparison, such as all old runs or all new runs. Return an
-    empty string if the sets agree.
-    """
-    totals = [
-        HitRatio(fmean(run.fraction for run in runs), sum(run.operation_count for run in runs))
-        for runs in compared_run_groups
-        if runs
-    ]
-    low, high = min(totals, default=HitRatio()), max(totals, default=HitRatio())
-    error = math.sqrt(sum(share * (1 - share) / operations for share, operations in (low, high)))
-    if high.fraction - low.fraction <= max(_MAX_HIT_RATIO_DIFFERENCE * high.fraction, 4 * error):
-        return ""
-    return f"different work: some runs found {low.fraction:.1%} of their rows, and others {high.fraction:.1%}"
+def unequal_clients_warning(runs: Sequence[ClientSize]) -> str:
+    """Return a warning if runs differ in their processes, or in the engine threads for equally many clients."""
+    groups = [("processes (--workers)", [run.processes for run in runs])]
+    groups += (
+        ("engine threads (native.threads)", [run.threads for run in runs if run.clients == clients])
+        for clients in sorted({run.clients for run in runs})
+    )
+    for what, counts in groups:
+        if len(distinct := dict.fromkeys(filter(None, counts))) > 1:
+            return f"the runs had {' and '.join(map(str, distinct))} {what}, so a change may be the client's"
+    return ""
 
 
 def is_limited_by_client(named: NamedReport) -> bool:
@@ -137,7 +115,9 @@ def too_few_runs_warning(runs: int) -> str:
     return f"with {basis} on an assumption about how much runs differ"
 
 
-def describe_min_detectable_regression(changes: Iterable[MetricChange], runs: int, latency: str = "") -> str:
+def describe_min_detectable_regression(
+    changes: Iterable[MetricChange], runs: int, latency: str = "", *, needs_reloads: bool = False
+) -> str:
     """Return a sentence on how large a regression must be for these runs to detect it.
 
     The sentence also estimates the repetitions needed to detect a regression of 5 %.
@@ -145,6 +125,7 @@ def describe_min_detectable_regression(changes: Iterable[MetricChange], runs: in
     - ``changes``: the measured changes. Only those that are not statistically significant are used.
     - ``runs``: the number of runs of each build.
     - ``latency``: the percentile that ``changes`` refer to, such as ``p95``; empty for throughput.
+    - ``needs_reloads``: whether all runs of each side share one load, which repetitions cannot average out.
     """
     unproven = [each for each in changes if each.low <= 0 <= each.high]
     if not (bounded := [each for each in unproven if math.isfinite(each.min_detectable_change_ratio)]):
@@ -162,7 +143,8 @@ def describe_min_detectable_regression(changes: Iterable[MetricChange], runs: in
     if sizes[-1] <= _RELATIVE_SLOWDOWN_TO_DETECT:
         return text
     needed = max(runs + 1, *(math.ceil(each.runs_needed_to_detect(_RELATIVE_SLOWDOWN_TO_DETECT)) for each in bounded))
-    text += f"; {_RELATIVE_SLOWDOWN_TO_DETECT:.0%} would need about {float(f'{needed:.2g}'):,.0f} repetitions"
+    means = "--reload always and about" if needs_reloads else "about"
+    text += f"; {_RELATIVE_SLOWDOWN_TO_DETECT:.0%} would need {means} {float(f'{needed:.2g}'):,.0f} repetitions"
     return text if needed <= _MAX_ADVISED_RUNS else f"{text}, so try longer runs or quieter machines"
 
 

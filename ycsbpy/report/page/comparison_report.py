@@ -29,7 +29,11 @@ if TYPE_CHECKING:
 
 __all__ = ["comparison_report"]
 
-_CSS_CLASS_BY_VERDICT = {PerformanceVerdict.SLOWER: "bad", PerformanceVerdict.FASTER: "good"}
+_CSS_CLASS_BY_VERDICT = {
+    PerformanceVerdict.SLOWER: "bad",
+    PerformanceVerdict.FASTER: "good",
+    PerformanceVerdict.DIFFERENT_WORK: "bad",
+}
 _CSS_CLASS_BY_RESULT = {"failed": "bad", "inconclusive": "warn", "passed": "good"}
 _CHANGE_CHART_CAPTION = (
     "New against old, with its interval. If an interval crosses the bold line, there may be no change."

@@ -5,73 +5,84 @@ They must run the same workload on the same amount of data, and differ in a sett
 
 from __future__ import annotations
 
+import math
+from functools import cached_property
+from statistics import mode
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.properties import names_with_role
-from ycsbpy.config.property_class import Role
-from ycsbpy.report.formatting.caveats import hit_ratio_mismatch_warning
+from ycsbpy.report.comparison.work import WorkDifference, find_work_difference
+from ycsbpy.report.formatting.caveats import unequal_clients_warning
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.variants import (
     SERVER_COLUMN_NAME,
     SIGNIFICANCE_LEVEL,
     WORKLOAD_SETTING_NAME,
     get_run_environment,
-    has_sql_changed_between_runs,
     variant_name,
 )
-from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, THROUGHPUT_P_VALUE_THRESHOLD, PooledRunToRunVariance
+from ycsbpy.statistics.comparison import (
+    THROUGHPUT_METRIC_KEY,
+    THROUGHPUT_P_VALUE_THRESHOLD,
+    MetricChange,
+    MetricWithUncertainty,
+    PooledRunToRunVariance,
+    compare,
+)
+from ycsbpy.statistics.pairing import remove_drift
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.report.sweep.variants import SweepVariant
 
 __all__ = [
+    "ADDRESS_PROPERTY_SUFFIXES",
+    "VariantComparer",
     "bonferroni_significance_level",
-    "describe_workload_mismatch",
-    "estimate_run_to_run_variance",
+    "compare_clients",
+    "compare_work",
     "find_equivalent_variants",
     "find_varied_server_setting",
     "group_by_workload_and_size",
+    "has_one_load_each",
+    "may_come_from_load",
     "pair_with_baseline_server",
     "throughput_metric_name",
 ]
 
 _LATENCY_SIGNIFICANCE_LEVEL = 0.005
-_WORKLOAD_DEFINING_PROPERTIES = {"command", *names_with_role(Role.KEYS, Role.RECORDS, Role.LOAD, Role.WORK)}
+_MAX_EFFECT_OF_LOAD = 0.05
+ADDRESS_PROPERTY_SUFFIXES = (".host", ".hostaddr", ".port", ".socket", ".url", ".addr", ".instances", ".endpoints")
 
 
 def group_by_workload_and_size(variants: Sequence[SweepVariant]) -> list[list[SweepVariant]]:
-    """Group the tested configurations, so that each group ran the same workload on the same amount of data."""
-    points = [variant.points[-1] for variant in variants]
-    defining = _WORKLOAD_DEFINING_PROPERTIES.union(
-        *(get_run_environment(point).params_affecting_workload for point in points)
-    )
-    used = [
-        {name: text for name, text in point.settings.items() if name not in get_run_environment(point).unused_settings}
-        for point in points
-    ]
-    names = differing_settings(used)
-    names = [name for name in names if name in defining or name.startswith("weight.")]
+    """Group the tested configurations, so that each group was set to run the same workload on the same data."""
+    settings = [get_run_environment(variant.points[-1]).work.settings for variant in variants]
+    names = differing_settings(settings)
     groups: dict[object, list[SweepVariant]] = {}
-    for variant, point in zip(variants, points, strict=True):
-        values = (
-            (name, point.settings.get(name)) for name in names if name not in get_run_environment(point).unused_settings
-        )
-        groups.setdefault((variant.values.get(WORKLOAD_SETTING_NAME), *values), []).append(variant)
+    for variant, each in zip(variants, settings, strict=True):
+        groups.setdefault((variant.values.get(WORKLOAD_SETTING_NAME), *map(each.get, names)), []).append(variant)
     return list(groups.values())
 
 
-def describe_workload_mismatch(variants: Sequence[SweepVariant]) -> str:
-    """Explain why these runs of one workload cannot be compared fairly; empty if they can.
+def compare_work(old: SweepVariant, new: SweepVariant) -> WorkDifference | None:
+    return find_work_difference(*([get_run_environment(run).work for run in side.points] for side in (old, new)))
 
-    The possible reasons are different SQL, and different rates of "row not found" results.
-    """
-    if has_sql_changed_between_runs(variants):
-        return "the runs sent different statements"
-    return hit_ratio_mismatch_warning(
-        [get_run_environment(point).hit_ratio for point in each.points] for each in variants
-    )
+
+def compare_clients(old: SweepVariant, new: SweepVariant) -> str:
+    return unequal_clients_warning([get_run_environment(run).client_size for run in (*old.points, *new.points)])
+
+
+def has_one_load_each(old: SweepVariant, new: SweepVariant) -> bool:
+    """Whether each variant made all its runs on one load, and not on the same load as the other."""
+    first, second = ({get_run_environment(run).table for run in side.points} - {""} for side in (old, new))
+    server = find_varied_server_setting([old.values, new.values])
+    return len(first) == len(second) == 1 and (first != second or (bool(server) and not server.startswith("env.")))
+
+
+def may_come_from_load(old: SweepVariant, new: SweepVariant, change: MetricChange) -> bool:
+    """Whether a proven change is so small that two equal loads may differ as much."""
+    return 0 < max(change.low, -change.high) < _MAX_EFFECT_OF_LOAD and has_one_load_each(old, new)
 
 
 def find_equivalent_variants(variants: Sequence[SweepVariant]) -> dict[str, str]:
@@ -98,11 +109,13 @@ def find_equivalent_variants(variants: Sequence[SweepVariant]) -> dict[str, str]
     return found
 
 
-def find_varied_server_setting(variants: Sequence[SweepVariant]) -> str:
+def find_varied_server_setting(values: Sequence[Mapping[str, str]]) -> str:
     """Return the sweep parameter that switches between servers, such as ``database``; empty if there is none."""
-    varied = differing_settings([variant.values for variant in variants])
+    varied = differing_settings(values)
     names = [
-        name for name in varied if name in ("database", SERVER_COLUMN_NAME) or name.endswith((".pd", ".host", ".port"))
+        name
+        for name in varied
+        if name in ("database", SERVER_COLUMN_NAME) or name.endswith((".pd", *ADDRESS_PROPERTY_SUFFIXES))
     ]
     names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
     return next(iter(names), "")
@@ -113,7 +126,7 @@ def pair_with_baseline_server(variants: Sequence[SweepVariant]) -> list[tuple[Sw
 
     The server of the first configuration is the baseline.
     """
-    if not (variable := find_varied_server_setting(variants)):
+    if not (variable := find_varied_server_setting([each.values for each in variants])):
         return []
     by_name, baseline = {each.name: each for each in variants}, {variable: variants[0].values[variable]}
     pairs = [(by_name.get(variant_name({**new.values, **baseline}), new), new) for new in variants]
@@ -129,15 +142,54 @@ def bonferroni_significance_level(variants: Sequence[SweepVariant], metric: str)
     return level / pairs if (pairs := len(pair_with_baseline_server(variants))) else SIGNIFICANCE_LEVEL
 
 
-def estimate_run_to_run_variance(variants: Sequence[SweepVariant], metric: str) -> PooledRunToRunVariance:
-    """Estimate how much a metric varies between repeated runs, pooled over all tested configurations."""
-    variable = find_varied_server_setting(variants)
-    rows: dict[str, list[SweepVariant]] = {}
-    for variant in variants:
-        rows.setdefault(variant_name({**variant.values, variable: ""}), []).append(variant)
-    return PooledRunToRunVariance(
-        [each.estimates(metric) for each in row if not each.failures] for row in rows.values()
-    )
+class VariantComparer:
+    """Tests one metric for differences between a sweep's variants, with the noise pooled over all of them.
+
+    Variants that ran back to back in every round are compared without the drift that they shared.
+    """
+
+    def __init__(self, variants: Sequence[SweepVariant], metric: str) -> None:
+        self._metric, self._server = metric, find_varied_server_setting([each.values for each in variants])
+        self._variants = [each for each in variants if not each.failures]
+        self._paired: dict[str, list[MetricWithUncertainty]] = {}
+        if blocks := self._find_blocks():
+            runs, freedom = remove_drift([[each.estimates(metric) for each in block] for block in blocks])
+            for block, sides in zip(blocks, runs, strict=True):
+                self._paired.update(zip((each.name for each in block), sides, strict=True))
+            self._paired_noise = self._pool(self._paired, freedom)
+
+    def compare(self, old: SweepVariant, new: SweepVariant, level: float) -> MetricChange:
+        if {old.name, new.name} <= self._paired.keys() and _block_ids(old) == _block_ids(new):
+            sides, noise = [self._paired[old.name], self._paired[new.name]], self._paired_noise
+        else:
+            sides, noise = [old.estimates(self._metric), new.estimates(self._metric)], self._noise
+        if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict
+            sides = [[run._replace(at_least=False) for run in side] for side in sides]
+        return compare(sides[0], sides[1], level, more_is_faster=self._metric not in ("p95", "p99"), shared=noise)
+
+    @cached_property
+    def _noise(self) -> PooledRunToRunVariance:
+        return self._pool({each.name: each.estimates(self._metric) for each in self._variants})
+
+    def _find_blocks(self) -> list[list[SweepVariant]]:
+        blocks: dict[tuple[str, ...], list[SweepVariant]] = {}
+        for variant in self._variants:
+            ids = _block_ids(variant)
+            if all(ids) and sum(math.isfinite(run.error) for run in variant.estimates(self._metric)) == len(ids) > 1:
+                blocks.setdefault(ids, []).append(variant)
+        shapes = {ids: (len(ids), len(block)) for ids, block in blocks.items() if len(block) > 1}
+        usual = mode(shapes.values()) if shapes else None
+        return [blocks[ids] for ids in shapes if shapes[ids] == usual]
+
+    def _pool(self, runs: Mapping[str, list[MetricWithUncertainty]], freedom: float = 1.0) -> PooledRunToRunVariance:
+        rows: dict[str, list[list[MetricWithUncertainty]]] = {}
+        for each in self._variants:
+            rows.setdefault(variant_name({**each.values, self._server: ""}), []).append(runs.get(each.name, []))
+        return PooledRunToRunVariance(rows.values(), freedom)
+
+
+def _block_ids(variant: SweepVariant) -> tuple[str, ...]:
+    return tuple(get_run_environment(run).block for run in variant.points)
 
 
 def throughput_metric_name(variants: Sequence[SweepVariant]) -> str:

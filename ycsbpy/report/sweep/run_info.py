@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.report.comparison.scenario_changes import list_params_affecting_workload
 from ycsbpy.report.comparison.statement_changes import find_bottleneck_command
 from ycsbpy.report.comparison.unused_settings import unused_settings
-from ycsbpy.report.formatting.caveats import ClientImplementation, HitRatio, is_limited_by_client
+from ycsbpy.report.comparison.work import Work
+from ycsbpy.report.formatting.caveats import ClientImplementation, ClientSize, is_limited_by_client
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_measured_server
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
@@ -41,7 +41,7 @@ class RunEnvironment:
     """The database call statistics, summed over all of a scenario's operations; ``None`` for other workloads."""
     duration_s: float = 0.0
     operation_count: int = 0
-    hit_ratio: HitRatio = field(default_factory=HitRatio)
+    client_size: ClientSize = field(default_factory=ClientSize)
     bottleneck_command: str = ""
     server_settings: DatabaseSetup | None = None
     has_writes: bool = False
@@ -49,8 +49,11 @@ class RunEnvironment:
     """A description of the data that the diagnosis could not collect."""
     unused_settings: Mapping[str, str] = field(default_factory=dict)
     """Maps each setting that had no effect on the run to the reason."""
-    params_affecting_workload: tuple[str, ...] = ()
-    """The names of the scenario parameters that determine which operations run, or on how much data."""
+    work: Work = field(default_factory=Work)
+    block: str = ""
+    """An id that a sweep's runs share if they were made back to back."""
+    table: str = ""
+    """The table of a sweep's run. Each load of a sweep has another name. Empty if the run loaded its own data."""
 
     @classmethod
     def from_report(cls, named: NamedReport) -> RunEnvironment:
@@ -58,6 +61,9 @@ class RunEnvironment:
         setup = (*describe_measured_server(document), *describe_client_environment(document))
         if not named.has_metrics:
             return cls(ClientImplementation.from_report(named), environment_details=setup, properties=document.config)
+        is_of_sweep = "sweep_block" in document.environment or document.environment.get("arguments", [])[:1] == [
+            "sweep"
+        ]
         run = named.measured_phase
         return cls(
             client_implementation=ClientImplementation.from_report(named),
@@ -67,13 +73,15 @@ class RunEnvironment:
             database_call_counts=sum(run.calls.values(), CallCounts()) if run.calls else None,
             duration_s=run.seconds,
             operation_count=run.accounting.done,
-            hit_ratio=HitRatio.from_summary(run),
+            client_size=ClientSize.from_summary(run),
             bottleneck_command=find_bottleneck_command(run),
             server_settings=get_server_settings(run),
             has_writes=has_writes(run),
             incomplete_diagnosis_reason=describe_missing_diagnosis_data(run),
             unused_settings=unused_settings(document),
-            params_affecting_workload=list_params_affecting_workload(document),
+            work=Work.from_report(named),
+            block=document.environment.get("sweep_block", ""),
+            table=document.everything.get("table", "") if is_of_sweep and document.database != "memory" else "",
         )
 
 

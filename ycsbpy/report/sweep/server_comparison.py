@@ -15,12 +15,12 @@ from ycsbpy.report.comparison.rows import (
 )
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
+    VariantComparer,
     bonferroni_significance_level,
-    describe_workload_mismatch,
-    estimate_run_to_run_variance,
+    compare_work,
     find_equivalent_variants,
     find_varied_server_setting,
-    group_by_workload_and_size,
+    may_come_from_load,
     pair_with_baseline_server,
     throughput_metric_name,
 )
@@ -30,8 +30,6 @@ from ycsbpy.statistics.comparison import (
     THROUGHPUT_METRIC_KEY,
     MetricChange,
     PerformanceVerdict,
-    PooledRunToRunVariance,
-    compare,
 )
 
 if TYPE_CHECKING:
@@ -68,43 +66,42 @@ class ServerComparison(NamedTuple):
         second."""
         return self.metric in (throughput_metric_name([self.old_server_results, self.new_server_results]), "p95")
 
+    @property
+    def may_come_from_load(self) -> bool:
+        change, sides = self.metric_change, (self.old_server_results, self.new_server_results)
+        return change is not None and self.verdict == change.speed.value and may_come_from_load(*sides, change)
+
 
 def compare_servers(variants: Sequence[SweepVariant]) -> list[ServerComparison]:
     """Compare each server's throughput and p95 with the first server's; empty if only one server was tested."""
-    variable, pairs = find_varied_server_setting(variants), pair_with_baseline_server(variants)
+    variable, pairs = (
+        find_varied_server_setting([each.values for each in variants]),
+        pair_with_baseline_server(variants),
+    )
     with_tpmc = [pair for pair in pairs if throughput_metric_name(pair) == "tpmc"]
     changes = []
     for metric, compared in ((THROUGHPUT_METRIC_KEY, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
         if compared:
-            level, noise = (
-                bonferroni_significance_level(variants, metric),
-                estimate_run_to_run_variance(variants, metric),
-            )
+            level, comparer = bonferroni_significance_level(variants, metric), VariantComparer(variants, metric)
             for old, new in compared:
                 changes.append(
-                    ServerComparison(variable, old, new, metric, *_compare_variants(old, new, metric, level, noise))
+                    ServerComparison(variable, old, new, metric, *_compare_variants(old, new, metric, level, comparer))
                 )
     return changes
 
 
 def _compare_variants(
-    old: SweepVariant, new: SweepVariant, metric: str, level: float, noise: PooledRunToRunVariance
+    old: SweepVariant, new: SweepVariant, metric: str, level: float, comparer: VariantComparer
 ) -> tuple[MetricChange | None, str]:
     if old.failures or new.failures:
         return None, "failed"
     if metric not in old.figures or metric not in new.figures:
         return None, "not run"
-    if len(group_by_workload_and_size([old, new])) > 1 or describe_workload_mismatch([old, new]):
-        return None, "different work"
+    if compare_work(old, new):
+        return None, PerformanceVerdict.DIFFERENT_WORK.value
     if find_equivalent_variants([old, new]):
         return None, "no effect"
-    sides, limited = (
-        [old.estimates(metric), new.estimates(metric)],
-        select_client_limited_variants([old, new]),
-    )
-    if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict below
-        sides = [[run._replace(at_least=False) for run in side] for side in sides]
-    change = compare(sides[0], sides[1], level, more_is_faster=metric != "p95", shared=noise)
+    change, limited = comparer.compare(old, new, level), select_client_limited_variants([old, new])
     winner = {PerformanceVerdict.FASTER: new, PerformanceVerdict.SLOWER: old}.get(change.speed)
     if any(variant is not winner for variant in limited):
         return change, "client-limited"
@@ -115,10 +112,24 @@ def server_comparison_title(changes: Sequence[ServerComparison]) -> str:
     """Return a title that names the compared servers: ``db2 (new) against db1 (old)``."""
     variable = changes[0].varied_setting
     new = ", ".join(dict.fromkeys(row.new_server_results.values[variable] for row in changes))
-    return (
-        f"{variant_name({variable: new})} (new) against "
-        f"{variant_name({variable: changes[0].old_server_results.values[variable]})} (old)"
+    new, old = (variant_name({variable: each}) for each in (new, changes[0].old_server_results.values[variable]))
+    return f"{new} (new) against {old} (old)" if _column_titles(changes) == ("old", "new") else f"{new} against {old}"
+
+
+def _column_titles(changes: Sequence[ServerComparison]) -> tuple[str, str]:
+    """Return "old" and "new" for servers of one product, and otherwise the names of the products."""
+    old, new = (
+        {
+            run.subject.database.removeprefix("the ").partition(" ")[0]
+            for each in side
+            for run in each.points
+            if run.subject
+        }
+        for side in ([row.old_server_results for row in changes], [row.new_server_results for row in changes])
     )
+    if len(old) == 1 and old == new:
+        return "old", "new"
+    return old.pop() if len(old) == 1 else "first", new.pop() if len(new) == 1 else "other"
 
 
 def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterator[str]:
@@ -129,13 +140,13 @@ def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterato
     """
     for title, rows in _group_by_metric(changes).items():
         if len(rows) > 1:
-            counts = Counter(row.verdict for row in rows)
+            counts = Counter(row.verdict + "*" * row.may_come_from_load for row in rows)
             if same := [
                 row.metric_change for row in rows if row.metric_change and row.verdict == PerformanceVerdict.SAME.value
             ]:
                 counts[f"within ±{format_max_plausible_change(*same)}"] = counts.pop(PerformanceVerdict.SAME.value)
             worst_first = sorted(
-                counts, key=lambda verdict: (verdict != "failed", verdict != PerformanceVerdict.SLOWER.value)
+                counts, key=lambda verdict: (verdict != "failed", PerformanceVerdict.SLOWER.value not in verdict)
             )
             yield (
                 f"{title} of {server_comparison_title(rows)}: "
@@ -151,7 +162,7 @@ def server_comparison_table(changes: Sequence[ServerComparison]) -> list[list[st
     """
     names = differing_settings([row.new_server_results.values for row in changes])
     names = [name for name in changes[0].new_server_results.values if name in names]  # in the user's order
-    table = [[", ".join(names), "old", "new", "change", "95% interval", "verdict"]]
+    table = [[", ".join(names), *_column_titles(changes), "change", "95% interval", "verdict"]]
     for title, rows in _group_by_metric(changes).items():
         if names:
             table.append([title, "", "", "", "", ""])
@@ -170,7 +181,9 @@ def _format_comparison_cells(row: ServerComparison) -> list[str]:
         *(format_metric(row.metric, value) for value in (change.old, change.new)),
         f"{change.change:+z.1%}" if abs(change.change) < 0.1 else format_percent_change(change.change),
         format_confidence_interval(change),
-        format_change_verdict(change) if row.verdict == change.speed.value else row.verdict,
+        format_change_verdict(change) + "*" * row.may_come_from_load
+        if row.verdict == change.speed.value
+        else row.verdict,
     ]
 
 

@@ -13,7 +13,6 @@ from ycsbpy.measure.capacity import CapacityLimitReason
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
 from ycsbpy.report.formatting.caveats import is_limited_by_client
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.report_title import ReportTitle
@@ -39,7 +38,6 @@ __all__ = [
     "format_metric",
     "get_run_environment",
     "group_runs_by_settings",
-    "has_sql_changed_between_runs",
     "variant_name",
 ]
 
@@ -221,11 +219,6 @@ class SweepVariant:
 def format_metric(name: str, value: float) -> str:
     """Format the value of a throughput or a latency for a table."""
     return format_rate(value) if name == THROUGHPUT_METRIC_KEY or name in THROUGHPUT_TITLES else format_latency(value)
-
-
-def has_sql_changed_between_runs(variants: Sequence[SweepVariant]) -> bool:
-    """Whether the runs were made with ycsbpy releases that send different SQL for the same built-in scenario."""
-    return bool(changed_statement_warnings([point.settings for variant in variants for point in variant.points]))
 
 
 def variant_name(values: Mapping[str, str]) -> str:

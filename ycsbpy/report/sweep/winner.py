@@ -10,11 +10,13 @@ from ycsbpy.report.comparison.rows import format_percent_change
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import (
+    VariantComparer,
     bonferroni_significance_level,
-    describe_workload_mismatch,
-    estimate_run_to_run_variance,
+    compare_work,
     find_equivalent_variants,
     group_by_workload_and_size,
+    may_come_from_load,
+    pair_with_baseline_server,
     throughput_metric_name,
 )
 from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, SweepVariant, get_run_environment, variant_name
@@ -22,15 +24,17 @@ from ycsbpy.statistics.comparison import (
     THROUGHPUT_METRIC_KEY,
     MetricChange,
     PerformanceVerdict,
-    PooledRunToRunVariance,
-    compare,
 )
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-__all__ = ["WinnerDecision", "pick_winners", "ranking_metric", "select_client_limited_variants"]
+__all__ = ["SINGLE_LOAD_NOTE", "WinnerDecision", "pick_winners", "ranking_metric", "select_client_limited_variants"]
 
+SINGLE_LOAD_NOTE = (
+    "a change with * may come from the load, because each side was loaded only once; "
+    "only repetitions with --reload always average that out"
+)
 _NUMBER_WITH_UNIT_PATTERN = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d:.]*))")
 
 
@@ -67,7 +71,7 @@ def pick_winners(variants: Sequence[SweepVariant]) -> Iterator[WinnerDecision]:
         yield WinnerDecision(None, f"No best {title}: the variants are different tests or data sizes")
     varied = differing_settings([variant.values for variant in measured])
     contests = [candidates for candidates in contests if len(candidates) > 1]
-    noise_of = cache(partial(estimate_run_to_run_variance, variants))
+    comparer_of = cache(partial(VariantComparer, variants))
     for candidates in contests:
         within = differing_settings([variant.values for variant in candidates])
         workload_settings = {
@@ -78,7 +82,7 @@ def pick_winners(variants: Sequence[SweepVariant]) -> Iterator[WinnerDecision]:
         metric = throughput_metric_name(candidates) if ranking_metric(candidates) == THROUGHPUT_METRIC_KEY else "p99"
         # A winner must not contradict the table of servers.
         level = min(level, bonferroni_significance_level(variants, metric))
-        yield _pick_fastest_variant(candidates, workload_settings, metric, level, noise_of(metric))
+        yield _pick_fastest_variant(candidates, workload_settings, metric, level, comparer_of(metric))
 
 
 def ranking_metric(variants: Sequence[SweepVariant]) -> str:
@@ -97,7 +101,7 @@ def _pick_fastest_variant(
     workload_settings: Mapping[str, str],
     metric: str,
     level: float,
-    noise: PooledRunToRunVariance,
+    comparer: VariantComparer,
 ) -> WinnerDecision:
     def name(variant: SweepVariant) -> str:
         return variant_name({name: value for name, value in variant.values.items() if name not in workload_settings})
@@ -110,7 +114,8 @@ def _pick_fastest_variant(
     by_rate = metric != "p99"
     bound = "a lower bound" if by_rate else "an upper bound"
     first, *others = sorted(candidates, key=lambda variant: variant.figures[metric].value, reverse=by_rate)
-    if reason := describe_workload_mismatch(candidates) or find_equivalent_variants(candidates).get(first.name):
+    unequal = (f"{name(first)} and {name(each)} did {found}" for each in others if (found := compare_work(each, first)))
+    if reason := next(unequal, "") or find_equivalent_variants(candidates).get(first.name):
         return WinnerDecision(None, f"No best {subject}: {reason}")
     if select_client_limited_variants(others):  # any of them could be ahead with a faster client
         limited = select_client_limited_variants(candidates)
@@ -123,16 +128,7 @@ def _pick_fastest_variant(
     if unbounded := [each for each in others if any(run.at_least for run in each.estimates(metric))]:
         text = f"a search that ends below the database's limit gives {bound}"
         return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, unbounded)))
-    changes = [
-        compare(
-            each.estimates(metric),
-            first.estimates(metric),
-            level,
-            more_is_faster=by_rate,
-            shared=noise,
-        )
-        for each in others
-    ]
+    changes = [comparer.compare(each, first, level) for each in others]
     best = name(first)
     if _distinct_fsync_enabled_values(first) == {False} and any(
         True in _distinct_fsync_enabled_values(each) for each in others
@@ -146,7 +142,12 @@ def _pick_fastest_variant(
         names = format_truncated_list(map(name, [first, *close]))
         return WinnerDecision(None, f"Best {subject}: too close to call", names, inconclusive_comparisons=changes)
     lead = f"{format_percent_change(changes[0].change)} against {name(others[0])}"
-    return WinnerDecision(first, f"Best {subject}: {best}", lead, tuple(_suggest_wider_sweep_ranges(first, candidates)))
+    if (first, others[0]) in pair_with_baseline_server(candidates):  # in the direction of the table of servers
+        lead = f"{name(others[0])}: {format_percent_change(changes[0].old / changes[0].new - 1)}"
+    notes = tuple(_suggest_wider_sweep_ranges(first, candidates))
+    if may_come_from_load(others[0], first, changes[0]):
+        lead, notes = f"{lead}*", (SINGLE_LOAD_NOTE, *notes)
+    return WinnerDecision(first, f"Best {subject}: {best}", lead, notes)
 
 
 def _metric_title(metric: str) -> str:

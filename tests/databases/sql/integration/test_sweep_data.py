@@ -4,12 +4,16 @@ import json
 import re
 
 import pytest
+from click.testing import CliRunner
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 from slow_proxy import Proxy
 
 import ycsbpy
+from ycsbpy.cli.app import app
 from ycsbpy.errors import UsageError
+from ycsbpy.report.sweep.server_comparison import compare_servers
+from ycsbpy.report.sweep.variants import get_run_environment
 
 pytestmark = on(MariaDB, PostgreSQL)
 only_one = pytest.mark.in_ci_with(server=[MariaDB])
@@ -137,3 +141,50 @@ def test_a_second_run_with_the_same_seed_writes_other_values(urls, engine, value
         ycsbpy.run("oltp_update_non_index", database=urls[0], **options)
         contents.append(set(sql(urls[0], "SELECT c FROM oltp_rows")))
     assert len(set.intersection(*contents)) == unchanged
+
+
+def verdicts_of(result):
+    return {each.verdict for each in compare_servers(result.variants)}
+
+
+def test_a_server_that_rejects_updates_does_not_win(urls, tmp_path):
+    for url in urls:
+        ycsbpy.load("workloada", database=url, recordcount=20, fieldcount=1)
+    sql(urls[1], "UPDATE usertable SET field0 = 'x'")
+    sql(urls[1], "ALTER TABLE usertable ADD CHECK (field0 = 'x')")
+    result = ycsbpy.sweep("workloada", vary={"database": urls}, operationcount=200, allowerrors="100%", out=tmp_path)
+    assert (verdicts_of(result), result.best) == ({"different work"}, [])
+    old, new = (point.file for point in result.points)
+    assert CliRunner().invoke(app, ["compare", old, new, "--fail-on", "rate -5%"]).exit_code == 5
+
+
+@pytest.mark.parametrize("workers", [1, pytest.param(2, marks=pytest.mark.release)])
+@pytest.mark.parametrize(
+    ("workload", "deletes", "reads"),
+    [("oltp", {"test": "delete"}, {"test": "select_random_ranges"}), ("workloadc", {"deleteproportion": 1}, {})],
+)
+def test_rows_that_a_run_has_deleted_are_different_work(urls, workload, deletes, reads, workers):
+    def verdicts():
+        return verdicts_of(ycsbpy.sweep(workload, vary={"database": urls}, operationcount=4, workers=workers, **reads))
+
+    for url in urls:
+        ycsbpy.load(workload, database=url, recordcount=200)
+    assert verdicts() == {"inconclusive"}
+    ycsbpy.run(workload, database=urls[1], operationcount=150, allowmisses="100%", **deletes)
+    assert verdicts() == {"different work"}
+
+
+@pytest.mark.parametrize(
+    ("workload", "limit"),
+    [("workloadc", {"operationcount": 50}), pytest.param("oltp_read_only", {"duration": 3}, marks=pytest.mark.release)],
+)
+def test_hosts_run_back_to_back_with_equal_clients(server, urls, workload, limit):
+    """The name in capitals does not count as a local one."""
+    hosts = ["127.0.0.1", "LOCALHOST"]
+    result = ycsbpy.sweep(
+        workload, vary={f"{server.database}.host": hosts, "threads": [4, 8]}, database=urls[0], recordcount=5, **limit
+    )
+    runs = sorted(result.points, key=lambda point: point.started_s)
+    assert [run.settings[f"{server.database}.host"] for run in runs] == hosts + hosts[::-1]
+    sizes = [get_run_environment(run).client_size for run in runs]
+    assert sizes[0] == sizes[1] != sizes[2] == sizes[3]
