@@ -118,4 +118,4 @@ def test_only_a_load_that_can_continue_says_so(database: str, kind: str, missing
 
     rejected = replace(phase, errors=(ErrorCount("add", "FAILED", "dup_entry", 5, is_mistake=True),))
     warnings = with_resume_advice(job, replace(document, phases=(rejected,))).warnings
-    assert any("correct the scenario" in text for text in warnings) == is_said
+    assert any("remove the error's cause" in text for text in warnings) == is_said

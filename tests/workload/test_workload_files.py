@@ -65,8 +65,10 @@ def test_drop_does_not_mistake_the_table_of_an_object():
         ("  pass\nclass Other(Workload): pass", "mine.py: has 2 workloads"),
     ],
 )
-def test_a_bug_is_one_line(tmp_path, body, message):
-    result = CliRunner().invoke(run, ["memory", "-P", write(tmp_path, body), "-precordcount=1", "-poperationcount=5"])
+@pytest.mark.parametrize("database", ["memory", "sqlite"])
+def test_a_bug_is_one_line(tmp_path, body, message, database):
+    where = [database, f"-psqlite.db={tmp_path}/db"] if database == "sqlite" else [database]
+    result = CliRunner().invoke(run, [*where, "-P", write(tmp_path, body), "-precordcount=1", "-poperationcount=5"])
     assert isinstance(result.exception, YcsbpyError)
     assert str(result.exception).startswith(message)
 

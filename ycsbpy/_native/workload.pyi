@@ -574,7 +574,7 @@ class RecordRangeLoader:
     """Loads a non-empty range of records in one transaction, by calling the user's function once per record.
 
     Awaiting it returns the number of records loaded. It stops early after ``size_limits.max_transaction_records``
-    records.
+    records, or once the transaction has written 8 MiB.
     """
 
     def __init__(

@@ -32,7 +32,7 @@ __all__ = ["check_output_paths", "finalize_report", "read_baseline", "with_repor
 _RESUME_ADVICE = "Load can continue: --resume starts at the first missing record"
 _SCENARIO_RESUME_ADVICE = "To go on: --resume continues the load if that is safe, or says how to start over"
 _SCRIPT_ERROR_ADVICE = (
-    "To continue: correct the scenario first; use --resume only if the loaded records are still right, and otherwise "
+    "To continue: remove the error's cause; use --resume only if the loaded records are still right, and otherwise "
     "drop them and load again"
 )
 

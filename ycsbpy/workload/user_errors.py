@@ -54,15 +54,16 @@ def locate_workload_errors(workload: Workload | None = None) -> Iterator[None]:
     """Add the file and line to exceptions from a user's workload. Unlike a wrapper, this costs operations nothing."""
     try:
         yield
-    except (YcsbpyError, MemoryError):
-        raise
-    except Exception as error:
+    except Exception as raised:
+        error = raised.__cause__ if type(raised) is RunError else raised  # client threads wrap their exceptions
+        if error is None or isinstance(error, YcsbpyError | MemoryError):
+            raise
         trace = error.__traceback__
         while trace is not None and not _is_in_user_workload(trace.tb_frame):
             trace = trace.tb_next
         if trace is not None:
             message = format_error_with_location(error, trace.tb_frame.f_code.co_filename)
-            raise WorkloadCodeError(message) from error.with_traceback(trace)
+            raise (WorkloadCodeError if error is raised else RunError)(message) from error.with_traceback(trace)
         is_custom = workload is not None and not type(workload).__module__.startswith("ycsbpy.")
         if is_custom and isinstance(error, AttributeError) and error.name == "kind":  # what clients read first
             assert workload is not None

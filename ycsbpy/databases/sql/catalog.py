@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
@@ -153,10 +153,10 @@ class SqlTableAdmin(Catalog):
         """Return the partitions and inheriting tables whose rows PostgreSQL deletes together with these tables."""
         if self._dialect.syntax.is_mysql or not references:
             return []
-        rows = await self.optional_queries.try_query(
+        rows: Any = await self.optional_queries.try_query(
             "the partitions", lambda connection: connection.fetch_rows(_CHILD_TABLES_QUERY, [json.dumps(references)])
         )
-        return [] if isinstance(rows, Result) else [name.decode(errors="replace") for (name,) in rows]
+        return [] if isinstance(rows, Result) else [row[0].decode(errors="replace") for row in rows]
 
     async def _truncate_or_drop_before_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
         """Truncate the table before a load, or drop it if ``why_replaced`` gives a reason. Return messages about the
