@@ -24,6 +24,7 @@ from ycsbpy.runner.phase_runner import CapacitySearchFunction, PhaseRunner, RunP
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
+from ycsbpy.workload.own_fields import with_fields_of_workload
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
 from ycsbpy.workload.table_override import warnings_if_table_option_ignored
 
@@ -203,10 +204,11 @@ class Job:
 
     @property
     def database_config(self) -> Config:
-        """The configuration for the driver and its checks, with ``table`` set to the table that the workload uses."""
-        if self.workload.table == self.config.text("table"):
-            return self.config
-        return self.config.with_value("table", self.workload.table, type(self.workload).__name__)
+        """The configuration for the driver and its checks, with the table and the fields that the workload uses."""
+        config = with_fields_of_workload(self.config, self.workload, self.database, is_load=self.command == "load")
+        if self.workload.table == config.text("table"):
+            return config
+        return config.with_value("table", self.workload.table, type(self.workload).__name__)
 
     @property
     def drops_table(self) -> bool:
