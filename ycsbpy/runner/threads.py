@@ -100,6 +100,8 @@ class _ClientThreadCoordinator:
         self.delays = GilContentionWatch(phase.driver)
         self.last_to_finish: _BlockingBenchmarkClient | None = None
         self.lock = threading.Lock()
+        self.turnstile = threading.Lock()
+        """Clients wait here after a full turn, so that the event loop does not queue behind them all for the GIL."""
         self.stopped = threading.Event()
         self.first_error: BaseException | None = None
         self._running = running
@@ -197,7 +199,8 @@ class _BlockingBenchmarkClient:
             elif not is_alone and start - turn_began > _MAX_TURN_NS:
                 shared.last_to_finish = None
                 shared.delays.on_yield((time.thread_time_ns() - cpu_before_turn) / (self.ended_ns - turn_began))
-                time.sleep(_YIELD_S)
+                with shared.turnstile:
+                    time.sleep(_YIELD_S)
 
     def _sleep_until(self, shared: _ClientThreadCoordinator, deadline_ns: int) -> None:
         limit = self.phase.dispenser.deadline_ns
