@@ -91,6 +91,16 @@ def test_a_refused_drop_leaves_an_applications_file_unchanged(file, on_file, col
     assert file.read_bytes() == before
 
 
+def test_a_workloads_own_fields_become_columns(file, on_file):
+    class Carts(ycsbpy.Workload):
+        def draw(self, phase, number):
+            return Operation(number, OpKind.INSERT, f"cart{number}", values={"Owner": "ann", "order": "7"})
+
+    for count in (5, 3):
+        ycsbpy.load(workload=Carts(), recordcount=count, dropdata=True, **on_file)
+    assert sql(file, "SELECT count(*), Owner, `order` FROM usertable") == [(3, b"ann", b"7")]
+
+
 def test_another_kind_of_file_is_refused(file, on_file):
     file.write_text("my notes\n")
     with pytest.raises(ClusterError, match="not a database"):

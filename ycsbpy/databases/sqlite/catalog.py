@@ -63,7 +63,8 @@ class SqliteCatalog(Catalog):
             return []
         if "ycsb_key" not in columns:
             selection.refuse("it has no column YCSB_KEY")
-        selection.check_fields(name for name in columns if name != "ycsb_key")
+        configured = {name.lower() for name in self._types}
+        selection.check_fields(name for name in columns if name not in configured)
         await self._query(f"DROP TABLE {quote(table)}")
         selection.dropped_whole()
         return []
