@@ -32,6 +32,8 @@ class ConnectionLog:
         self.setting_before_run = ""
         """A statement with which the ``before_run`` hook changed a session setting. The report warns about it, because
         the clients use other connections."""
+        self.parameter_warning = ""
+        """A warning about a statement's parameter that is probably not what the user meant."""
         self.cache_warning: Problem | None = None
         """A warning that the run's statements will not fit the prepared statement cache. Set while the clients
         connect."""
@@ -105,6 +107,8 @@ class ConnectionLog:
             yield make_problem(ProblemKind.STATEMENTS_NOT_KEPT, text)
         if self.cache_warning is not None:
             yield self.cache_warning
+        if self.parameter_warning:
+            yield make_problem(ProblemKind.WARNING, self.parameter_warning)
         if self.pooler_with_settings:
             yield make_problem(
                 ProblemKind.SETTINGS_NOT_KEPT,

@@ -153,7 +153,21 @@ def test_a_list_fills_in(server, items):
     assert answers(server, *calls) == [[(count,)] for _, count in cases]
 
 
-@on_all
+@on(MariaDB)
+def test_a_list_is_json_with_a_warning_where_that_is_unlikely_to_be_meant(server, table):
+    server.sql(f"CREATE TABLE {table} (state text, tags text)")
+    for text, value, warns in [
+        (f"INSERT INTO {table} (tags) VALUES ($1)", ("a",), True),
+        (f"UPDATE {table} SET state = 'set' WHERE tags = $1", ["a"], True),
+        (f"UPDATE {table} SET state = 'on', /* where */ tags = $1", ["b", 2], False),
+    ]:
+        summary, rows = perform(server, lambda db, call=(text, value): db.sql(*call))
+        assert rows.changed == 1
+        assert [one.exit_code for one in summary.problems if "without a tuple" in one.text] == [0] * warns
+    assert server.sql(f"SELECT tags FROM {table}") == '["b", 2]'
+
+
+@on(PostgreSQL)
 def test_a_tuple_around_the_values_is_an_error_that_says_what_to_write(server, items):
     for condition, *values in [("id = $1", (7,)), ("name = $1", ["n7"]), ("id > $1 AND name = $2", 0, ("n7",))]:
         call = (f"SELECT * FROM {items} WHERE {condition}", *values)

@@ -12,11 +12,14 @@ import datetime as dt
 import re
 from decimal import Decimal
 from enum import Enum, auto
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.statements.mysql_time_zones import find_datetime_placeholders
-from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderSyntaxRole
+from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderSyntaxRole, iter_tokens
 from ycsbpy.databases.sql.statements.values import MICROSECOND, UNEXPECTED_LIST_ERROR_HINT
+from ycsbpy.drivers.connection_log import current_connection_log
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Sequence
@@ -38,7 +41,7 @@ _PLAIN_PLACEHOLDER_TEMPLATE, _CONVERT_TZ_TEMPLATE, _INTERVAL_TEMPLATE = (
 """The SQL that wraps an ordinary parameter, a timezone-aware ``datetime`` and a ``timedelta``. ``{}`` stands for the
 placeholder, such as ``$1``."""
 _NOT_OPERATOR_PATTERN = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
-_CONDITION_CLAUSE_PATTERN = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
+_STARTS_CONDITION = {"where": True, "having": True, "on": True, "set": False, "update": False}
 _IN_CLAUSE_PADDING_THRESHOLD = 16
 _MAX_CACHED_SQL_REWRITES = 256
 
@@ -75,17 +78,7 @@ class StatementRewriter:
             for placeholder in placeholders
             if placeholder.in_clause_column_count
         }
-        conditions = [range(*found.span()) for found in _CONDITION_CLAUSE_PATTERN.finditer(text)]
-        compared = (
-            placeholder
-            for placeholder in placeholders
-            if placeholder.syntax_role is PlaceholderSyntaxRole.COMPARISON_OPERAND
-        )
-        self._in_conditions = [
-            placeholder.parameter_index
-            for placeholder in compared
-            if any(placeholder.start in each for each in conditions)
-        ]
+        self._syntax, self._has_warned = syntax, False
         self._variants: dict[tuple[ParameterShape, ...], _RewrittenStatement] = {}
         self._utc_placeholders: set[int] | None = None
         self.needs_column_types = False
@@ -102,9 +95,11 @@ class StatementRewriter:
 
         Return the new statement and parameters, or ``None`` if no change is needed. Raises ``TypeError``.
         """
-        if self._is_mysql and self._has_list_instead_of_scalar(values):
-            raise TypeError(
-                f"MySQL would get a value as JSON; {UNEXPECTED_LIST_ERROR_HINT}; for JSON, pass json.dumps(value)"
+        if self._is_mysql and not self._has_warned and self._has_list_instead_of_scalar(values):
+            self._has_warned = True
+            current_connection_log().parameter_warning = (
+                f'a list or tuple was sent as JSON in "{printable(" ".join(self._text.split()), 100)}"; '
+                f"if you mean that, pass json.dumps(value); otherwise {UNEXPECTED_LIST_ERROR_HINT}"
             )
         lists = {
             number: _parameters_for_in_clause(values[number], width)
@@ -124,6 +119,15 @@ class StatementRewriter:
             else:
                 new_values.append(values[number] if use is _BindMode.SINGLE_VALUE else values[number] // MICROSECOND)
         return shaped.statement, tuple(new_values)
+
+    @cached_property
+    def _in_conditions(self) -> list[int]:
+        """The indexes of the parameters that are compared with something, rather than assigned."""
+        is_condition, by_offset = False, {}
+        for token in iter_tokens(self._text, self._syntax):
+            is_condition = by_offset[token.start()] = _STARTS_CONDITION.get(token[0].lower(), is_condition)
+        compared = (one for one in self._placeholders if one.syntax_role is PlaceholderSyntaxRole.COMPARISON_OPERAND)
+        return [one.parameter_index for one in compared if by_offset[one.start]]
 
     def _has_list_instead_of_scalar(self, values: Sequence[Any]) -> bool:
         """Return whether the user probably passed a list where one value was meant. Examples are a list for ``id =
