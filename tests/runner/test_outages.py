@@ -12,10 +12,13 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.measure.events import ClusterEvent
+from ycsbpy.measure.summary import Accounting, Attempts, ErrorCount
 from ycsbpy.observe.events import with_recovery_stats
-from ycsbpy.ops import Outcome, Result
+from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.phases import run_phase
-from ycsbpy.runner.stop import NO_PROGRESS
+from ycsbpy.runner.plan import PhasePlan
+from ycsbpy.runner.run_monitor import PhaseMonitor
+from ycsbpy.runner.stop import NO_PROGRESS, StopSignal
 from ycsbpy.tables.progress import outage
 from ycsbpy.testing import VirtualClock
 
@@ -33,7 +36,7 @@ def through_outage(command, error, start_s, end_s, *, wait_s=1, as_go_ycsb=False
         async def insert(self, table, key, values):
             fails = start_s <= (clock.now_ns() - origin_ns) / SECOND < end_s
             await clock.sleep_until_ns(clock.now_ns() + (wait_s * SECOND if fails else SECOND // 2))
-            return Result(Outcome.UNKNOWN, error=error) if fails else Result(Outcome.OK)
+            return Result(Outcome.UNKNOWN, error=error, detail="it said no") if fails else Result(Outcome.OK)
 
     job = Job.from_config(command, "memory", replace(make_config({**INSERTS, **properties}), as_go_ycsb=as_go_ycsb))
     plan = phase_plans(job, load_first=False)[-1]
@@ -56,7 +59,12 @@ def test_a_load_outlasts_a_transient_error(error, start_s, end_s):
         ("timeout", 5, {"as_go_ycsb": True}, 60, False),
         ("timeout", 0, {}, 60, True),
         ("no_connection", 0, {}, 60, False),
-        ("disk_full", 5, {}, 60, False),
+        ("disk_full", 5, {}, 3, False),
+        ("raised_TypeError", 0, {}, 3, False),
+        ("disk_full", 5, {"giveupafter": 60}, 60, False),
+        ("disk_full", 5, {"allowerrors": "1%"}, 60, False),
+        ("disk_full", 5, {"core_workload_insertion_retry_limit": 0}, 60, False),
+        ("disk_full", 5, {"as_go_ycsb": True}, 60, False),
     ],
 )
 def test_when_a_load_gives_up(error, start_s, properties, seconds, retries):
@@ -64,6 +72,30 @@ def test_when_a_load_gives_up(error, start_s, properties, seconds, retries):
     assert (summary.stopped_by, bool(summary.attempts)) == (NO_PROGRESS, retries)
     assert summary.seconds == pytest.approx(start_s + seconds, abs=3)
     assert f"for {seconds} s" in summary.problems[0].text
+
+
+def test_a_load_quotes_the_permanent_error_that_stops_it():
+    gave_up, *others = through_outage("load", "disk_full", 5, 10**6).problems
+    assert (gave_up.kind, gave_up.exit_code) == ("gave_up", 1)
+    assert gave_up.text.endswith("disk_full: it said no")
+    assert not [one for one in others if "reserve-space" in one.text or one.kind == "gave_up"]
+
+
+@pytest.mark.parametrize(
+    ("seconds", "stops"),
+    [("SPPPP", True), ("P....P", True), ("RRRRP", True), ("P......", False), ("PPPSPPP", False), ("PPPTPPP", False)],
+)
+def test_only_unbroken_permanent_errors_stop_a_load(seconds, stops):
+    """Each second has a Success, a Permanent error, a Retry of it, a retry of a Transient error, or nothing."""
+    stop, plan = StopSignal(), PhasePlan(Phase.LOAD, 100, stops_on_permanent_errors=True)
+    monitor = PhaseMonitor(plan, stop, SimpleNamespace(problem=print), 0)
+    for end in range(1, len(seconds) + 1):
+        count = seconds[:end].count
+        by_kind = {"INSERT": Accounting(ok=count("S"), failed=count("P"))}
+        errors = [ErrorCount("INSERT", "FAILED", "disk_full", count("P"))]
+        attempts = Attempts(end, {"timeout": count("T"), "disk_full": count("R")})
+        monitor.check_for_stalls_and_errors(end * SECOND, by_kind, 100, errors, (), attempts)
+    assert bool(stop.reason) == stops
 
 
 def test_the_time_limit_of_a_load_ends_its_retries():
@@ -80,10 +112,12 @@ def test_the_time_limit_of_a_load_ends_its_retries():
         (10, {**TIMED, "allowerrors": "100%", "wait_s": 10**6}, True),
         (10, {**TIMED, "allowerrors": "99%"}, True),
         (10, {"operationcount": 200, "allowerrors": "100%"}, True),
+        (10, {"operationcount": 200, "as_go_ycsb": True}, False),
+        (10, {"operationcount": 200, "as_go_ycsb": True, "giveupafter": 60}, True),
         (0, {**TIMED, "allowerrors": "100%"}, True),
     ],
 )
-def test_a_timed_run_that_allows_all_errors_outlasts_an_outage(start_s, properties, gives_up):
+def test_which_runs_outlast_an_outage(start_s, properties, gives_up):
     summary = through_outage("run", "timeout", start_s, 90, **properties)
     assert (summary.stopped_by == NO_PROGRESS) == gives_up
 

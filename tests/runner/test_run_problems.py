@@ -354,7 +354,7 @@ def test_a_store_that_cannot_be_reached_is_reported_at_once_and_in_the_end() -> 
     line = "Store unreachable: store 4 at 127.0.0.1:20161 has been unreachable for 1 s; 16 operations affected"
     assert told.lines == [line]
     look(9, LostStore(5, "127.0.0.1:20162", 5 * SECOND, 1))
-    assert [problem.text for problem in watch.tikv_outage_warnings(10 * SECOND)] == [
+    assert [problem.text for problem in watch.problems(10 * SECOND)] == [
         "store 4 at 127.0.0.1:20161 was unreachable for 8 s; 20 operations affected",
         "store 5 at 127.0.0.1:20162 has been unreachable for 5 s; 1 operation affected",
     ]

@@ -6,7 +6,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.outages import outage_timeout_s_for_load, outage_timeout_s_for_run, retry_delays_for_load
+from ycsbpy.config.outages import (
+    outage_timeout_s_for_load,
+    outage_timeout_s_for_run,
+    retry_delays_for_load,
+    stops_on_permanent_errors,
+)
 from ycsbpy.config.settings import RunSettings, database_may_evict_records
 from ycsbpy.jobs.worker_limits import error_if_job_cannot_use_workers
 from ycsbpy.ops import Phase
@@ -33,6 +38,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         and job.preload_record_count is None,  # replay has no --workers
         target_rate=settings.target,
         time_limit_s=settings.max_seconds,
+        measurement_window_s=job.outputs.measurement_window_s,
         report_interval_s=settings.interval_seconds,
         batch_size=settings.batch,
         insert_retries=InsertRetryPolicy(settings.insert_retries, settings.insert_retry_seconds),
@@ -54,8 +60,9 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     )
     if job.command == "load":
         measured = with_load_steps(_with_load_retries(measured, job), job.workload)
-    elif settings.max_seconds or settings.stages:
-        measured = replace(measured, max_outage_s=outage_timeout_s_for_run(job.config))
+    else:
+        is_timed = bool(settings.max_seconds or settings.stages)
+        measured = replace(measured, max_outage_s=outage_timeout_s_for_run(job.config, is_timed=is_timed))
     if settings.stages:
         times = make_send_schedule(measured)
         assert times is not None
@@ -90,6 +97,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
 
 def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
     retries = replace(plan.insert_retries, backoff_delays_s=retry_delays_for_load(job.config))
+    plan = replace(plan, stops_on_permanent_errors=stops_on_permanent_errors(job.config))
     return replace(plan, insert_retries=retries, max_outage_s=outage_timeout_s_for_load(job.config))
 
 

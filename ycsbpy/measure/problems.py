@@ -40,7 +40,7 @@ class ProblemKind(StrEnum):
     # found in the metrics of a phase
     WRONG_DATA = "wrong_data", "A record does not have the value that was written."
     INTERRUPTED = "interrupted", "The command received Ctrl-C or SIGTERM."
-    GAVE_UP = "gave_up", "No operation succeeded for the time of --give-up-after."
+    GAVE_UP = "gave_up", "No operation succeeded for --give-up-after, or a load got only permanent errors."
     LOAD_INCOMPLETE = "load_incomplete", "The load ended before all its records or steps were written."
     RECORDS_NOT_FOUND = "records_not_found", "More operations found no record than allowmisses allows, by default 1 %."
     NOTHING_FOUND = "nothing_found", "An operation of a scenario only reads, and never found anything."

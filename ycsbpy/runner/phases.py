@@ -441,7 +441,7 @@ class _BenchmarkPhaseExecutor:
                 summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
         seen = [
-            *self._monitor.tikv_outage_warnings(self._state.clock.now_ns()),
+            *self._monitor.problems(self._state.clock.now_ns()),
             *self._collector.time_series_warnings(),
         ]
         seen += current_connection_log().warnings_for_report()

@@ -106,6 +106,8 @@ class PhasePlan:
     ``no_progress_timeout_s`` applies instead if this is ``None``, or if the failures do not look like a database
     outage: nothing has succeeded yet, or a load has had a non-transient error.
     """
+    stops_on_permanent_errors: bool = False
+    """Whether to abort the phase after a few seconds with nothing but permanent errors."""
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
         """Build a phase's summary from its counters and this plan."""

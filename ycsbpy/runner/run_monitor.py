@@ -4,10 +4,12 @@ error."""
 from __future__ import annotations
 
 import threading
+from collections import Counter
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.errors import YcsbpyError
+from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
+from ycsbpy.errors import RunError, YcsbpyError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
@@ -51,6 +53,9 @@ SCRIPT_ERRORS_TO_ABORT_SLOW_RUN, MISSING_ROWS_TO_ABORT_SLOW_RUN, LOWER_STOP_THRE
 """Thresholds for aborting a broken benchmark promptly, even if it sends few requests. Once it has run for 3 seconds, 3
 script errors (normally 10) or 10 missing records (normally 100) are enough."""
 
+PERMANENT_ERRORS_LIMIT_S = 3
+"""How long a load continues while it gets nothing but permanent errors."""
+
 SHUTDOWN_GRACE_PERIOD_NS = 5 * NS_PER_SECOND
 """How long to wait for stalled operations after Ctrl-C or SIGTERM. It is well below Docker's 10 s grace period, so that
 the report is written before a container is killed."""
@@ -80,6 +85,8 @@ class PhaseMonitor:
         self._began_ns = self._last_success_ns = self._last_poll_ns = now_ns
         self._succeeded = self._errors = self._affected = 0
         self._stalled_ns = 0
+        self._permanent_errors = _PermanentErrorStreak()
+        self._gave_up: list[Problem] = []
 
     def check_for_stalls_and_errors(
         self,
@@ -116,6 +123,8 @@ class PhaseMonitor:
         self._measure_stall(now_ns, ended, started_operations)
         self._stores.update(now_ns, [*self._probe_unreachable_stores(), *lost])
         plan = self._plan
+        if plan.stops_on_permanent_errors and not self._stop.reason:
+            self._stop_if_errors_are_permanent(now_ns, errors, attempts)
         limit_ns = stall_timeout_s(plan, ended, errors) * NS_PER_SECOND
         if (
             plan.time_limit_s
@@ -132,14 +141,24 @@ class PhaseMonitor:
             self._report_once(
                 make_problem(ProblemKind.NO_ANSWERS, f"the load makes no progress, and retries{why}; {until}")
             )
-        if self._stop.reason == INTERRUPT:
+        if self._stop.reason == INTERRUPT or self._gave_up:
             limit_ns = min(limit_ns or SHUTDOWN_GRACE_PERIOD_NS, SHUTDOWN_GRACE_PERIOD_NS)
         if limit_ns and self._stalled_ns >= limit_ns:
             self._stop.request(NO_PROGRESS)  # the next call repeats this, which interrupts operations in flight
 
-    def tikv_outage_warnings(self, now_ns: int) -> list[Problem]:
-        """Return a warning for each period in which a TiKV store was unreachable during the phase."""
-        return self._stores.problems(now_ns)
+    def problems(self, now_ns: int) -> list[Problem]:
+        """Return the permanent error that stopped the phase, if any, and each outage of a TiKV store."""
+        return self._gave_up + self._stores.problems(now_ns)
+
+    def _stop_if_errors_are_permanent(
+        self, now_ns: int, errors: Sequence[ErrorCount], attempts: Attempts | None
+    ) -> None:
+        if error := self._permanent_errors.update(
+            now_ns, errors, attempts, has_success=self._last_success_ns == now_ns
+        ):
+            text = f"only permanent errors for {PERMANENT_ERRORS_LIMIT_S} s; {error.error}: {error.example}"
+            self._gave_up = [make_problem(ProblemKind.GAVE_UP, text.removesuffix(": "), RunError.exit_code)]
+            self._stop.request(NO_PROGRESS)
 
     def _do_results_suggest_empty_table(
         self, by_kind: Mapping[str, Accounting], in_flight: int, *, use_low_rate_limits: bool
@@ -190,6 +209,30 @@ class PhaseMonitor:
         if problem is not None and problem.kind not in self._reported_kinds:
             self._reported_kinds.add(problem.kind)
             self._observer.problem(problem)
+
+
+class _PermanentErrorStreak:
+    """Detects a period in which requests keep failing, with neither a success nor a transient error between them."""
+
+    def __init__(self) -> None:
+        self._since_ns: int | None = None
+        self._failed, self._retried = Counter[str](), Counter[str]()
+
+    def update(
+        self, now_ns: int, errors: Sequence[ErrorCount], attempts: Attempts | None, *, has_success: bool
+    ) -> ErrorCount | None:
+        """Take the phase's totals. Return the error with which operations still fail if the period is long enough."""
+        failed = sum((Counter({error.error: error.count}) for error in errors), Counter[str]())
+        retried = Counter(attempts.failed if attempts else {})  # TiKV's drivers retry "disk full" until their timeout
+        newly_failed, newly_retried = failed - self._failed, retried - self._retried
+        self._failed, self._retried = failed, retried
+        if has_success or not TRANSIENT_ERRORS.isdisjoint(newly_failed + newly_retried):
+            self._since_ns = None
+        elif self._since_ns is None:
+            self._since_ns = now_ns if newly_failed or newly_retried else None
+        elif newly_failed and now_ns - self._since_ns >= PERMANENT_ERRORS_LIMIT_S * NS_PER_SECOND:
+            return max(errors, key=lambda error: newly_failed[error.error])
+        return None
 
 
 class _ReachabilityProbe:

@@ -104,10 +104,7 @@ _NOT_FOUND_HINT_BY_OPERATION = {
     "READ": "; -p absentreadfraction=SHARE asks for misses",
     "UPDATE": "; -p blindupdates=true writes without a load",
 }
-_ADVICE_BY_ERROR = {
-    "ttl_not_enabled": " (TTLs need a cluster with storage.enable-ttl = true)",
-    "disk_full": " (a store has less free space than its storage.reserve-space)",
-}
+_ADVICE_BY_ERROR = {"ttl_not_enabled": " (TTLs need a cluster with storage.enable-ttl = true)"}
 _INSERT_KIND_NAMES = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
 _MISSED_TARGET_REASON_BY_PROBLEM: dict[str, str] = {
@@ -137,7 +134,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
     ``live_problems``, which were detected while the phase ran."""
     if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
         others = (_wrong_data_problem(summary), _early_stop_problem(plan, summary, live_problems), *live_problems)
-        return worst_first([*script_errors, *filter(None, others)])
+        return worst_first([*script_errors, *filter(None, dict.fromkeys(others))])
     stall, missed = stall_warning(summary), _detect_missed_target_rate(summary, live_problems)
     if stall is not None and missed is not None and missed.cause == ProblemCause.NO_SERVER_RESPONSES:
         stall = None
@@ -153,7 +150,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
         missed,
         *(verdict.problem for verdict in summary.objectives),
     )
-    return worst_first([*(problem for problem in problems if problem is not None), *live_problems])
+    return worst_first([*filter(None, problems), *(one for one in live_problems if one not in problems)])
 
 
 def suspected_script_errors(
@@ -306,6 +303,8 @@ def describe_top_error(errors: Sequence[ErrorCount], calls: Mapping[str, CallCou
     if first is None:
         return ""
     text = first.error + _ADVICE_BY_ERROR.get(first.error, "")
+    if first.error == "disk_full" and "store ids [" in first.example:  # SQL servers have an error of this name too
+        text += " (a store has less free space than its storage.reserve-space)"
     if first.error in CONFLICT_ERRORS and calls is not None:
         text += f" ({_advice_on_conflict(first.error, calls.get(first.kind))})"
     if _is_scenario_exception(first):
@@ -372,6 +371,8 @@ def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequen
         return make_problem(
             ProblemKind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
         )
+    if gave_up := next((problem for problem in live_problems if problem.kind == ProblemKind.GAVE_UP), None):
+        return gave_up
     if summary.stopped_by == NO_PROGRESS:
         symptoms = (ProblemKind.CONNECTIONS_LOST, ProblemKind.CONNECTIONS_RENEWED, ProblemKind.SERVER_LEFT_OUT)
         causes = [problem for problem in live_problems if problem.kind not in symptoms]
