@@ -107,6 +107,10 @@ cdef class _ScenarioOperationCoroutine(_DelegatingCoroutine):
             self.db._session.release()
 
 
+cdef enum:
+    MAX_TRANSACTION_BYTES = 8 << 20  # far below TiDB's limit of 100 MiB, which also counts index entries
+
+
 @cython.final
 cdef class RecordRangeLoader(_DelegatingCoroutine):
     cdef DbHandleBase db
@@ -132,6 +136,8 @@ cdef class RecordRangeLoader(_DelegatingCoroutine):
         self.end_record()
         self.count += 1
         if self.count == self.size or self.count >= <uint64_t> self.size_limits.max_transaction_records:
+            return self.count
+        if self.db._written >= MAX_TRANSACTION_BYTES:
             return self.count
         return self.delegate_to(self.start_coroutine())
 
