@@ -91,7 +91,7 @@ cdef extern from "servers/postgres/scenario_statements.hpp" nogil:
 
 cdef extern from "servers/mysql/scenario_statements.hpp" nogil:
     cdef cppclass MysqlStatements "ycsbpy::mysql::ScenarioStatementCodec"(StatementCodec):
-        MysqlStatements(size_t) except +
+        MysqlStatements(size_t, size_t) except +
 
     bool write_with_literals "ycsbpy::mysql::write_with_literals"(SendBuffer&, string_view, vector[Parameter]&) except +
 

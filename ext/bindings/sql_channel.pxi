@@ -105,7 +105,7 @@ cdef class NativeSqlConnection(NativeDbConnection):
         if codec == "postgres":
             self.codec.reset(new PostgresStatements(login[0].encode(), max_prepared))
         else:
-            self.codec.reset(new MysqlStatements(max_prepared))
+            self.codec.reset(new MysqlStatements(max_prepared, login[0]))
         self.codec.get().reply.max_bytes = max_bytes
         self.errors = errors
         self.queued = []

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "codec_kit.hpp"
@@ -31,7 +32,7 @@ Setup sql_setup(bool is_batch, std::size_t max_prepared) {
     const auto codec = [](servers::WorkloadAndDriverAccess& context) {
         return std::make_unique<sql::SqlCodec<Session>>(context);
     };
-    return {codec, response, {"s_"}};
+    return {codec, response, {std::is_same_v<Session, mysql::Session> ? "1073741824" : "s_"}};
 }
 
 inline std::string little(std::uint64_t value, std::size_t size) {

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 KINDS = sorted(name for name in errorpb.Error.DESCRIPTOR.fields_by_name if name != "message")
 
 TEXTS = [
+    "[src/storage/mod.rs:1]: Fail to get ts: TSO batch used up",
     "max key size exceeded, size: 9000, limit: 8192",
     "KeyTooLarge { size: 9000, limit: 8192 }",
     "invalid cf name: nope",

@@ -15,10 +15,11 @@ ALWAYS_RETRIED_ERRORS = CONFLICT_ERRORS | {
     "lock_deadlock", "lock_wait_timeout", "query_interrupted", "mysql_8002", "mysql_8005", "mysql_8022", "mysql_8028",
     "pd_timeout", "region_unavailable", "resolve_lock_timeout", "schema_changed", "schema_out_of_date", "tikv_busy",
     "tikv_timeout", "mysql_8027", "mysql_9002", "mysql_9003", "mysql_9004", "mysql_9005",
+    "mysql_3101", "mysql_8252", "mysql_9008", "mysql_9010", "mysql_9011", "checkread", "table_def_changed",
     # PostgreSQL
     "deadlock_detected", "lock_not_available", "serialization", "statement_completion_unknown",
-    # Redis
-    "busy", "loading", "tryagain",
+    # Redis and etcd
+    "busy", "loading", "tryagain", "too_many_requests",
     # TiKV, whose drivers have retried most of these until the operation's timeout
     "commit_ts_expired", "deadline_exceeded", "epoch_not_match", "key_not_in_region", "locked",
     "max_timestamp_not_synced", "not_leader", "proposal_dropped", "proposal_in_merging_mode", "region_not_found",
@@ -35,6 +36,8 @@ TRANSIENT_ERRORS = ALWAYS_RETRIED_ERRORS | {
     # MySQL: a read-only server, and a statement timeout. TiDB reports many TiKV errors as unknown_error.
     "mysql_1792", "mysql_1836", "option_prevents_statement", "unknown_com_error", "mysql_1969", "unknown_error",
     "mysql_9001",  # ProxySQL has no server
+    "mysql_3100",  # a member of Group Replication is leaving or joining its group
+    "mysql_8249", "mysql_8251",  # TiDB cannot get a resource group from PD
     # PostgreSQL
     "query_canceled", "read_only_sqltransaction",
     # Redis
@@ -43,11 +46,12 @@ TRANSIENT_ERRORS = ALWAYS_RETRIED_ERRORS | {
     "exceeded_time_limit", "failed_to_satisfy_read_preference", "host_unreachable", "interrupted_at_shutdown",
     "interrupted_due_to_repl_state_change", "network_timeout", "not_primary_no_secondary_ok",
     "not_primary_or_secondary", "not_writable_primary", "primary_stepped_down", "shutdown_in_progress",
-    "socket_exception", "write_concern_failed", "write_concern_timeout",
+    "socket_exception", "write_concern_failed", "write_concern_timeout", "host_not_found", "stale_config",
+    "network_interface_exceeded_time_limit", "lock_timeout",
     # TiKV
     "call_failed", "grpc_cancelled", "grpc_unknown", "is_witness", "mismatch_peer_id", "no_leader", "no_region",
     "no_timestamp", "pd_error", "pd_unreachable", "recovery_in_progress", "region_error", "store_not_match",
-    "store_silent", "store_unreachable", "txn_aborted",
+    "store_silent", "store_unreachable", "txn_aborted", "read_index_not_ready",
 }  # fmt: skip
 """The errors that indicate a temporary failure, and that a load therefore retries.
 

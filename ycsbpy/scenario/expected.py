@@ -87,6 +87,8 @@ def match_expected_error(error: BaseException, expected: Collection[str]) -> str
     name = error.result.error
     if name not in expected and name in _DUPLICATE_KEY_ALIASES:
         name = _DUPLICATE_KEY
+    if name not in expected and name == "too_many_requests":
+        name = "resource_exhausted"  # its legacy name
     return name if name in expected else ""
 
 

@@ -24,6 +24,7 @@ class Buffer {
     [[nodiscard]] std::span<const std::byte> view() const noexcept { return {_bytes.get(), _size}; }
 
     void clear() noexcept { _size = 0; }
+    void truncate(std::size_t size) noexcept { _size = std::min(_size, size); }
 
     /// Free the memory, including the content, if the capacity is above `limit` bytes.
     void shrink(std::size_t limit) noexcept {

@@ -20,10 +20,15 @@ using servers::SendBuffer;
 inline constexpr std::uint8_t kQuit = 0x01, kQuery = 0x03, kPrepare = 0x16, kExecute = 0x17, kClose = 0x19;
 inline constexpr std::uint8_t kOk = 0x00, kEof = 0xFE, kError = 0xFF;
 inline constexpr std::uint64_t kInTransaction = 1, kMoreResults = 8;
+/// The error for a request that is too large to send. A server would close the connection while the request is still
+/// being written, so its own error would often be lost.
+inline constexpr char kTooLargeCode[] = "1153/08S01", kTooLargeText[] = "The statement exceeds max_allowed_packet";
 
 /// Splits requests into packets, and reassembles replies from packets.
 class PacketFramer {
   public:
+    explicit PacketFramer(std::size_t max_allowed_packet) : _max_allowed_packet(max_allowed_packet) {}
+
     [[nodiscard]] static std::size_t begin_request(SendBuffer& out, std::uint8_t command) {
         const std::size_t start = out.size();
         out.append_little_endian(0, kHeaderBytes);
@@ -46,6 +51,13 @@ class PacketFramer {
             SendBuffer::set_little_endian(header, number << 24 | part, kHeaderBytes);
         }
         _sequence = static_cast<std::uint8_t>(last + 1);
+    }
+
+    /// Like `end_request`, but discard the request and return false if it is too large for the server.
+    [[nodiscard]] bool try_end_request(SendBuffer& out, std::size_t start) {
+        const bool fits = out.size() - start - kHeaderBytes < _max_allowed_packet;
+        fits ? end_request(out, start) : out.truncate(start);
+        return fits;
     }
 
     /// Write a request that consists of a command byte and a text.
@@ -100,6 +112,7 @@ class PacketFramer {
         }
     }
 
+    std::size_t _max_allowed_packet;
     std::uint8_t _sequence = 0;    ///< the next packet's expected sequence number
     std::string _partial_message;  ///< the first packets of a long message
 };

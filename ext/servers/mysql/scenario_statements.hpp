@@ -25,7 +25,8 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
   public:
     /// Create a codec that caches up to `max_prepared` prepared statements. With 0, each statement is sent as text,
     /// with its values as literals.
-    explicit ScenarioStatementCodec(std::size_t max_prepared) : _prepared(max_prepared) {}
+    explicit ScenarioStatementCodec(std::size_t max_prepared, std::size_t max_allowed_packet = SIZE_MAX)
+        : _packets(max_allowed_packet), _prepared(max_prepared) {}
 
     void send(std::uint64_t id, std::string_view text) override {
         reply.clear();
@@ -107,7 +108,9 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         });
         const std::size_t start = PacketFramer::begin_request(out, kPrepare);
         std::replace_copy(_text.begin(), _text.end(), out.append_uninitialized(_text.size()), kPlaceholder, '?');
-        _packets.end_request(out, start);
+        if (!_packets.try_end_request(out, start)) {
+            return on_error(kTooLargeCode, kTooLargeText);
+        }
         _expected_message = ExpectedMessage::prepared;
     }
 
@@ -117,7 +120,9 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             out.clear();
             return on_error(std::string(kWrongArguments), "MySQL has no NaN and no infinity");
         }
-        _packets.end_request(out, start);
+        if (!_packets.try_end_request(out, start)) {
+            return on_error(kTooLargeCode, kTooLargeText);
+        }
         reply.has_run = true;
         _is_text = true;
         _expected_message = ExpectedMessage::result;
@@ -134,7 +139,9 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         if (!parameters.empty()) {
             write_parameters();
         }
-        _packets.end_request(out, start);
+        if (!_packets.try_end_request(out, start)) {
+            return on_error(kTooLargeCode, kTooLargeText);
+        }
         reply.has_run = true;
         _is_text = false;
         _expected_message = ExpectedMessage::result;

@@ -19,7 +19,9 @@ namespace ycsbpy::mysql {
 
 class Session final : public sql::SqlSession {
   public:
-    Session(sql::SqlTextCache& statements, const servers::CodecArgs&) : SqlSession(statements) {}
+    /// `login` has the server's `max_allowed_packet`.
+    Session(sql::SqlTextCache& statements, const servers::CodecArgs& login)
+        : SqlSession(statements), _packets(servers::parse_uint(login.at(0))) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
         return _packets.for_each_message(bytes, settings().max_message_bytes,
@@ -77,7 +79,9 @@ class Session final : public sql::SqlSession {
             ++written;
         };
         write_parameters(length, null, [this](std::uint64_t limit) { out.append_little_endian(limit, 8); });
-        _packets.end_request(out, start);
+        if (!_packets.try_end_request(out, start)) {
+            return on_error(kTooLargeCode, kTooLargeText);
+        }
         _expected_message = ExpectedMessage::result;
     }
 

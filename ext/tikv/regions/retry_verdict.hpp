@@ -130,11 +130,11 @@ struct ErrorPattern {
     return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], retry_verdict_for(error.kind)};
 }
 
-/// Classify the `error` text of a TiKV response. Known validation errors, such as a key that is too large, prove that
-/// the request was not applied. After any other error, it may have been.
+/// Classify the `error` text of a TiKV response. Known validation errors, such as a key that is too large, and a
+/// missing timestamp prove that the request was not applied. After any other error, it may have been.
 [[nodiscard]] inline ClassifiedError classify_store_error(std::string_view text) noexcept {
     static constexpr RetryVerdict kRejected{WriteOutcome::always_rejected, RetryAction::give_up};
-    static constexpr std::array<detail::ErrorPattern, 12> kTexts{{
+    static constexpr std::array<detail::ErrorPattern, 13> kTexts{{
         {"max key size exceeded", {"key_too_large", kRejected}},
         {"keytoolarge", {"key_too_large", kRejected}},
         {"invalid cf name", {"invalid_cf", kRejected}},
@@ -147,6 +147,7 @@ struct ErrorPattern {
         {"key mode mismatched", {"invalid_key_mode", kRejected}},
         {"invalidkeymode", {"invalid_key_mode", kRejected}},
         {"invalidkeyrangemode", {"invalid_key_mode", kRejected}},
+        {"fail to get ts", {"no_timestamp", {WriteOutcome::not_applied, RetryAction::pause}}},
     }};
     const ClassifiedError* const known = detail::match_error_text(text, kTexts);
     return known != nullptr ? *known : ClassifiedError{"store_error", {WriteOutcome::nothing, RetryAction::give_up}};

@@ -78,6 +78,8 @@ def test_calls_queue_in_their_order():
         ((hang,), WRITE_OUTCOME_IF_NO_RESPONSE, Outcome.UNKNOWN, "timeout", 2),
         ((fail, OSError()), READ_OUTCOME_IF_NO_RESPONSE, Outcome.FAILED, "connection_lost", 2),
         ((fail, OSError()), WRITE_OUTCOME_IF_NO_RESPONSE, Outcome.UNKNOWN, "connection_lost", 2),
+        ((fail, TypeError()), READ_OUTCOME_IF_NO_RESPONSE, Outcome.FAILED, "raised_TypeError", 2),
+        ((fail, TypeError()), WRITE_OUTCOME_IF_NO_RESPONSE, Outcome.UNKNOWN, "raised_TypeError", 2),
         ((fail, KeyError("FAILED")), WRITE_OUTCOME_IF_NO_RESPONSE, Outcome.FAILED, "refused", 1),
         ((fail, KeyError("UNKNOWN")), WRITE_OUTCOME_IF_NO_RESPONSE, Outcome.UNKNOWN, "refused", 1),
         ((fail, KeyError("UNKNOWN")), READ_OUTCOME_IF_NO_RESPONSE, Outcome.FAILED, "refused", 1),

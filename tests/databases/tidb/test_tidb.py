@@ -103,7 +103,7 @@ def test_a_commit_that_fails_leaves_no_transaction_open():
     library = mock.Mock(server_status=1, query=mock.AsyncMock(side_effect=[errors.OperationalError(9007, ""), None]))
     library._transport.is_closing.return_value = False
     with pytest.raises(errors.OperationalError, match="9007"):
-        asyncio.run(MysqlConnection(library, "db1", 4000).end_transaction("COMMIT"))
+        asyncio.run(MysqlConnection(library, "db1", 4000, 2**20).end_transaction("COMMIT"))
     assert [call.args[0] for call in library.query.call_args_list] == ["COMMIT", "ROLLBACK"]
 
 

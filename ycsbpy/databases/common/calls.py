@@ -6,6 +6,7 @@ What happened                                              A read      A write
 No connection before the timeout, so nothing was sent      ``FAILED``  ``FAILED``
 The server responded with an error                         ``FAILED``  depends on the error
 The connection was lost, or the response timed out         ``FAILED``  ``UNKNOWN``
+The client raised an exception that is not an I/O error    ``FAILED``  ``UNKNOWN``
 =========================================================  ==========  ====================
 
 Nothing is sent twice. While the server is down, a call keeps trying to connect until its timeout. After an error such
@@ -22,12 +23,12 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.errors import ClusterError, YcsbpyError
-from ycsbpy.ops import Outcome, Result
+from ycsbpy.ops import Outcome, Result, error_name_for_exception
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
-    from ycsbpy.databases.common.connections import ConnectionSource
+    from ycsbpy.databases.common.connections import ConnectionSource, Connector
 
 __all__ = ["READ_OUTCOME_IF_NO_RESPONSE", "WRITE_OUTCOME_IF_NO_RESPONSE", "DatabaseCallRunner", "take_connection"]
 
@@ -59,6 +60,11 @@ async def take_connection(connections: ConnectionSource[ConnectionT], seconds: f
     raise ClusterError(reason)
 
 
+def _is_connection_loss(connector: Connector[ConnectionT], connection: ConnectionT, error: Exception) -> bool:
+    # Libraries raise all sorts of exceptions when they use a connection that has just broken.
+    return isinstance(error, (OSError, EOFError, *connector.connection_errors)) or not connector.is_open(connection)
+
+
 class DatabaseCallRunner:
     """Runs one driver's calls with a timeout, on one event loop.
 
@@ -66,7 +72,7 @@ class DatabaseCallRunner:
 
     - a ``FAILED`` result if the server rejected the call;
     - an ``UNKNOWN`` result if the server reported an error after which a write may have been applied;
-    - ``None`` if the connection is no longer usable.
+    - ``None`` for any other exception, after which the connection is closed.
 
     All calls have the same timeout, so they expire in starting order, and one timer for the oldest call is enough.
     """
@@ -179,6 +185,7 @@ class DatabaseCallRunner:
                 kind = _RejectedDuringFailoverError if rejection.outcome is Outcome.FAILED else ClusterError
                 raise kind(f"{server_label}: {rejection.detail}") from error
             is_usable = rejection is not None
+            is_lost = connection is not None and _is_connection_loss(connector, connection, error)
             raise ClusterError(
                 f"{server_label}: {(rejection and rejection.detail) or one_line_message(error)}"
             ) from error
@@ -224,11 +231,12 @@ class DatabaseCallRunner:
         error: Exception,
         outcome_if_lost: Outcome,
     ) -> Result:
-        rejection = self._classify_error(error)
+        rejection, connector = self._classify_error(error), connections.connector
         if rejection is None:
-            connections.cancel_and_discard(connection)
-            return Result(outcome_if_lost, error="connection_lost", detail=one_line_message(error))
-        connector = connections.connector
+            is_lost = _is_connection_loss(connector, connection, error)
+            connections.cancel_and_discard(connection, is_lost=is_lost)
+            name = "connection_lost" if is_lost else error_name_for_exception(type(error).__name__)
+            return Result(outcome_if_lost, error=name, detail=one_line_message(error))
         if connector.reconnect_tracker.is_failover_error(rejection):
             connector.reconnect_tracker.record_failover_error(connector.server_label_of(connection), rejection.detail)
         connections.give_back(connection)

@@ -34,6 +34,8 @@ class Connector(ABC, Generic[ConnectionT]):
     server_label: str
     """The server's label in messages, such as ``mysql at 127.0.0.1:3306``."""
     connect_timeout_s: float = 10.0
+    connection_errors: tuple[type[Exception], ...] = ()
+    """The exceptions, besides ``OSError`` and ``EOFError``, with which the library reports a lost connection."""
     reconnect_tracker = ReconnectTracker()
     """Decides which connections to reopen after a failover. Subclasses replace this default with a tracker configured
     with their database's failover errors, such as "read only"."""

@@ -70,6 +70,8 @@ _WRITE_REJECTED_MESSAGES = (
 
 "database space exceeded" is not among them: the write that crosses the quota gets that error, but is applied.
 """
+_NAME_BY_MESSAGE = {"etcdserver: too many requests": "too_many_requests", "etcdserver: request timed out": "timeout"}
+"""The transient errors whose gRPC status can also be that of a permanent error, such as a full database."""
 STALE_TOKEN_ERRORS = (
     "etcdserver: invalid auth token",
     "etcdserver: revision of auth store is old",
@@ -93,10 +95,11 @@ def classify_error(error: Exception) -> Result | None:
 
 def classify_status(code: grpc.StatusCode, message: str) -> Result | None:
     text = one_line_message(Exception(message or code.name))
+    name = next((name for start, name in _NAME_BY_MESSAGE.items() if text.startswith(start)), code.name.lower())
     if code in _WRITE_REJECTED_GRPC_CODES or text.startswith(_WRITE_REJECTED_MESSAGES + STALE_TOKEN_ERRORS):
-        return Result(Outcome.FAILED, error=code.name.lower(), detail=text)
+        return Result(Outcome.FAILED, error=name, detail=text)
     if text.startswith("etcdserver:"):
-        return Result(Outcome.UNKNOWN, error=code.name.lower(), detail=text)
+        return Result(Outcome.UNKNOWN, error=name, detail=text)
     return None
 
 
@@ -147,6 +150,8 @@ class Channel:
 
 class EtcdConnector(Connector[Channel]):
     """Opens gRPC channels to one etcd member, and records the last connection error."""
+
+    connection_errors = (grpc.aio.BaseError,)
 
     def __init__(
         self, host: str, port: int, tls: TlsContext | None, credentials: grpc.ChannelCredentials | None, config: Config

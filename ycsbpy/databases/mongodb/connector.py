@@ -19,7 +19,14 @@ from typing import TYPE_CHECKING, Any
 from bson.errors import BSONError
 from pymongo import AsyncMongoClient
 from pymongo.asynchronous.client_session import AsyncClientSession
-from pymongo.errors import NotPrimaryError, OperationFailure, PyMongoError, ServerSelectionTimeoutError
+from pymongo.errors import (
+    ConnectionFailure,
+    NotPrimaryError,
+    OperationFailure,
+    ProtocolError,
+    PyMongoError,
+    ServerSelectionTimeoutError,
+)
 from pymongo.monitoring import ServerHeartbeatFailedEvent, ServerHeartbeatListener
 from pymongo.read_concern import ReadConcern
 from pymongo.uri_parser import parse_uri
@@ -48,6 +55,7 @@ __all__ = [
     "NOT_PRIMARY_CODES",
     "PROPERTIES",
     "UNAUTHORIZED_ERROR_CODE",
+    "UNAVAILABLE_CODES",
     "Document",
     "MongoConnector",
     "classify_error",
@@ -118,7 +126,18 @@ NOT_PRIMARY_CODES = {
     13435: "not_primary_no_secondary_ok",
     13436: "not_primary_or_secondary",
 }
-"""Maps the error codes that mean "no longer the primary" to their names. The names are needed because ``writeErrors``
+"""The errors that mean "no longer the primary"."""
+UNAVAILABLE_CODES = NOT_PRIMARY_CODES | {
+    6: "host_unreachable",
+    7: "host_not_found",
+    89: "network_timeout",
+    133: "failed_to_satisfy_read_preference",
+    202: "network_interface_exceeded_time_limit",
+    262: "exceeded_time_limit",
+    9001: "socket_exception",
+    13388: "stale_config",
+}
+"""The errors of a failover, or of a shard that mongos cannot reach. The names are needed because ``writeErrors``
 entries contain only the code."""
 
 
@@ -128,7 +147,7 @@ def classify_server_error(error: Mapping[str, Any]) -> Result:
     if code in _NOT_APPLIED_CODES:
         return Result(Outcome.FAILED, error=_NOT_APPLIED_CODES[code], detail=text)
     name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", error.get("codeName", f"error_{code}")).lower()
-    return Result(Outcome.UNKNOWN, error=NOT_PRIMARY_CODES.get(code, name), detail=text)
+    return Result(Outcome.UNKNOWN, error=UNAVAILABLE_CODES.get(code, name), detail=text)
 
 
 def classify_error(error: Exception) -> Result | None:
@@ -165,6 +184,8 @@ class _HeartbeatListener(ServerHeartbeatListener):
 class MongoConnector(Connector[AsyncClientSession]):
     """Creates the PyMongo client and its sessions. The constructor does not connect, and raises ``PropertyError`` for
     invalid settings."""
+
+    connection_errors = (ConnectionFailure, ProtocolError)
 
     def __init__(self, config: Config) -> None:
         url = config.text(_URL_PROPERTY)

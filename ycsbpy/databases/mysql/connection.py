@@ -8,7 +8,7 @@ from asyncmy.connection import Connection
 
 from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.mysql.session_setup import IN_TRANSACTION_FLAG
-from ycsbpy.databases.sql.dialect import STATEMENT_CACHE_SIZE, SqlConnection
+from ycsbpy.databases.sql.dialect import STATEMENT_CACHE_SIZE, SqlConnection, UnsendableError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,8 +36,9 @@ class AsyncmyConnection(Connection):
 class MysqlConnection(SqlConnection):
     session: SessionIdentity | None = None
 
-    def __init__(self, library: Any, host: str, port: int) -> None:
+    def __init__(self, library: Any, host: str, port: int, max_allowed_packet: int) -> None:
         self.library, self.host, self.port = library, host, port
+        self._max_allowed_packet = max_allowed_packet
         self._transport = _transport_of(library)
         if self._transport is not None:
             enable_keepalive(self._transport.get_extra_info("socket"))
@@ -50,6 +51,8 @@ class MysqlConnection(SqlConnection):
         return result.rows  # type: ignore[no-any-return]
 
     async def execute_write(self, sql: str, parameters: Sequence[object]) -> int:
+        if sum(len(value.encode()) for value in parameters if isinstance(value, str)) >= self._max_allowed_packet:
+            raise UnsendableError("net_packet_too_large", "The statement exceeds max_allowed_packet")
         statement = self._statements.get(sql) or await self._prepare(sql)
         result = await statement.execute(parameters)
         self.raise_if_not_autocommitted()

@@ -80,9 +80,9 @@ _MYSQL_PORT, _TIDB_PORT = 3306, 4000
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
 _ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NO_PRIVILEGE_ERROR)
 _ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE_ERROR, **tidb_errors.ERROR_NAMES}
-_NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, *tidb_errors.NOT_APPLIED_CODES})
-"""Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout, and
-missing or invalid column values."""
+_NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, 3101, *tidb_errors.NOT_APPLIED_CODES})
+"""Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout,
+missing or invalid column values, and a rollback by Group Replication."""
 _FAILOVER_ERRORS = {
     1047: "unknown_com_error",
     1290: "option_prevents_statement",
@@ -118,6 +118,7 @@ _INNODB_INLINE_VARCHAR_BYTES = 255
 
 class _MysqlDialect(Dialect):
     client_library_name = "asyncmy"
+    connection_errors = (MySQLError,)
     syntax = MYSQL_SYNTAX
     max_parameters = 65535
     analyze_table_sql = "ANALYZE TABLE"
@@ -184,7 +185,7 @@ class _MysqlDialect(Dialect):
             ):
                 raise ConnectionError(message) from None
             raise
-        connection = MysqlConnection(library, host, port)
+        connection = MysqlConnection(library, host, port, self.max_statement_bytes)
         try:
             await self._set_up_session(connection, self.session_setup_statements)
             if set_variables := self.sql_to_set_session_variables():
@@ -284,6 +285,8 @@ class _MysqlDialect(Dialect):
         detail = sanitize_for_output(" ".join(message.split()))
         if number in _FAILOVER_ERRORS:
             return Result(Outcome.FAILED, error=_FAILOVER_ERRORS[number], detail=detail)
+        if number == ER.NET_PACKET_TOO_LARGE:
+            return Result(Outcome.FAILED, error=_ERROR_NAMES[number], detail=detail)
         if sqlstate.startswith("08") or number in _DISCONNECT_ERROR_CODES:
             return None
         if self.is_tidb and (name := tidb_errors.error_name_if_write_not_applied(number, message)):
@@ -546,7 +549,7 @@ class MysqlAdapter(SqlNativeEngineAdapter):
             self._dialect.kill_session(host, port, session)
 
         login_socket.cancel_call = cancel_call
-        return ()
+        return (self._dialect.max_statement_bytes,)
 
 
 class MysqlDriver(SqlDriver):

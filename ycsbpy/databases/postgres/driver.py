@@ -166,6 +166,7 @@ class _Connection(SqlConnection):
 
 class PostgresDialect(Dialect):
     client_library_name = "asyncpg"
+    connection_errors = (asyncpg.PostgresError, asyncpg.InternalClientError)
     syntax = POSTGRES_SYNTAX
     max_parameters = 32767
     analyze_table_sql = "ANALYZE"

@@ -37,6 +37,7 @@ __all__ = [
     "NoTlsError",
     "NotCommittedError",
     "SqlConnection",
+    "UnsendableError",
     "proves_write_not_applied",
 ]
 
@@ -67,6 +68,10 @@ class NoTlsError(Exception):
 class NotCommittedError(Exception):
     def __init__(self) -> None:
         super().__init__("the server responded inside an open transaction, so nothing is committed")
+
+
+class UnsendableError(Exception):
+    """A statement was not sent because of its values. The arguments are the error's name and its message."""
 
 
 class SqlConnection(ABC):

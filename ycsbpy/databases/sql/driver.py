@@ -21,7 +21,7 @@ from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUT
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.common.watcher import ServerStatsMonitor, ServerStatsSnapshot
 from ycsbpy.databases.sql.catalog import SqlTableAdmin
-from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR, NotCommittedError
+from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR, NotCommittedError, UnsendableError
 from ycsbpy.databases.sql.job_checks import SqlPreflightChecker
 from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
@@ -36,7 +36,7 @@ from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 
     from ycsbpy._native.channels import NativeSqlConnection
     from ycsbpy.config import Config
@@ -275,6 +275,8 @@ class SqlDriver(Driver):
             raise
 
     def _classify_error(self, error: Exception) -> Result | None:
+        if isinstance(error, UnsendableError):
+            return Result(Outcome.FAILED, error=error.args[0], detail=error.args[1])
         if isinstance(error, NotCommittedError):
             return Result(Outcome.UNKNOWN, error="not_committed", detail=str(error))
         rejection = _NOT_UTF8_RESULT if isinstance(error, UnicodeError) else self.dialect.classify_error(error)
@@ -311,9 +313,7 @@ class SqlDriver(Driver):
             names = self.statements.sort_fields([*names, *(name for row in records.values() for name in row)])
         parameters: list[str | None] = []
         for key in sorted(records):
-            row = records[key]
-            parameters.append(key.decode())
-            parameters += [row[name].decode() if name in row else None for name in names]
+            parameters += key.decode(), *_field_texts(records[key], names)
         inserted = await connection.execute_write(self.statements.insert(table, names, len(records)), parameters)
         return _OK_RESULT if inserted >= len(records) else self.result_if_fewer_rows_inserted(table)
 
@@ -330,7 +330,7 @@ class SqlDriver(Driver):
         )
 
     async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
-        parameters = [*map(bytes.decode, values.values()), key.decode()]
+        parameters = [*_field_texts(values, values), key.decode()]
         matched = await connection.execute_write(self.statements.update(table, tuple(values)), parameters)
         return _OK_RESULT if matched else _NOT_FOUND_RESULT
 
@@ -449,6 +449,13 @@ async def _read_many(connection: SqlConnection, sql: str, names: FieldNames, key
 
 async def _delete(connection: SqlConnection, sql: str, keys: Sequence[bytes]) -> int:
     return await connection.execute_write(sql, [key.decode() for key in keys])
+
+
+def _field_texts(row: Row, names: Iterable[str]) -> list[str | None]:
+    try:
+        return [row[name].decode() if name in row else None for name in names]
+    except AttributeError as error:
+        raise UnsendableError("not_bytes", f"a field's value must be bytes, not {type(error.obj).__name__}") from None
 
 
 def _row_to_record(names: FieldNames, row: Sequence[Any]) -> Row:

@@ -183,6 +183,8 @@ def classify_store_error(text: str) -> Failure:
     for pattern, name in _INVALID_REQUEST_PATTERNS:
         if pattern.search(text):
             return Failure(name, WriteOutcome.REQUEST_REFUSED, text)
+    if "fail to get ts" in text.lower():  # with API V2, a store needs a timestamp from PD before it writes
+        return Failure("no_timestamp", WriteOutcome.NOT_APPLIED, text)
     return Failure("store_error", WriteOutcome.MAYBE_APPLIED, text)
 
 

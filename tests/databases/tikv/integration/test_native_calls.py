@@ -41,6 +41,7 @@ FAULTS: dict[str, tuple[dict[str, Any], Outcome, str, int]] = {
     "busy": ({"region_error": "server_is_busy"}, OK, "", 2),
     "not the leader": ({"region_error": "not_leader"}, OK, "", 2),
     "disk full": ({"region_error": "disk_full", "times": 2}, OK, "", 3),
+    "no timestamp": ({"error": "[src/storage/mod.rs:1]: Fail to get ts: TSO batch used up"}, OK, "", 2),
     "too large": ({"region_error": "raft_entry_too_large"}, FAILED, "raft_entry_too_large", 1),
     "key too large": ({"error": "max key size exceeded, size: 9000, limit: 8192"}, FAILED, "key_too_large", 1),
     "an error after it was applied": ({"error": "oh", "applied": True}, UNKNOWN, "store_error", 1),
