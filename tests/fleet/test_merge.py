@@ -62,6 +62,7 @@ def test_independent_runs_are_merged_by_the_wall_clock() -> None:
     merged = merge_concurrent_reports({"late": late, "early": early})
     assert [window.glance().count for window in merged.phases[0].windows] == [50, 50, 50, 100, 50, 50, 50]
     assert (merged.phases[0].seconds, merged.exit_code, merged.headlines[0].text) == (7, 5, "late: slow")
+    assert merged.phases[0].target == pytest.approx(100_000 * 4 / 7)
     assert "1.0 s from 00:00:03 UTC, at 100 ops/s" in merged.warnings[0]
     for wrong, reason in ((lasting_four_seconds(other, 5), "1.0 s before"), (early, "same run"), (merged, "same run")):
         with pytest.raises(UsageError, match=reason):

@@ -44,7 +44,8 @@ def drop(
     """
     if isinstance(config, ConfigWithWorkloadClass):
         with suppress(YcsbpyError):  # the class may need properties that only a load has
-            config = with_fields_of_workload(config, make_workload(config, 0), name, is_load=True)
+            sized = config if config.was_set("recordcount") else config.with_value("recordcount", "1000", "drop")
+            config = with_fields_of_workload(config, make_workload(sized, 0), name, is_load=True)
     database = make_database(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.can_manage_tables:
         raise _make_cannot_drop_error(database)

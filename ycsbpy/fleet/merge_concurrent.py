@@ -30,14 +30,17 @@ def merge_concurrent_reports(documents: Mapping[str, Document]) -> Document:
     notes = [_describe_overlap(parts.values())]
     origin_ns = min(part.started_wall_ns for part in parts.values())
     counts = [replace(to_raw_phase_counts(one), windows=align_time_series(one, origin_ns)) for one in parts.values()]
+    elapsed_ns = max(map(_end_ns, parts.values())) - origin_ns
+    mean_targets = [one.target * one.elapsed_ns / elapsed_ns for one in parts.values() if one.target is not None]
     merged = replace(
         summary_from_counts(sum(counts[1:], counts[0])),
-        elapsed_ns=max(map(_end_ns, parts.values())) - origin_ns,
-        target=None,  # the sum of the targets did not apply all the time
+        elapsed_ns=elapsed_ns,
+        scheduled_ns=0,
+        target=sum(mean_targets) if len(mean_targets) == len(parts) else None,
         targets=(),
         problems=(),
     )
-    if len({part.target is None for part in parts.values()}) > 1:
+    if 0 < len(mean_targets) < len(parts):
         notes.append("only some reports have a target rate, so merged latencies omit the wait before sending")
     first_name, first = next(iter(documents.items()))
     if settings := {name for one in documents.values() for name, _ in one.config.items() ^ first.config.items()}:

@@ -18,6 +18,7 @@ from ycsbpy.workload.trace_formats.json_lines import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
 from ycsbpy.workload.trace_formats.request import unpack_request_arguments
 from ycsbpy.workload.trace_store import DiskBackedTrace
+from ycsbpy.workload.user_errors import locate_workload_errors
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
@@ -64,16 +65,17 @@ def generate_trace_lines(
     max_skipped = min(_MAX_OPS_TO_FAST_FORWARD, _MAX_BYTES_TO_FAST_FORWARD // max(1, record_bytes))
     if inserts and first > max_skipped:
         raise UsageError(f"--from: the limit is {max_skipped}, because the keys depend on all earlier inserts")
-    for number in range(0 if inserts else first, first + count):
-        operation = workload.draw(phase, number)
-        if inserts and operation.kind == OpKind.INSERT:
-            workload.completed(phase, operation, Result(Outcome.OK))
-        if number >= first:
-            if workload.blind_updates and operation.kind == OpKind.UPDATE:
-                operation.kind = OpKind.INSERT  # which a replay also sends without a read
-            yield format_trace_line(operation, None if due_ns is None else due_ns(number))
-        elif number and not number % (max_skipped // _MAX_PROGRESS_MESSAGES):
-            notify(f"{number:,} of {first:,} earlier operations generated …")
+    with locate_workload_errors(workload):
+        for number in range(0 if inserts else first, first + count):
+            operation = workload.draw(phase, number)
+            if inserts and operation.kind == OpKind.INSERT:
+                workload.completed(phase, operation, Result(Outcome.OK))
+            if number >= first:
+                if workload.blind_updates and operation.kind == OpKind.UPDATE:
+                    operation.kind = OpKind.INSERT  # which a replay also sends without a read
+                yield format_trace_line(operation, None if due_ns is None else due_ns(number))
+            elif number and not number % (max_skipped // _MAX_PROGRESS_MESSAGES):
+                notify(f"{number:,} of {first:,} earlier operations generated …")
 
 
 class ReplayWorkload(Workload):
