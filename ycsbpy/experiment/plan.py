@@ -369,7 +369,7 @@ class SweepPlan:
         names = [name for name in differing_settings(settings) if name != server]
         groups: dict[object, list[SweepCase]] = {}
         for case, each in zip(self.cases, settings, strict=True):
-            groups.setdefault(tuple(map(each.get, names)), []).append(case)
+            groups.setdefault((case.varied_settings.get(WORKLOAD_SETTING_NAME), *map(each.get, names)), []).append(case)
         return list(groups.values())
 
     @property
