@@ -1,7 +1,7 @@
 """A hot range of keys that moves through the table. On TiKV, the report's heat map shows it as a diagonal.
 
 ycsbpy load -P moving_hot_range.py -p recordcount=100000 --threads 32
-ycsbpy run -P moving_hot_range.py -p recordcount=100000 --threads 32 --target 1000 --duration 60s --html run.html
+ycsbpy run -P moving_hot_range.py -p recordcount=100000 --threads 32 --target 1000 --duration 60s --report run.html
 """
 
 from dataclasses import dataclass

@@ -29,7 +29,11 @@ def merge_concurrent_reports(documents: Mapping[str, Document]) -> Document:
     parts = _measured_phases(documents)
     notes = [_describe_overlap(parts.values())]
     origin_ns = min(part.started_wall_ns for part in parts.values())
-    counts = [replace(to_raw_phase_counts(one), windows=align_time_series(one, origin_ns)) for one in parts.values()]
+    counts = []
+    for part in parts.values():
+        late_ns = round(part.started_wall_ns - origin_ns, -9)  # whole seconds, because a window cannot be split
+        windows = align_time_series(part, part.started_wall_ns - late_ns)
+        counts.append(replace(to_raw_phase_counts(part), windows=windows))
     elapsed_ns = max(map(_end_ns, parts.values())) - origin_ns
     mean_targets = [one.target * one.elapsed_ns / elapsed_ns for one in parts.values() if one.target is not None]
     merged = replace(
@@ -49,6 +53,8 @@ def merge_concurrent_reports(documents: Mapping[str, Document]) -> Document:
     for name, document in documents.items():
         notes += [f"{name}: {line}" for line in deduplicated_warnings(document)]
         problems += [replace(one, text=f"{name}: {one.text}") for one in document.headlines]
+    clients = {"threadcount": str(merged.clients)}
+    first = replace(first, config={**first.config, **clients}, everything={**first.everything, **clients})
     return replace_document_fields(first, phases=(merged,), warnings=tuple(notes), problems=tuple(problems), proofs=())
 
 
