@@ -28,11 +28,11 @@ class MovingHotRange(Workload):
 
     def draw(self, phase: Phase, number: int) -> Operation:
         if phase == Phase.LOAD:
-            return Operation(number, OpKind.INSERT, f"item{number:012}", values={"stock": "0"})
+            return Operation(number, OpKind.INSERT, f"item{number:09}", values={"stock": "0"})
         random = Random(self.random_seed << 64 | number)  # noqa: S311  not for secrets
         width = 0.05 if random.random() < 0.9 else 1
         position = (number / OPERATIONS_PER_LAP + width * random.random()) % 1
-        key = f"item{int(position * self.records):012}"
+        key = f"item{int(position * self.records):09}"
         if random.random() < 0.2:
             return Operation(number, OpKind.UPDATE, key, values={"stock": str(number)})
         return Operation(number, OpKind.READ, key)
