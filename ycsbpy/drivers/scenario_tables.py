@@ -160,6 +160,8 @@ class DestructiveStatementGuard:
     may_have_unfinished_statements = True
     """Whether the server may still be executing a statement that the client has given up on, for example after a
     timeout."""
+    is_stopping = False
+    """Whether the job was stopped, so that the hook is cancelled at its next SQL statement."""
     are_statements_retryable = False
     """Whether every SQL statement sent so far can safely run a second time.
 
@@ -338,6 +340,16 @@ class ScenarioTableManager(ABC):
 
         A schema or extension that is still in use is always skipped, without an error.
         """
+
+    async def drop_if_empty(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None]
+    ) -> None:
+        """Drop tables that were just found empty. If the database can, keep those that have got rows since."""
+        await self.drop(names, objects, notify, all_or_nothing=True)
+
+    async def unlisted_partitions(self, names: Sequence[str], objects: Sequence[DatabaseObject]) -> list[str]:
+        """Return the other tables that are dropped together with these tables and objects."""
+        return []
 
     @abstractmethod
     async def manual_drop_statement(self, names: Sequence[str]) -> str:

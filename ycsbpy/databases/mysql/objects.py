@@ -20,6 +20,7 @@ from __future__ import annotations
 import hashlib
 import re
 import secrets
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR
@@ -32,12 +33,15 @@ from ycsbpy.databases.sql.schema.objects import (
     drop_until_no_progress,
     object_key,
     split_table_name,
+    table_references,
 )
 from ycsbpy.drivers.scenario_tables import DatabaseObject
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
+
+    from ycsbpy.databases.sql.dialect import SqlConnection
 
 __all__ = ["MysqlSchemaObjects"]
 
@@ -313,7 +317,7 @@ class MysqlSchemaObjects(SchemaObjectManager):
         )
         return [key for key in keys if key.referenced_table in tables]
 
-    async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
+    async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool, only_if_empty: bool) -> None:
         """Drop the objects. If necessary, first drop the foreign keys between them, because MariaDB cannot drop tables
         that reference each other.
 
@@ -323,7 +327,7 @@ class MysqlSchemaObjects(SchemaObjectManager):
 
         async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
             try:
-                await self._catalog.execute_with_long_timeout(build_drop_sql(group, if_exists=group[0].kind != "index"))
+                await self._catalog.run_with_long_timeout(partial(self._drop_group, group, only_if_empty))
             except ClusterError as error:
                 if not isinstance(error.__cause__, Exception) or self.dialect.classify_error(error.__cause__) is None:
                     raise
@@ -347,6 +351,19 @@ class MysqlSchemaObjects(SchemaObjectManager):
             if each.kind in OBJECT_KINDS_KEPT_IF_IN_USE and not await self.dependents([each]):
                 # They would be dropped too.
                 await try_to_drop([each])
+
+    async def _drop_group(
+        self, group: Sequence[DatabaseObject], only_if_empty: bool, connection: SqlConnection
+    ) -> None:
+        locked = table_references((await self.refetch(group)).values()) if only_if_empty else []
+        try:
+            if locked:
+                await self._lock_empty_tables(connection, locked, f"LOCK TABLES {' WRITE, '.join(locked)} WRITE")
+            await connection.execute_unprepared(build_drop_sql(group, if_exists=group[0].kind != "index"))
+        except Exception:
+            if locked:  # a successful drop releases the locks itself
+                await connection.execute_unprepared("UNLOCK TABLES")
+            raise
 
 
 def _checksum(text: str) -> str:

@@ -12,6 +12,7 @@ from ycsbpy.databases.sql.schema.objects import (
     SqlSessionSettings,
     build_drop_sql,
     drop_until_no_progress,
+    table_references,
 )
 from ycsbpy.drivers.scenario_tables import DatabaseObject
 from ycsbpy.errors import ClusterError
@@ -130,7 +131,7 @@ class PostgresSchemaObjects(SchemaObjectManager):
         rows = await self.try_fetch_text_rows("what depends on the tables", _DEPENDENTS_QUERY, numbers)
         return [DependentObject(f"the {text}", bool(is_constraint)) for text, is_constraint in rows or ()]
 
-    async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
+    async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool, only_if_empty: bool) -> None:
         async def in_one_transaction(connection: SqlConnection) -> str:
             """Drop the objects. Return the error message if a dependency blocks one, otherwise an empty string."""
             reasons: dict[DatabaseObject, str] = {}
@@ -152,6 +153,8 @@ class PostgresSchemaObjects(SchemaObjectManager):
                 return True
 
             await connection.begin()
+            if only_if_empty and (tables := table_references(objects)):
+                await self._lock_empty_tables(connection, tables, f"LOCK TABLE {', '.join(tables)}")
             rest = [
                 each
                 for each in await drop_until_no_progress(objects, try_to_drop)

@@ -66,6 +66,11 @@ class RedisTableManager(ScenarioTableManager):
                     notified_s = monotonic()
                     notify(f"deleted {format_count(deleted, 'key')} so far, now with the prefix {printable(name)} …")
 
+    async def drop_if_empty(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None]
+    ) -> None:
+        """Do nothing, because a prefix without keys does not exist."""
+
     async def manual_drop_statement(self, names: Sequence[str]) -> str:
         patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)
         return f'(on each master) EVAL "{_DELETE_MATCHING_KEYS_LUA}" 0 {" ".join(patterns)}'

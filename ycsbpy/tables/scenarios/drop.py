@@ -59,6 +59,10 @@ class ScenarioTableDropper:
         doomed = self._format_names_by_object_type(
             [*await self._tables_backing_key_value_api(), *ownership.owned_tables], ownership.created_objects.objects
         )
+        if partitions := await self._table_manager.unlisted_partitions(
+            ownership.owned_tables, ownership.created_objects.objects
+        ):
+            doomed.append(format_object_names("partition", partitions))
         if self._should_call_cleanup_hook(ownership):
             doomed.append("whatever before_drop removes")
         location = f"{self._driver.name} at {self._driver.describe().get('address', 'its server')}"
@@ -78,6 +82,9 @@ class ScenarioTableDropper:
         recorded = await self._require_ownership()
         ownership, kept = await self._plan_drop(recorded)
         not_found = await self._describe_missing_objects(recorded, [*ownership.created_objects.objects, *kept])
+        partitions = await self._table_manager.unlisted_partitions(
+            ownership.owned_tables, ownership.created_objects.objects
+        )
         try:
             self._remaining_objects, kept = await self._delete_owned_objects(
                 ownership, kept, selection.say, is_requested=True
@@ -94,6 +101,9 @@ class ScenarioTableDropper:
             [name for name in (*key_table, *ownership.owned_tables) if name not in taken],
             [each for each in ownership.created_objects.objects if each not in shared and each not in taken],
         )
+        detached = await self._table_manager.fetch_unique_table_ids(partitions)  # by before_drop
+        if partitions := [name for name in partitions if name not in detached]:
+            dropped.append(format_object_names("partition", partitions))
         lines = [f"dropped {'; '.join(dropped)}" if dropped else "the scenario has no data of its own to drop"]
         renamed = self._format_names_by_object_type(
             [name for name in ownership.owned_tables if name in taken],
@@ -189,6 +199,8 @@ class ScenarioTableDropper:
         inventory, manager = self._inventory, self._table_manager
         if not is_requested:
             await self._raise_if_tables_have_rows(ownership, kept)
+            if ownership.owned_tables:
+                notify(f"replacing {inventory.format_table_names(ownership.owned_tables)}, which had no rows")
             await inventory.write_created_objects(
                 replace(
                     ownership.stored_list_of_created_objects or ownership.created_objects,
@@ -199,10 +211,13 @@ class ScenarioTableDropper:
             rights = inventory.make_ddl_permissions(DdlHookKind.BEFORE_DROP, ownership, kept, notify)
             rights.may_remove_user_objects = not self._can_block_unsafe_cleanup_sql(ownership)
             with use_schema_guard(manager.create_destructive_sql_guard(rights)):
-                drop_proven = partial(self._drop_remaining_scenario_objects, ownership, notify)
+                drop_proven = partial(
+                    self._drop_remaining_scenario_objects, ownership, notify, is_requested=is_requested
+                )
                 await drop_with_hooks(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
-            await manager.drop(ownership.owned_tables, ownership.created_objects.objects, notify, all_or_nothing=True)
+            drop = partial(manager.drop, all_or_nothing=True) if is_requested else manager.drop_if_empty
+            await drop(ownership.owned_tables, ownership.created_objects.objects, notify)
         await manager.clear_committed_batch_log(inventory.table)
         existing = {each.reference for each in await manager.find_objects_with_same_names(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
@@ -214,7 +229,9 @@ class ScenarioTableDropper:
             tables, tuple(await manager.objects_that_still_exist(ownership.created_objects.objects))
         ), kept
 
-    async def _drop_remaining_scenario_objects(self, ownership: TableOwnership, notify: Callable[[str], None]) -> None:
+    async def _drop_remaining_scenario_objects(
+        self, ownership: TableOwnership, notify: Callable[[str], None], *, is_requested: bool
+    ) -> None:
         """Drop the benchmark's tables and other objects that remain after the user's cleanup function (``before_drop``)
         has run. Tables that the function renamed or replaced are left alone."""
         manager, lasting = self._table_manager, self._table_manager.table_id_that_survives_alter
@@ -225,7 +242,10 @@ class ScenarioTableDropper:
             references = {each.reference for each in objects}
             gone = (each for each in ownership.created_objects.objects if each.reference not in references)
             self._removed_by_before_drop = [*set(ownership.owned_tables).difference(tables), *gone]
-        await manager.drop(tables, objects, notify, all_or_nothing=self._can_block_unsafe_cleanup_sql(ownership))
+        if is_requested or not self._can_block_unsafe_cleanup_sql(ownership):
+            await manager.drop(tables, objects, notify, all_or_nothing=self._can_block_unsafe_cleanup_sql(ownership))
+        else:
+            await manager.drop_if_empty(tables, objects, notify)
 
     def _can_block_unsafe_cleanup_sql(self, ownership: TableOwnership) -> bool:
         """Return whether ycsbpy can stop a scenario script's cleanup code from dropping the user's objects. It can if

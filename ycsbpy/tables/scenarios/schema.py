@@ -4,14 +4,17 @@ are created."""
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.outages import outage_timeout_s_for_load
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import DdlHookKind
-from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
+from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.scenario.builtin_identity import builtin_scenario_version
 from ycsbpy.scenario.source_literals import checksum_of_sql_in_functions, collect_literals
 from ycsbpy.tables.metadata.created_objects import SchemaCreationState
@@ -43,7 +46,9 @@ __all__ = [
 _SCHEMA_CREATION_TIMEOUT_S, _TIMEOUT_PER_TABLE_S, _POLL_INTERVAL_S = 120.0, 2.0, 0.1
 """The timing for shards that wait while the first shard creates the tables: the base timeout, the extra timeout per
 table, and the poll interval."""
-_SERVER_RESTART_TIMEOUT_S = 5.0
+_STATEMENT_GRACE_S = 10.0
+"""How long a stopped load waits for a statement of its schema, which may be creating a table."""
+_PROGRESS_MESSAGE_DELAY_S = 2.0
 _DROPDATA_ADVICE = "; if an earlier version of ycsbpy has created the object, load -p dropdata=true replaces it"
 _HINT_TO_OVERRIDE_SAFETY_CHECK = "; --ignore-manifest sends it all the same"
 
@@ -99,8 +104,8 @@ async def create_tables(
     call = _SchemaChangeSupervisor(
         inventory, DdlHookKind.SCHEMA, replace(state, created_objects=created_objects, owned_tables=()), kept, notify
     )
-    async with call.validate_and_track_ddl():
-        await schema()
+    async with call.validate_and_track_ddl() as guard:
+        await _stop_between_statements(schema(), guard)
         await call.reject_load_into_preexisting_tables()
     if call.missing_tables:
         raise RunError(
@@ -108,6 +113,18 @@ async def create_tables(
             "which the scenario's schema does not create; "
             "write each name as in the schema, also with its quotes"
         )
+
+
+async def _stop_between_statements(work: Awaitable[None], guard: DestructiveStatementGuard) -> None:
+    """Await a hook. If this is cancelled, let the hook's current statement end first, so that its outcome is known."""
+    task = asyncio.ensure_future(work)
+    try:
+        await asyncio.shield(task)
+    except asyncio.CancelledError:
+        guard.is_stopping = True
+        with suppress(YcsbpyError, TimeoutError):
+            await asyncio.wait_for(task, _STATEMENT_GRACE_S)
+        raise
 
 
 async def wait_for_tables(inventory: ScenarioDbObjectInventory, notify: Notify) -> None:
@@ -263,9 +280,10 @@ class _SchemaChangeSupervisor:
             with use_schema_guard(self._guard):
                 yield self._guard
         except BaseException as error:
-            await self._save_created_objects_on_failure(error)
+            with suppress(ClusterError):  # the function's own error is more useful
+                await self._save_created_objects(error)
             raise
-        await asyncio.shield(self._record_created_objects(has_failed=False))
+        await self._save_created_objects(None)
 
     async def reject_load_into_preexisting_tables(self) -> None:
         """Raise ``UsageError`` if the load would write to a user's table because of a name collision.
@@ -312,22 +330,39 @@ class _SchemaChangeSupervisor:
         self._planned_objects |= dict.fromkeys(objects, ReasonNotToDrop.INTERRUPTED)
         await self._inventory.kept_object_store.write(self._planned_objects | self._kept_objects)
 
-    async def _save_created_objects_on_failure(self, error: BaseException) -> None:
-        """Record the objects that a hook created before it failed, so that they can be dropped.
+    async def _save_created_objects(self, hook_error: BaseException | None) -> None:
+        """Record what a hook has created, even if the job is stopped meanwhile. Otherwise nobody could drop it."""
+        self._guard.is_stopping |= isinstance(hook_error, asyncio.CancelledError)
+        task, cancellation = asyncio.create_task(self._record_after_outage(has_failed=hook_error is not None)), None
+        title = "recording which tables are the scenario's,"
+        with report_elapsed_time(self._permissions.show_message, title, _PROGRESS_MESSAGE_DELAY_S):
+            while not task.done():
+                try:
+                    await asyncio.wait([task])
+                except asyncio.CancelledError as error:
+                    cancellation, self._guard.is_stopping = error, True
+        task.result()
+        if cancellation is not None:
+            raise cancellation
 
-        If the ``schema`` hook failed with a ``ClusterError``, the server may be restarting, so the recording is retried
-        for a few seconds.
-        """
-        deadline_s = time.monotonic()
-        if isinstance(error, ClusterError) and self._permissions.hook_running_the_ddl is DdlHookKind.SCHEMA:
-            deadline_s += _SERVER_RESTART_TIMEOUT_S
-        while True:
-            with suppress(ClusterError):  # the function's own error is more useful
-                await asyncio.shield(self._record_created_objects(has_failed=True))
-                return
-            if time.monotonic() >= deadline_s:
-                return
+    async def _record_after_outage(self, *, has_failed: bool) -> None:
+        """Record the created objects. After the schema, wait for a server that is down, unless the job is stopped."""
+        deadline_s = time.monotonic() + (outage_timeout_s_for_load(self._inventory.workload.config) or math.inf)
+        try:
+            await self._record_created_objects(has_failed=has_failed)
+        except ClusterError:
+            is_schema = self._permissions.hook_running_the_ddl is DdlHookKind.SCHEMA
+            if is_schema and await self._database_responds_before(deadline_s):
+                await self._record_created_objects(has_failed=True)  # the server may have lost a part of the schema
+            raise
+
+    async def _database_responds_before(self, deadline_s: float) -> bool:
+        while not self._guard.is_stopping and time.monotonic() < deadline_s:
             await asyncio.sleep(_POLL_INTERVAL_S)
+            with suppress(ClusterError):
+                await self._inventory.read_table_metadata()
+                return True
+        return False
 
     async def _record_created_objects(self, *, has_failed: bool) -> None:
         inventory, hook = self._inventory, self._permissions.hook_running_the_ddl

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 
     from ycsbpy.databases.sql.catalog import SqlTableAdmin
-    from ycsbpy.databases.sql.dialect import Dialect
+    from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.schema.actions import SqlEffectOnObject
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
@@ -33,6 +33,7 @@ __all__ = [
     "group_by_drop_statement",
     "object_key",
     "split_table_name",
+    "table_references",
 ]
 
 OBJECT_KINDS_KEPT_IF_IN_USE = ("extension", "schema", "placement policy")
@@ -164,12 +165,27 @@ class SchemaObjectManager(ABC):
         """Return the other objects that block dropping ``objects``, as far as the user's privileges reveal them."""
 
     @abstractmethod
-    async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
+    async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool, only_if_empty: bool) -> None:
         """Drop the objects in dependency order, without CASCADE. Raises ``ClusterError`` on failure.
 
         An extension, schema or placement policy that is still in use is skipped. With ``all_or_nothing``, the drop is
-        atomic if the server supports that.
+        atomic if the server supports that. With ``only_if_empty``, a table with rows raises ``UsageError``.
         """
+
+    async def _lock_empty_tables(self, connection: SqlConnection, tables: Sequence[str], lock_sql: str) -> None:
+        """Lock tables for a drop, and raise ``UsageError`` if one has rows. The caller must release the locks."""
+        try:
+            await connection.execute_unprepared(lock_sql)
+        except Exception as error:
+            if self.dialect.classify_error(error) is None:
+                raise
+            # The server or the account cannot lock tables, so the check only narrows the gap.
+            await connection.end_transaction("ROLLBACK")
+            await connection.begin()
+        for table in tables:
+            if await connection.fetch_rows(f"SELECT 1 FROM {table} LIMIT 1", []):  # noqa: S608  quoted
+                await connection.end_transaction("ROLLBACK")
+                raise UsageError(f"the table {printable(table)} has just got rows; -p dropdata=true deletes them")
 
     async def fetch_text_rows(self, sql: str, *values: object) -> list[list[str]]:
         """Run a query, and return its rows as strings. A missing table gives no rows."""
@@ -198,6 +214,10 @@ def _rows_as_strings(rows: Iterable[Sequence[Any]]) -> list[list[str]]:
 def object_key(found: DatabaseObject) -> tuple[str, str]:
     """Return an object's unique key: its kind and qualified name."""
     return found.kind, found.reference
+
+
+def table_references(objects: Iterable[DatabaseObject]) -> list[str]:
+    return [each.reference for each in objects if each.kind == "table"]
 
 
 def split_table_name(name: str) -> list[str]:

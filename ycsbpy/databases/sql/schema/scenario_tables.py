@@ -12,7 +12,12 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.key_value_table import KeyValueTable
 from ycsbpy.databases.sql.schema.actions import SqlEffectKind, SqlEffectOnObject, normalize_object_type
 from ycsbpy.databases.sql.schema.batch_log import SqlLoadProgressLog
-from ycsbpy.databases.sql.schema.objects import OBJECT_KINDS_KEPT_IF_IN_USE, build_drop_sql, group_by_drop_statement
+from ycsbpy.databases.sql.schema.objects import (
+    OBJECT_KINDS_KEPT_IF_IN_USE,
+    build_drop_sql,
+    group_by_drop_statement,
+    table_references,
+)
 from ycsbpy.databases.sql.schema.script_guard import DestructiveSqlGuard
 from ycsbpy.databases.sql.schema.source_analysis import find_objects_named_in_ddl
 from ycsbpy.drivers.scenario_tables import ScenarioTableManager
@@ -147,6 +152,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
         notify: Callable[[str], None],
         *,
         all_or_nothing: bool,
+        only_if_empty: bool = False,
     ) -> None:
         if not (to_drop := [*objects, *(await self._objects.fetch_tables(names)).values()]):
             return
@@ -157,7 +163,16 @@ class SqlScenarioTableManager(ScenarioTableManager):
                 f"nothing is dropped, because others need what this scenario has created: {texts}; drop or detach "
                 "that first, by hand or in a function with before_drop"
             )
-        await self._objects.drop(to_drop, all_or_nothing=all_or_nothing)
+        await self._objects.drop(to_drop, all_or_nothing=all_or_nothing, only_if_empty=only_if_empty)
+
+    async def drop_if_empty(
+        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None]
+    ) -> None:
+        await self.drop(names, objects, notify, all_or_nothing=True, only_if_empty=True)
+
+    async def unlisted_partitions(self, names: Sequence[str], objects: Sequence[DatabaseObject]) -> list[str]:
+        tables = table_references([*objects, *(await self._objects.fetch_tables(names)).values()])
+        return sorted(set(await self._catalog.child_tables(tables)).difference(tables))
 
     async def manual_drop_statement(self, names: Sequence[str]) -> str:
         return "; ".join(

@@ -132,8 +132,30 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
             if reason := reason or await self._find_write_to_user_table(self._written_tables(statement)):
                 raise _rejection_error(statement, reason + self.permissions.hint_for_rejected_sql, is_script=is_script)
+        if hook is DdlHookKind.BEFORE_RUN:
+            await self._warn_about_removed_user_tables(object_refs, found)
         await self._persist_names_before_create(object_refs)
         return [each for each in statements if may_remove_any or not self._skip_if_it_alters_replication(each)]
+
+    async def _warn_about_removed_user_tables(
+        self, object_refs: Sequence[ObjectReference], found: Sequence[DatabaseObject]
+    ) -> None:
+        """Name the tables that ``before_run`` drops or empties, and that the scenario has not created."""
+        for reference in object_refs:
+            action = reference.action
+            if action.object_type != "table" or action.action_kind not in _DROP_REPLACE_TRUNCATE_ACTIONS:
+                continue
+            for table in self._ownership_tracker.matching_objects(reference, found):
+                removal = f"{action.action_kind.value} {table}"
+                texts = [] if self._ownership_tracker.is_modifiable_by_scenario(table) else [removal]
+                if action.cascades and action.action_kind is SqlEffectKind.DELETES_ALL_ROWS:
+                    scope = [table, *await self._ownership_tracker.fetch_objects_with_ownership()]
+                    keys = (each.description for each in await self._objects.dependents(scope) if each.is_foreign_key)
+                    texts += [f"{removal}, and CASCADE may follow {key}" for key in keys]
+                for text in texts:
+                    self.permissions.show_message(
+                        f"warning: before_run {printable(text, 400)}, which the scenario has not created"
+                    )
 
     async def find_write_to_preexisting_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         if self._single_statement_parser is None:
@@ -477,6 +499,8 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
         The server may complete the statement even if ycsbpy is killed. When the load is resumed, the hash shows that an
         "already exists" error from this statement is harmless.
         """
+        if self.is_stopping:
+            raise asyncio.CancelledError
         self._has_run_code |= statement.runs_procedural_code
         if self.permissions.save_ddl_progress_for_resume is None or statement.first_keyword not in ("create", "alter"):
             return
