@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import sys
+from functools import cache
 from inspect import CO_ASYNC_GENERATOR, CO_COROUTINE
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 
 if TYPE_CHECKING:
     from types import FrameType
@@ -27,7 +30,14 @@ def record_call_site(call_sites: set[str]) -> None:
     while frame is not None and _package_of(frame) == "ycsbpy":
         frame = frame.f_back
     if frame is not None and _is_in_coroutine(frame):  # other frames belong to the event loop's caller
-        call_sites.add(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}")
+        call_sites.add(f"{_short_name(frame.f_code.co_filename)}:{frame.f_lineno}")
+
+
+@cache
+def _short_name(file: str) -> str:
+    """Return a file's name. A user's file gets ``./`` if the diagnosis would mistake it for a built-in scenario."""
+    path = Path(file)
+    return path.name if builtin_scenario_paths().get(path.stem, path).resolve() == path.resolve() else f"./{path.name}"
 
 
 def _is_in_coroutine(frame: FrameType | None) -> bool:
