@@ -17,7 +17,7 @@ from ycsbpy.jobs.table_queries import fetch_record_ranges_to_verify, fetch_table
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths
 from ycsbpy.tables.actions.record_range import RecordsToVerify
-from ycsbpy.tables.checks.before_run import check_load_complete
+from ycsbpy.tables.checks.before_run import check_load_complete, check_workload_data
 from ycsbpy.wording import format_count
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.registry import BANK_TRANSFER_WORKLOAD_NAME, CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
@@ -198,7 +198,7 @@ def verify_workload_invariants(
                 raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
             if workload.describes_table:
                 await check_load_complete(opened, config)
-            return await workload.check_table(opened, notify)
+            return await check_workload_data(opened, config, workload, notify)
 
     with force_leader_reads():
         return run_blocking(check())

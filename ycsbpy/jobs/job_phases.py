@@ -6,15 +6,16 @@ import asyncio
 import time
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.origins import Origin
 from ycsbpy.drivers.connection_log import current_connection_log
-from ycsbpy.errors import ClusterError
+from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.fresh_values import noop_update_warning, set_seed_for_field_values
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.ordered_load import enforce_load_step_order
+from ycsbpy.jobs.ordered_load import confirm_load_step, enforce_load_step_order, stop_after_lost_writes
 from ycsbpy.jobs.plans import phase_plans, with_load_steps
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.strict_checks import save_write_log
@@ -28,7 +29,8 @@ from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.progress.repair import can_detect_lost_records, plan_repair
-from ycsbpy.tables.scenarios.resume_point import NonIdempotentWriteGuard, why_load_progress_is_unreliable
+from ycsbpy.tables.scenarios.recovery import ScenarioCheckpointer
+from ycsbpy.tables.scenarios.resume_point import NonIdempotentWriteGuard
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -75,7 +77,7 @@ async def run_phases(
                 else None
             )
             await stop.unless_requested(
-                make_data_lifecycle(workload).begin_run(job, driver, table, running.notify, broadcast)
+                make_data_lifecycle(workload).begin_run(job, driver, table, partial(_show_message, running), broadcast)
             )
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
@@ -115,6 +117,14 @@ async def run_phases(
         running.problems += map(file_write_problem, save_write_log(workload, job.outputs.write_log, began_ns))
 
 
+def _show_message(running: RunningJob, line: str) -> None:
+    """Show a message of a hook. If it is a warning, also keep it for the report."""
+    if line.startswith("warning: "):
+        running.warn_once(line.removeprefix("warning: "))
+    else:
+        running.notify(line)
+
+
 async def _store_final_checkpoint(
     running: RunningJob, summary: Summary, idempotency_guard: NonIdempotentWriteGuard
 ) -> None:
@@ -124,8 +134,15 @@ async def _store_final_checkpoint(
     connection broke, because the server may have crashed and lost records.
     """
     if (checkpointer := running.checkpointer) is not None:
+        if isinstance(checkpointer, ScenarioCheckpointer):
+            await confirm_load_step(running, is_written=summary.accounting.ok == summary.accounting.planned)
         await checkpointer.store_final_checkpoint(summary)
-        idempotency_guard.raise_if_violated(summary)
+        try:
+            idempotency_guard.raise_if_violated(summary)
+        except UsageError as error:
+            if not running.is_worker:
+                raise
+            running.problems.append(make_problem(ProblemKind.LOAD_UNFINISHED, str(error), RunError.exit_code))
         if summary.accounting.ok == summary.accounting.planned:
             await running.stop.unless_requested(checkpointer.ensure_checkpoint_stored(running.notify, running.warn))
     elif has_problem(summary.problems, ProblemKind.CONNECTIONS_LOST):
@@ -186,11 +203,8 @@ async def _start_checkpointing(
         return None
     checkpointer = running.checkpointer = make_data_lifecycle(workload).make_checkpointer(job, table)
     current_connection_log().listeners.append(checkpointer.failover_watch.record_possible_failover)
-    if make_data_lifecycle(workload).are_record_keys_unknown and not table.is_evictable:
-        checkpointer.has_batch_log = (
-            await table.read_log_of_loaded_batches() is not None and not await why_load_progress_is_unreliable(table)
-        )
-        checkpointer.is_unverifiable = not checkpointer.has_batch_log
+    if isinstance(checkpointer, ScenarioCheckpointer):
+        await checkpointer.prepare(running.notify, partial(stop_after_lost_writes, running))
     if can_detect_lost_records(job.config, workload) or checkpointer.has_batch_log or checkpointer.is_unverifiable:
         table.failover_watch = checkpointer.failover_watch
     if table.uses_metadata:

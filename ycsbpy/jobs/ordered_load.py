@@ -16,6 +16,7 @@ from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.progress.outage import retry_after_outage
+from ycsbpy.tables.scenarios.recovery import ScenarioCheckpointer
 from ycsbpy.tables.scenarios.step_checkpoints import MultiStepLoadCheckpointer
 from ycsbpy.wording import format_count
 
@@ -31,9 +32,8 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["enforce_load_step_order", "finish_load"]
+__all__ = ["check_end_of_load", "confirm_load_step", "enforce_load_step_order", "finish_load", "stop_after_lost_writes"]
 
-_HOW_TO_RESUME_LOAD_HINT = "load --resume calls it again"
 _CONNECTION_LOSS_MESSAGE = "connections broke at the end of the load"
 
 
@@ -68,16 +68,46 @@ async def _start_load_steps_in_order(running: RunningJob, load: ScenarioDataLoad
             is_complete = await order.start_step_and_wait_until_done(kind)
             if kind == load.operation_type_ids[-1]:
                 return
-            is_in_doubt = running.checkpointer is not None and running.checkpointer.is_data_loss_suspected
-            if (
-                not await running.wait_and_check_all_workers_ok(is_complete and not is_in_doubt)
-                and not running.stop.reason
-            ):
+            if not await confirm_load_step(running, is_written=is_complete) and not running.stop.reason:
                 running.stop.request(INCOMPLETE_STEP)
             if running.stop.reason:
                 return
     finally:
         order.release_waiting_clients()
+
+
+async def confirm_load_step(running: RunningJob, *, is_written: bool) -> bool:
+    """Wait until all workers have ended a step, and return whether the database has all its records."""
+    checkpointer, agree = running.checkpointer, running.wait_and_check_all_workers_ok
+    if running.stop.reason or not (await agree(is_written) and is_written):
+        return False
+    if not isinstance(checkpointer, ScenarioCheckpointer):
+        return True
+    is_calm = not checkpointer.was_step_disrupted
+    if not await agree(is_calm) and is_calm and not running.stop.reason:  # a waiting worker may have noticed nothing
+        checkpointer.failover_watch.record_possible_failover()
+    return await agree(bool(await running.stop.unless_requested(checkpointer.confirm_step())))
+
+
+def stop_after_lost_writes(running: RunningJob, reason: str) -> None:
+    running.report_problem(make_problem(ProblemKind.RECORDS_LOST, reason, RunError.exit_code))
+    if not running.stop.reason:
+        running.stop.request(INCOMPLETE_STEP)
+
+
+async def check_end_of_load(running: RunningJob, table: BenchmarkTable) -> None:
+    """Report a scenario's load that ``--resume`` cannot complete, or whose last writes were lost after its checks."""
+    if not isinstance(checkpointer := running.checkpointer, ScenarioCheckpointer) or not table.uses_metadata:
+        return
+    has_failed = any(problem.exit_code for problem in (*running.problems, *running.phase_summaries[-1].problems))
+    if not has_failed and not running.stop.reason:
+        if await running.stop.unless_requested(checkpointer.has_lost_last_writes()):
+            running.problems.append(
+                _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; {checkpointer.advice()}")
+            )
+        table.failover_watch = None
+    if advice := checkpointer.restart_advice:
+        running.problems.append(make_problem(ProblemKind.LOAD_UNFINISHED, f"it cannot be continued safely; {advice}"))
 
 
 async def finish_load(running: RunningJob, driver: DriverBase, table: BenchmarkTable | None, summary: Summary) -> None:
@@ -119,18 +149,17 @@ async def _run_after_load_hooks(
     checkpointer, lifecycle = running.checkpointer, make_data_lifecycle(running.job.workload)
     has_log = checkpointer is not None and checkpointer.has_batch_log
 
+    def advice(what_resume_does: str = "calls it again") -> str:
+        return "load the table again" if checkpointer is None else checkpointer.advice(what_resume_does)
+
     def failure(error: YcsbpyError) -> Problem:
-        return make_problem(ProblemKind.LOAD_INCOMPLETE, f"{error}; {_HOW_TO_RESUME_LOAD_HINT}", error.exit_code)
+        return make_problem(ProblemKind.LOAD_INCOMPLETE, f"{error}; {advice()}", error.exit_code)
 
     async def attempt() -> Problem | None:
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
         servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.server_loss_count
-        if isinstance(checkpointer, MultiStepLoadCheckpointer) and (
-            gone := await checkpointer.rewind_checkpoint_to_lost_batch()
-        ):
-            text = (
-                f"{format_count(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
-            )
+        if isinstance(checkpointer, MultiStepLoadCheckpointer) and (gone := await checkpointer.rewind_to_lost_batch()):
+            text = f"{format_count(gone, 'acknowledged record')} of the load cannot be found; {advice('continues it')}"
             return _incomplete_load_problem(running, text)
         try:
             await lifecycle.finish_load(driver, table, running.notify)
@@ -143,7 +172,7 @@ async def _run_after_load_hooks(
         if has_log and lifecycle.is_post_load_ddl_retryable() and retry_delays_for_load(running.job.config):
             raise ClusterError(_CONNECTION_LOSS_MESSAGE)  # a failover may have lost batches or indexes
         await checkpointer.rewind_to(checkpointer.load_range.end - 1)
-        return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; load --resume continues it")
+        return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; {advice('continues it')}")
 
     try:
         if has_log and table is not None:
@@ -153,11 +182,7 @@ async def _run_after_load_hooks(
         problem = await running.stop.unless_requested(finishing)
     except (ClusterError, RunError, UsageError) as error:
         return failure(error)
-    return (
-        _incomplete_load_problem(running, f"after_load was stopped; {_HOW_TO_RESUME_LOAD_HINT}")
-        if running.stop.reason
-        else problem
-    )
+    return _incomplete_load_problem(running, f"after_load was stopped; {advice()}") if running.stop.reason else problem
 
 
 def _incomplete_load_problem(running: RunningJob, text: str) -> Problem:

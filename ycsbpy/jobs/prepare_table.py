@@ -9,7 +9,7 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.jobs.ordered_load import finish_load
+from ycsbpy.jobs.ordered_load import check_end_of_load, finish_load
 from ycsbpy.jobs.server_checks import make_heartbeat_info
 from ycsbpy.jobs.workload_checks import run_workload_checks
 from ycsbpy.tables.actions.analyze import update_table_statistics
@@ -99,3 +99,4 @@ async def _check_data_after_last_phase(
     await finish_load(running, resources.driver, table, summary)
     if job.command == "load" and table is not None:
         await stop.unless_requested(update_table_statistics(table, job.config, running.notify, running.warn))
+        await check_end_of_load(running, table)

@@ -12,7 +12,7 @@ from contextvars import copy_context
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
+from ycsbpy.drivers.connection_log import ConnectionLog, current_connection_log, use_connection_log
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import NullObserver
@@ -73,8 +73,11 @@ class LivenessProber(NullObserver):
             silent.extend(await self._watcher.unresponsive_servers())
             return servers > 0 and not silent
 
-        with use_connection_log(ConnectionLog()):  # keep the probes out of the phase's connection log
+        log = ConnectionLog()  # keep the probes out of the phase's connection log
+        log.listeners = current_connection_log().listeners  # but a load must hear if a borrowed connection has broken
+        with use_connection_log(log):
             requests = [asyncio.create_task(all_answer())]
+        with use_connection_log(ConnectionLog()):
             if self._new_driver is not None and servers <= 1:
                 requests.append(asyncio.create_task(_can_connect(self._new_driver)))
         try:

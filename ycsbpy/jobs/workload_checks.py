@@ -17,6 +17,7 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
+from ycsbpy.tables.checks.before_run import check_workload_data
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
@@ -62,7 +63,9 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
         return
     try:
         with force_leader_reads():
-            proof = await running.stop.unless_requested(job.workload.check_table(driver, running.notify))
+            proof = await running.stop.unless_requested(
+                check_workload_data(driver, job.config, job.workload, running.notify)
+            )
         if proof is None:
             raise Interrupted("the checks were interrupted")
     except DataIntegrityError as error:

@@ -29,6 +29,10 @@ class RetrySafeTableHandle(TableHandle):
 
     is_idempotent: Callable[[object], bool]
     """A predicate for whether a statement or command is safe to send twice."""
+    allows_call: Callable[[object, bool], bool] = lambda _call, is_idempotent: is_idempotent
+    """Decides whether a statement, a command or the write of a key is sent, given whether it is idempotent."""
+    make_db: Callable[[RetrySafeTableHandle, Any], Db] = Db
+    """Creates the ``db`` of an operation. Only an ``IdempotentWritesOnlyDb`` checks its calls."""
 
     @classmethod
     def from_table(cls, table: TableHandle, is_idempotent: Callable[[object], bool]) -> RetrySafeTableHandle:
@@ -74,23 +78,23 @@ class IdempotentWritesOnlyDb(Db):
         return pairs
 
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
-        self._reject_read_modify_write(self._values_read.get(key), value)
+        self._reject_read_modify_write(key, self._values_read.get(key), value)
         return super().put(key, value, ttl=ttl)
 
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
         for key, value in pairs.items():
-            self._reject_read_modify_write(self._values_read.get(key), value)
+            self._reject_read_modify_write(key, self._values_read.get(key), value)
         return super().put_many(pairs, ttl=ttl)
 
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Coroutine[Any, Any, bool]:
-        self._reject_read_modify_write(expected, value)
+        self._reject_read_modify_write(key, expected, value)
         return super().compare_and_swap(key, expected, value, ttl=ttl)
 
     def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
         if hasattr(self._session, "sql"):
-            self._check_idempotent(text, "statement")
+            self._check_idempotent(text, "statement", values)
         return super().sql(text, *values)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
@@ -100,12 +104,12 @@ class IdempotentWritesOnlyDb(Db):
         self._check_idempotent(words, "command")
         return self._measure_db_request(self._session.command(words))  # MongoDB's session records the caller's line
 
-    def _check_idempotent(self, call: object, noun: str) -> None:
-        if not self._table.is_idempotent(call):
+    def _check_idempotent(self, call: object, noun: str, values: object = ()) -> None:
+        if not self._table.allows_call((call, values), self._table.is_idempotent(call)):
             self._reject_non_idempotent_call(NOT_IDEMPOTENT_ERROR_NAME, f"this {noun} may not be safe to send twice")
 
-    def _reject_read_modify_write(self, value_read: bytes | None, value: bytes) -> None:
-        if value_read is not None and value_read != value:
+    def _reject_read_modify_write(self, key: bytes, value_read: bytes | None, value: bytes) -> None:
+        if not self._table.allows_call((key, value), value_read in (None, value)):
             self._reject_non_idempotent_call(
                 READ_MODIFY_WRITE_ERROR_NAME,
                 "this call changes a value that it has read, which is not safe to do twice",

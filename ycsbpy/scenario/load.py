@@ -8,21 +8,25 @@ import math
 from bisect import bisect_right
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME
+from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.load_steps import DataLoadStepPlan, batch_count_to_record_count
+from ycsbpy.measure.load_steps import DataLoadStepPlan, batch_count_to_record_count, record_count_to_batch_count
+from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_loader import BatchLoader
 from ycsbpy.scenario.batch_order import RoundRobinOverKeyRanges
 from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle
+from ycsbpy.scenario.repetition import StepRepeater
 from ycsbpy.scenario.step_executor import ScriptedOperationExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.step_order import LoadStepBarrier
 from ycsbpy.scenario.workload import ScenarioWorkload
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
@@ -30,14 +34,14 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.scenario_tables import CommittedBatchLog, ScenarioTableManager
     from ycsbpy.ops import Result
-    from ycsbpy.scenario.db import TableHandle
-    from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
+    from ycsbpy.scenario.definition import RegisteredFunction, Scenario
     from ycsbpy.scenario.load_config import DataLoadingConfig
 
 __all__ = ["ScenarioDataLoader"]
 
 _COMPACT_PROGRESS_EVERY_N_BATCHES = 1000
 _PROGRESS_LOG_COMPACTION_TIMEOUT_S = 30.0
+_POLL_INTERVAL_S, _FIRST_PROGRESS_DELAY_S = 0.05, 5.0
 
 
 @dataclass(slots=True)
@@ -58,38 +62,10 @@ class _LoadStepTask:
     """The order in which batches are sent; ``None`` for key order."""
 
 
-class _RecordLoader(ScriptedOperationExecutor):
-    """Loads records one at a time, without batching.
-
-    A write that timed out may still have been applied. So when such a record is retried, the user's code may make only
-    idempotent calls: a plain put is allowed, but an increment fails.
-    """
-
-    def __init__(self, step: RegisteredFunction, function: AsyncUserFunction, table: TableHandle, seed: int) -> None:
-        super().__init__(step, function, table, seed, Phase.LOAD)
-        self._idempotent = ScriptedOperationExecutor(
-            step, function, RetrySafeTableHandle.from_table(table, lambda _: False), seed, Phase.LOAD
-        )
-        self.unknown_results: dict[int, Result] = {}
-        """The records whose write had an unknown outcome: maps each record number to the first such result."""
-        self.non_idempotent_records: set[int] = set()
-
-    def load(self, operation: Operation) -> Awaitable[Result]:
-        return self._retry(operation) if operation.number in self.unknown_results else self.execute(operation)
-
-    async def _retry(self, operation: Operation) -> Result:
-        result: Result = await self._idempotent.execute(operation)
-        if result.error in (NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME):
-            self.non_idempotent_records.add(operation.number)
-            return self.unknown_results[operation.number]
-        return result
-
-
 class ScenarioDataLoader(ScenarioWorkload):
     """The workload that writes the initial data, by calling the ``@scenario.load`` functions in the user's script."""
 
     _committed_batch_log: CommittedBatchLog | None = None
-    _is_statement_idempotent: Callable[[object], bool] | None = None
     _can_roll_back = True
     """False if a failed transaction may leave rows behind, as it does in MyISAM."""
     _started_batches = 0
@@ -105,7 +81,14 @@ class ScenarioDataLoader(ScenarioWorkload):
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED
         self._in_flight: dict[tuple[int, int], int] = {}
         """The phase-wide number of each running operation, keyed by its kind and first record."""
-        self._record_loaders: dict[int, _RecordLoader] = {}
+        self._repeaters: dict[int, StepRepeater] = {}
+        self._is_statement_idempotent: Callable[[object], bool] = lambda _: False
+        self.begun_until = self.records_to_load.stop
+        """Earlier commands have begun no step that starts at or after this record."""
+        self.on_unrepeatable: Callable[[], None] = lambda: None
+        """Called when a step without a batch log makes a call that is not idempotent."""
+        self.check_prerequisites: Callable[[], Awaitable[None] | None] = lambda: None
+        """Returns a check that must pass before an SQL batch begins or commits, if one is due."""
         self._next_operation = shard.index
         self._first_failed = math.inf
         self.order: LoadStepBarrier | None = None
@@ -137,6 +120,14 @@ class ScenarioDataLoader(ScenarioWorkload):
         """The operation type id (``Operation.kind``) of each ``@scenario.load`` function that has records to write, in
         execution order."""
         return list(self._by_kind)
+
+    @property
+    def step_ranges(self) -> list[range]:
+        """For each step that has records to write, the numbers of its records up to the last of those."""
+        return [
+            range(task.record_number_offset, task.record_number_offset + task.records_to_load.stop)
+            for task in self._tasks
+        ]
 
     @property
     def has_loaded_all_records(self) -> bool:
@@ -176,15 +167,56 @@ class ScenarioDataLoader(ScenarioWorkload):
 
         If it is unknown whether the write took effect:
 
-        - A batch can be retried only if the load logs its commits in the database, so that the retry can skip committed
-          records.
-        - A single record can be retried only if its writes are idempotent.
+        - An SQL batch can be retried only if the load logs its commits, so that the retry can skip committed records.
+        - Any other operation can be retried only if its writes are idempotent.
         """
-        if (loader := self._record_loaders.get(operation.kind)) is None:
+        if (loader := self._repeaters.get(operation.kind)) is None:
             return self._can_roll_back and (self._committed_batch_log is not None or result.outcome is Outcome.FAILED)
         if result.outcome is Outcome.UNKNOWN:
             loader.unknown_results.setdefault(operation.number, result)
         return operation.number not in loader.non_idempotent_records
+
+    async def repeat_records(self, start: int, notify: Callable[[str], None]) -> bool:
+        """Write this process's records from ``start`` on again, while the clients go on with new ones.
+
+        Return False if that is not safe, or fails for good. Raises ``ClusterError`` after a transient error.
+        """
+        if start < self.records_to_load.start or len(self._repeaters) < len(self._tasks):
+            return False
+        first, shard = record_count_to_batch_count(self.sizes, start - self.records_to_load.start), self._shard
+        begun = [task for task in self._tasks if self._repeaters[task.operation_kind].first_operation is not None]
+        for task in begun:
+            end = min(task.operation_numbers.stop, self._next_operation)
+            while min(self._in_flight.values(), default=end) < end:  # noqa: ASYNC110  rare; an event would slow each record
+                await asyncio.sleep(_POLL_INTERVAL_S)
+            numbers = range(max(first, task.operation_numbers.start), int(min(end, self._first_failed)))
+            if numbers := numbers[(shard.index - numbers.start) % shard.count :: shard.count]:
+                is_needed_by_other_workers = shard.count > 1 and task is not begun[-1]
+                if is_needed_by_other_workers or not await self._repeat_operations(task, numbers, notify):
+                    return False
+        return True
+
+    async def _repeat_operations(self, task: _LoadStepTask, numbers: range, notify: Callable[[str], None]) -> bool:
+        repeater, waiting = self._repeaters[task.operation_kind], iter(numbers)
+        clients, target = self.config.integer("threadcount"), self.config.number("target")
+        last = await repeater.repeat_first_operation()
+
+        async def client() -> None:
+            nonlocal last
+            while not last.outcome and (number := next(waiting, None)) is not None:
+                record = task.records_to_load[(number - task.operation_numbers.start) * task.batch_size]
+                if (result := await repeater.repeat(Operation(record, task.operation_kind, b""))).outcome:
+                    last = result
+                await asyncio.sleep(clients * task.batch_size / target if target else 0)
+
+        if not last.outcome:
+            title = f"repeating {format_count(len(numbers) * task.batch_size, 'record')} in case of a failover"
+            notify(f"{title} …")
+            with report_elapsed_time(notify, f"{title},", _FIRST_PROGRESS_DELAY_S):
+                await asyncio.gather(*(client() for _ in range(max(1, clients // self._shard.count))))
+        if last.error in TRANSIENT_ERRORS:
+            raise ClusterError(last.detail or last.error)
+        return not last.outcome
 
     async def _compact_progress_log_if_due(self) -> None:
         self._started_batches += 1
@@ -258,10 +290,9 @@ class ScenarioDataLoader(ScenarioWorkload):
         scenario_tables = capabilities_of(driver).create_table_manager
         if self.scenario.loads_in_blocks and scenario_tables is not None:
             await self._read_progress_and_order_batches(scenario_tables(driver))
-        if self.config.origin("insertcount") is Origin.RESUME_WITH_REPEATED_INSERTS:
-            self._is_statement_idempotent = (
-                await scenario_tables(driver).make_is_idempotent_predicate() if scenario_tables else lambda _: False
-            )
+        if scenario_tables is not None:
+            with suppress(ClusterError):  # then no statement is repeated
+                self._is_statement_idempotent = await scenario_tables(driver).make_is_idempotent_predicate()
         return await super()._ycsbpy_try_open_client_sessions(driver, phase, clients)
 
     async def _read_progress_and_order_batches(self, scenario_tables: ScenarioTableManager) -> None:
@@ -275,6 +306,7 @@ class ScenarioDataLoader(ScenarioWorkload):
             and scenario_tables.keeps_rows_in_key_order
             and self._committed_batch_log is not None
             and self._can_roll_back
+            and not self.config.loads_usable_prefix
         ):
             # Each shard of such a load checks and resumes its own batches.
             keeps_shards = not self.config.loads_data_in_stages
@@ -286,13 +318,13 @@ class ScenarioDataLoader(ScenarioWorkload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         """Return the async functions that write the records, keyed by operation type."""
         table = make_table_handle(self.scenario, self.config, driver)
-        if self._is_statement_idempotent is not None:
-            table = RetrySafeTableHandle.from_table(table, self._is_statement_idempotent)
+        repeats_records = self.config.origin("insertcount") is Origin.RESUME_WITH_REPEATED_INSERTS
         calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
             counted = replace(table, backend=table.backend.counted_as(task.operation_kind))
             function = bind_parameters(task.step, self.scenario, self.config)
             seed = self.scenario._step_seed(task.step, self.seed)  # noqa: SLF001  hidden from users
+            make_executor = partial(ScriptedOperationExecutor, task.step, function, seed=seed, phase=Phase.LOAD)
             if self.scenario.loads_in_blocks:
                 loader = BatchLoader(
                     task.records_to_load,
@@ -301,9 +333,18 @@ class ScenarioDataLoader(ScenarioWorkload):
                     task.record_number_offset,
                     self._committed_batch_log,
                     self._compact_progress_log_if_due,
+                    self.check_prerequisites,
                 )
-                calls[task.operation_kind] = loader.make_batch_insert_executor(task.step, function, counted).execute
-            else:
-                self._record_loaders[task.operation_kind] = _RecordLoader(task.step, function, counted, seed)
-                calls[task.operation_kind] = self._record_loaders[task.operation_kind].load
+                make_executor = partial(loader.make_batch_insert_executor, task.step, function)
+                if table.has_session_per_client and table.backend.supports_multi_row_inserts:
+                    calls[task.operation_kind] = make_executor(counted).execute
+                    continue
+            repeater = self._repeaters[task.operation_kind] = StepRepeater(
+                make_executor,
+                RetrySafeTableHandle.from_table(counted, self._is_statement_idempotent),
+                task.batch_size,
+                self.on_unrepeatable,
+                may_have_run=repeats_records and task.record_number_offset < self.begun_until,
+            )
+            calls[task.operation_kind] = repeater.load
         return calls

@@ -69,6 +69,18 @@ class DataLoadingConfig(ConfigWithWorkload):
         """Whether the load has stages that must run in sequence: several steps, or an ``after_load`` hook."""
         return len(self.scenario.load_steps) > 1 or self.has_after_load_hooks
 
+    @property
+    def can_run_on_first_records(self) -> bool:
+        """Whether a run with a lower ``recordcount`` needs only the load's first records, and no ``after_load``."""
+        scenario = self.scenario
+        is_hook_optional = not self.has_after_load_hooks or bool(scenario._traits.overrides_when_loading_subset)  # noqa: SLF001  ours
+        return is_hook_optional and [step.count for step in scenario.load_steps] == [None]
+
+    @property
+    def loads_usable_prefix(self) -> bool:
+        """Whether the load has a time limit, and a run can use the records that are loaded by then."""
+        return self.can_run_on_first_records and bool(self.value("maxexecutiontime"))
+
     def has_explicit_batch_size(self) -> bool:
         """Whether ``batch.size`` was set explicitly, by the user or the scenario script, rather than chosen
         automatically."""

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import Draw, OperationRngFactory, ScenarioFunctionCaller
+from ycsbpy.config.user_code import format_error_with_location
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -27,9 +28,9 @@ from ycsbpy.scenario.db import (
 )
 from ycsbpy.scenario.definition import validate_table_names
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK_MESSAGE, ROLLBACK_COUNTER_NAME, Rollback
-from ycsbpy.scenario.idempotent_db import IdempotentWritesOnlyDb, RetrySafeTableHandle
+from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle
 from ycsbpy.scenario.missing_awaits import CURRENT_CLIENT
-from ycsbpy.scenario.script import format_error_with_location, source_file_of, source_location_of
+from ycsbpy.scenario.script import source_file_of, source_location_of
 from ycsbpy.scenario.settings import DatabaseCallSettings
 from ycsbpy.scenario.unawaited import find_missing_await_location
 
@@ -147,7 +148,7 @@ class ScriptedOperationExecutor(ScenarioFunctionCaller):
             table = replace(table, expected_errors=step.expected | {ROLLBACK_COUNTER_NAME})
         self._is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
         mode = table.transaction_options(step.transaction) if self._is_transaction else None
-        db_type = IdempotentWritesOnlyDb if isinstance(table, RetrySafeTableHandle) else Db
+        db_type = table.make_db if isinstance(table, RetrySafeTableHandle) else Db
         function = fail_if_awaited_task_cancelled(function)
         super().__init__(
             function,

@@ -99,12 +99,14 @@ def without_unused_load_functions(scenario: Scenario, config: Config) -> Scenari
 
 
 def config_for_partial_data_load(config: DataLoadingConfig) -> Config:
-    """Apply the scenario script's special defaults for loading only part of the data, as with ``--shard``.
+    """Apply the scenario script's special defaults for loading only part of the data, as with ``--shard`` or a
+    time limit.
 
     For example, a script may create its indexes before the load rather than after it, because no shard can tell when
     the whole load is done.
     """
-    if not config.setting_that_limits_load_range() or not config.loads_data_in_stages or config.is_resumed_load():
+    is_split = bool(config.setting_that_limits_load_range())
+    if not (is_split or config.loads_usable_prefix) or not config.loads_data_in_stages or config.is_resumed_load():
         return config
     declared = config.scenario._traits.overrides_when_loading_subset
     values = {name: format_value(value) for name, value in declared.items() if not config.was_set(name)}
@@ -112,6 +114,8 @@ def config_for_partial_data_load(config: DataLoadingConfig) -> Config:
     for name, text in values.items():
         adapted = adapted.with_value(name, text, Origin.MULTIPART_LOAD_DEFAULT)
     used = ", ".join(f"{name}={text}" for name, text in values.items())
+    if not is_split:
+        return adapted.with_warning(f"a load with a time limit uses {used}") if used else config
     return adapted.with_warning(f"a load in parts uses {used}; to keep the defaults, load with --workers")
 
 

@@ -24,7 +24,7 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
 from ycsbpy.runner.stop import TABLE_LOST, StopSignal
 from ycsbpy.tables.metadata import load_parts
-from ycsbpy.tables.metadata.manifest import DROP_IN_PROGRESS_KEY
+from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
@@ -291,7 +291,8 @@ class Heartbeat:
         self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
         if are_gone:
             for name in sorted(table.written_metadata.keys() - table.metadata.keys() - {self.name}, reverse=True):
-                await table.write_metadata(name, table.written_metadata[name])
+                if load.can_look_up_records or not name.startswith(load_parts.CHECKPOINT_PREFIX):
+                    await table.write_metadata(name, table.written_metadata[name])
         await self.write()
         return True
 
@@ -354,7 +355,8 @@ class Heartbeat:
     def _stop_job_for_data_loss(self, why: str) -> None:
         self._table.is_lost = True
         text = f"this {self._writer.command} has lost {self._table}: {why}; records may be missing or wrong"
-        self._report(make_problem(ProblemKind.TABLE_LOST, f"{text}, so load it again", RunError.exit_code))
+        flag = " with -p dropdata=true" if CREATED_TABLES_METADATA_KEY in self._table.last_known_metadata else ""
+        self._report(make_problem(ProblemKind.TABLE_LOST, f"{text}, so load it again{flag}", RunError.exit_code))
         if not self._stop.reason:
             self._stop.request(TABLE_LOST)
 
@@ -418,6 +420,7 @@ async def send_periodic_heartbeats(
             table.is_read_only = True  # as a replica is
         async with call_every_second(heartbeat.check_table_intact_and_renew):
             await heartbeat.register_as_writer()
+            table.check_metadata = heartbeat.check_table_metadata_is_intact
             yield heartbeat
         if stop is not None and (table.is_evictable or not stop.reason):
             await heartbeat.poll_for_dropped_table(_READ_TIMEOUT_S)

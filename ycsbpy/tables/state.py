@@ -16,7 +16,7 @@ from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten
 from ycsbpy.tables.metadata.manifest import TABLES_EMPTIED_METADATA_KEY
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
 from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
-from ycsbpy.tables.scenarios.resume_point import reload_advice
+from ycsbpy.tables.scenarios.resume_point import reload_advice, resume_advice
 from ycsbpy.tables.scenarios.step_checkpoints import describe_steps_added_since_load, describe_unfinished_load
 
 if TYPE_CHECKING:
@@ -35,6 +35,8 @@ class LoadStatus(Enum):
     DATA_LOST = auto()
     """Tables, rows or checkpoints that a load wrote have disappeared."""
     PARTLY_LOADED = auto()
+    USABLE_PART = auto()
+    """The load is unfinished, but it has written the records that the command needs."""
     COMPLETE = auto()
     EMPTIED_BY_WORKLOAD = auto()
     """The load completed, but the scenario's runs may have deleted all rows, as queue consumers do."""
@@ -95,7 +97,9 @@ def _load_state_from_checkpoints(table: BenchmarkTable, config: Config, records:
             )
         return TableLoadState(LoadStatus.NOT_LOADED)
     if text := describe_unfinished_load(table, parts):
-        return TableLoadState(LoadStatus.PARTLY_LOADED, text)
+        is_usable = isinstance(config, DataLoadingConfig) and config.can_run_on_first_records
+        is_usable &= config.integer("recordcount") < first_unwritten_record(parts, 0)
+        return TableLoadState(LoadStatus.USABLE_PART if is_usable else LoadStatus.PARTLY_LOADED, text)
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
     elif isinstance(config, DataLoadingConfig) and config.params_selecting_data_subset():
@@ -105,7 +109,7 @@ def _load_state_from_checkpoints(table: BenchmarkTable, config: Config, records:
     if rest := range(first_unwritten_record(parts, records.start), planned):
         text = (
             f"the load is unfinished: the table {printable(table.name)} is complete only up to record {rest.start:,} "
-            f"of {rest.stop:,}; load --resume continues it"
+            f"of {rest.stop:,}; {resume_advice(table)}"
         )
         return TableLoadState(LoadStatus.PARTLY_LOADED, text, rest)
     if (
@@ -124,11 +128,9 @@ async def _detect_lost_tables(
     what is missing, or ``None`` if nothing is."""
     assert isinstance(table.catalog, ScenarioTableGroup)
     if not ownership.created_objects.is_schema_ready:
-        return (
-            _make_data_loss_status(table, "the last load has not finished its schema, or has lost its tables")
-            if ownership.owned_tables
-            else None
-        )
+        text = "the last load has not finished its schema, or has lost its tables"
+        advice = "load --resume continues it" if await table.is_empty() else reload_advice(table)
+        return TableLoadState(LoadStatus.DATA_LOST, f"{text}; {advice}") if ownership.owned_tables else None
     if ownership.missing_tables:
         are_new = not ownership.created_objects.table_ids_by_name.keys() & ownership.missing_tables
         detail = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
@@ -137,7 +139,8 @@ async def _detect_lost_tables(
         )
     if state.status is LoadStatus.NOT_LOADED and not ownership.has_saved_load_settings:
         return TableLoadState(
-            LoadStatus.PARTLY_LOADED, "the load is unfinished: it has stopped after its schema; load it again"
+            LoadStatus.PARTLY_LOADED,
+            "the load is unfinished: it has stopped after its schema; load --resume continues it",
         )
     return await _detect_lost_records(table, config, ownership) if state.status is LoadStatus.COMPLETE else None
 

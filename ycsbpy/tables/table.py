@@ -59,6 +59,8 @@ class BenchmarkTable:
         """The function that reads the log of committed load batches. Set only for scenarios that keep such a log."""
         self.was_empty = False
         """Whether the table is known to have held no unrelated data before the scenario's schema was created."""
+        self.check_metadata: Callable[[], Awaitable[None]] = self.refresh_metadata
+        """Looks for lost metadata now, instead of at the next heartbeat."""
         self.failover_watch: FailoverWatch | None = None
         """Tracks failovers during a load. If it is set, metadata lost in a failover does not stop the load, which
         checks for lost records at its end."""

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
-from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
+from ycsbpy.drivers.connection_log import ConnectionLog, current_connection_log, use_connection_log
 from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.measure.waits import SessionActivity, SessionActivityTime, SessionWaitStats
 
@@ -131,7 +131,9 @@ class SessionActivitySampler:
         self._samples_per_period = max(2, round(1 / pause_s))
 
     def start(self) -> None:
-        with use_connection_log(ConnectionLog()):  # keep the sampler's connection out of the clients' log
+        log = ConnectionLog()  # keep the sampler's connection out of the clients' log
+        log.listeners = current_connection_log().listeners  # but a load must hear if a borrowed connection has broken
+        with use_connection_log(log):
             self._task = asyncio.create_task(self._run_sampling_loop())
         self._task.add_done_callback(lambda _: self._close())
 

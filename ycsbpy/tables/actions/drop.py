@@ -104,7 +104,10 @@ class TableDropper:
         self.start = _key_to_utf8(inner)
         has_scenario_tables = self._lifecycle.has_custom_schema_to_drop(table)
         created = CreatedObjects.parse(table.metadata.get(CREATED_TABLES_METADATA_KEY, ""), table.name)
-        if created is not None and (created.table_ids_by_name or created.objects) and not has_scenario_tables:
+        self._shares_name_with_scenario = bool(
+            created and (created.table_ids_by_name or created.objects) and not has_scenario_tables
+        )
+        if self._shares_name_with_scenario and (stored is None or stored.is_from_scenario):
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
         self.result = Dropped(name, was_described=stored is not None, _were_scenario_tables_dropped=has_scenario_tables)
@@ -146,7 +149,11 @@ class TableDropper:
                     await self._delete_keys()
                     await self._heartbeat.raise_if_table_was_replaced()
             self._is_untouched = False
-            if table.uses_metadata:
+            if self._shares_name_with_scenario:  # it needs the list of its tables to drop them
+                await table.refresh_metadata()
+                for name in sorted(table.metadata.keys() - {CREATED_TABLES_METADATA_KEY}, reverse=True):
+                    await table.catalog.delete_note(table.name, name)
+            elif table.uses_metadata:
                 await table.catalog.forget(table.name)
         except ClusterError as error:
             if self._is_untouched:

@@ -16,8 +16,9 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.tables.heartbeat import check_not_dropped
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange, first_unwritten_record
-from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
+from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, Manifest, is_set_by_user
 from ycsbpy.tables.progress.checkpoints import (
+    checkpoint_values,
     ranges_to_check_on_resume,
     read_checkpoints,
     read_possibly_lost_record_ranges,
@@ -54,18 +55,20 @@ async def build_config_to_resume_load(
     """
     await check_not_dropped(table)
     config, manifest = config.without("dropdata"), table.dataset_manifest
-    if manifest is None:
-        if not await table.is_empty():
-            raise _make_cannot_resume_error(
-                config, f"has records, but no manifest of their load; {_HINT_TO_LOAD_WITHOUT_RESUME}"
-            )
+    if manifest is not None:
+        config = _with_manifest_properties(config, manifest)
+    elif await table.is_empty():
         return config
-    config = _with_manifest_properties(config, manifest)
+    elif CREATED_TABLES_METADATA_KEY not in table.metadata:  # otherwise a scenario's schema has written the rows
+        await make_data_lifecycle(config).check_load_can_resume(table, config)
+        raise _make_cannot_resume_error(
+            config, f"has records, but no manifest of their load; {_HINT_TO_LOAD_WITHOUT_RESUME}"
+        )
     stored = read_checkpoints(table, config)
     parts = [part for part in stored.values() if part is not None]
     await make_data_lifecycle(config).check_load_can_resume(table, config)
     matching_parts = [part for part in parts if part.recordcount == config._total_records_to_load()]  # noqa: SLF001  ours
-    if not matching_parts:  # machines that share a load may each have their own recordcount
+    if manifest and not matching_parts:  # machines that share a load may each have their own recordcount
         manifest.apply_stored_properties(
             config, {"recordcount": manifest.properties["recordcount"]}, _CONFLICTING_SETTING_HINT
         )
@@ -75,7 +78,7 @@ async def build_config_to_resume_load(
             )
     config = _with_checkpointed_record_range(config, matching_parts, parts)
     this_part = ShardLoadRange.from_config(config)
-    start = min(this_part.end, _next_record_to_load(config, this_part, parts))
+    start = min(this_part.end, _next_record_to_load(table, config, this_part, parts))
     if (resume_point := await make_data_lifecycle(config).safe_resume_point(table, this_part, start)) is not None:
         return _config_from_resume_point(table, config, this_part, start, resume_point)
     if start > this_part.first:
@@ -112,7 +115,9 @@ def _with_manifest_properties(config: Config, manifest: Manifest) -> Config:
         workload = printable(manifest.workload or "core")
         raise _make_cannot_resume_error(config, f"was loaded by the workload {workload}; name that one")
     if changes := manifest.describe_parameter_changes(config):
-        raise _make_cannot_resume_error(config, f"was loaded {changes}; {_HINT_TO_LOAD_WITHOUT_RESUME}")
+        has_tables = make_data_lifecycle(config).tables_listed_in_script
+        hint = "start over with load -p dropdata=true" if has_tables else _HINT_TO_LOAD_WITHOUT_RESUME
+        raise _make_cannot_resume_error(config, f"was loaded {changes}; {hint}")
     if names := manifest.secret_params_missing_from_config(config):
         raise _make_cannot_resume_error(
             config, f"has not stored the secret value of {' and '.join(names)}; pass it again with -p"
@@ -150,14 +155,17 @@ def _with_checkpointed_record_range(
     return config
 
 
-def _next_record_to_load(config: Config, this_part: ShardLoadRange, parts: list[ShardLoadRange]) -> int:
+def _next_record_to_load(
+    table: BenchmarkTable, config: Config, this_part: ShardLoadRange, parts: list[ShardLoadRange]
+) -> int:
     """Return the record at which this load generator resumes, according to the checkpoints."""
     start = first_unwritten_record(parts, this_part.first)
     begun = [part for part in parts if part.end == this_part.end and part.first <= this_part.first < part.next]
     if start >= this_part.end or (this_part.shards == 1 and start > this_part.first):
         return start
     alike = [part for part in begun if (part.shards, part.batch) == (this_part.shards, this_part.batch)]
-    if begun and not alike and (this_part.shards > 1 or len(parts) < begun[0].shards):
+    had_workers = any(checkpoint_values(table, "workers") + checkpoint_values(table, "steps"))  # steps allow no --shard
+    if begun and not alike and (this_part.shards > 1 or (len(parts) < begun[0].shards and not had_workers)):
         shard, batch = Shard(begun[0].shard, begun[0].shards), begun[0].batch
         raise _make_cannot_resume_error(
             config, f"was loaded with --shard {shard} and batch.size={batch}; use the same values"

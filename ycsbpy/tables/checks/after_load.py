@@ -73,12 +73,11 @@ class PostLoadCheck:
         job, table = self._job, self._table
         if self._checkpointer.is_unverifiable:
             await heartbeat.check_table_metadata_is_intact()
-            table.failover_watch = None
-            if self._checkpointer.is_data_loss_suspected:
-                await self._checkpointer.rewind_to(self._checkpointer.load_range.first)
+            if self._is_complete:
+                await self._checkpointer.recover()
             return
         if self._checkpointer.is_multi_step_load:  # the batch log is read when all workers have finished
-            table.failover_watch, self._why_unchecked = None, ""
+            self._why_unchecked = ""
             return
         if table.is_lost or records_have_ttl(job.config, job.workload):
             return
@@ -98,7 +97,8 @@ class PostLoadCheck:
         except ClusterError as error:
             self._why_unchecked = str(error)
         finally:
-            table.failover_watch = None
+            if not self._checkpointer.has_batch_log:
+                table.failover_watch = None
 
     async def _sample_loaded_records(self) -> None:
         part = self._checkpointer.load_range
@@ -176,9 +176,11 @@ class PostLoadCheck:
     def data_loss_problem(self) -> Problem | None:
         """Return the problem to report if records were lost or could not be checked, or ``None``."""
         job, table, part = self._job, self._table, self._checkpointer.load_range
-        if self._checkpointer.is_data_loss_suspected and not table.is_lost:
+        if self._checkpointer.is_unverifiable:
+            if table.is_lost or not self._checkpointer.is_data_loss_suspected:
+                return None
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
-            remedy = self._recovery_advice("repeats the whole load if that is harmless, or says how to start over")
+            remedy = self._checkpointer.advice("repeats them")
             return make_problem(ProblemKind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
         if table.is_lost or records_have_ttl(job.config, job.workload):
             return None
@@ -186,7 +188,7 @@ class PostLoadCheck:
         is_disturbed = failover_watch.server_loss_count > 0 or failover_watch.has_lost_metadata
         if self._lost_records:
             self._lost_records.is_count_exact &= not self._why_unchecked
-            text = f"{self._lost_records}; {self._recovery_advice('writes what is missing')}"
+            text = f"{self._lost_records}; {self._checkpointer.advice('writes what is missing')}"
             is_allowed = self._are_missing_records_tolerated(
                 self._lost_records.missing_count, part.offset_of_record(part.end)
             )
@@ -213,14 +215,11 @@ class PostLoadCheck:
                 for span in self._checkpointer.failover_watch.possibly_lost_ranges.written_during_outages
             ):
                 return None  # nothing had been acknowledged yet
-            remedy = self._recovery_advice("repeats the steps from there")
+            remedy = self._checkpointer.advice("repeats the steps from there")
             return make_problem(
                 ProblemKind.LOAD_NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}", exit_code
             )
-        if not self._why_unchecked:
+        if not self._why_unchecked or self._checkpointer.is_data_loss_suspected:  # the load has said why it stops
             return None
-        text = f"{text}, and they were not read ({self._why_unchecked}); {self._recovery_advice('looks for them')}"
+        text = f"{text}, and they were not read ({self._why_unchecked}); {self._checkpointer.advice('looks for them')}"
         return make_problem(ProblemKind.LOAD_NOT_CHECKED, text, exit_code)
-
-    def _recovery_advice(self, what_resume_does: str) -> str:
-        return f"load --resume {what_resume_does}" if self._table.uses_metadata else "load the table again"

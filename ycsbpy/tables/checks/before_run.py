@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import database_may_evict_records
 from ycsbpy.config.values import printable
-from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
+from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError, UsageError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.heartbeat import check_not_dropped
@@ -18,21 +18,26 @@ from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_possibly_lost_record_ranges
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import RECORD_SAMPLE_SIZE, estimate_missing_fraction, records_exist
+from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
 from ycsbpy.tables.state import LoadStatus, read_table_state
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from ycsbpy.config import Config
-    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.tables.job_view import ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.state import TableLoadState
     from ycsbpy.tables.table import BenchmarkTable
+    from ycsbpy.workload.base import Workload
 
 __all__ = [
     "are_all_records_missing",
     "are_missing_records_allowed",
     "check_expected_records_exist",
     "check_load_complete",
+    "check_workload_data",
 ]
 
 
@@ -103,19 +108,19 @@ async def _check_load_state(
         report(make_problem(ProblemKind.SCHEMA_CHANGED, changes))
     state = await read_table_state(table, job.config, records, inspect_tables=inspect_tables)
     if state.status is LoadStatus.CREATED_BY_SOMEONE_ELSE:
-        is_empty = await table.is_empty()
-        ending = (
-            "there are no rows; load it first, or write --ignore-manifest"
-            if is_empty
-            else "the run takes the data as they are"
-        )
-        text = f"{state.problem_message}, and {ending}"
+        text, is_empty = f"{state.problem_message}, and the run takes the data as they are", await table.is_empty()
+        if is_empty and isinstance(table.catalog, ScenarioTableGroup) and state.ownership is not None:
+            consequence = "and there are no rows (--ignore-manifest runs all the same)"
+            text = str(await table.catalog.inventory.ownership_error(state.ownership, consequence))
         _report_or_raise(job, report, make_problem(ProblemKind.NOT_LOADED, text), is_fatal=is_empty)
     elif state.status is LoadStatus.DATA_LOST:
         is_fatal = not are_missing_records_allowed(job, 1, 1)
         _report_or_raise(job, report, make_problem(ProblemKind.TABLE_LOST, state.problem_message), is_fatal=is_fatal)
     elif state.status is LoadStatus.EMPTIED_BY_WORKLOAD:
         report(make_problem(ProblemKind.NOT_LOADED, state.problem_message))
+    elif state.status is LoadStatus.USABLE_PART:
+        text = f"after_load has not run, so indexes may be missing; {state.problem_message}"
+        report(make_problem(ProblemKind.LOAD_UNFINISHED, text))
     elif state.status is not LoadStatus.NOT_LOADED:
         if state.status is LoadStatus.PARTLY_LOADED:
             await _check_incomplete_load(job, report, driver, state, records)
@@ -187,6 +192,29 @@ async def check_load_complete(driver: Driver | SyncDriver, config: Config) -> No
         )
         if state.status in (LoadStatus.DATA_LOST, LoadStatus.PARTLY_LOADED):
             raise DataIntegrityError(state.problem_message)
+
+
+async def check_workload_data(
+    driver: DriverBase, config: Config, workload: Workload, notify: Callable[[str], None]
+) -> str:
+    """Run the workload's own checks of its data, and return their summary.
+
+    If a check fails that was told another size than the table has, that proves nothing, and raises ``UsageError``.
+    """
+    try:
+        return await workload.check_table(driver, notify)
+    except DataIntegrityError as error:
+        if not workload.describes_table or (table := open_table(driver, config, workload.table)) is None:
+            raise
+        with suppress(ClusterError):
+            await table.refresh_metadata()
+        stored, wanted = table.dataset_manifest, config.integer("recordcount")
+        if stored is None or not stored.matches_workload(config) or stored.total_records == wanted:
+            raise
+        raise UsageError(
+            f"the checks prove nothing with recordcount={wanted}, because {table} was loaded with "
+            f"{stored.total_records:,} records; run verify data with -p recordcount={stored.total_records}"
+        ) from error
 
 
 async def _report_table_never_loaded(job: ReadOnlyJobView, report: ProblemCallback, table: BenchmarkTable) -> None:

@@ -28,6 +28,7 @@ from ycsbpy.scenario.traits import (
 from ycsbpy.tables.lifecycle.base import DataLifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY, MANIFEST_METADATA_KEY
+from ycsbpy.tables.progress.checkpoints import checkpoint_values
 from ycsbpy.tables.scenarios.catalog import ScenarioKeyValueTable, ScenarioTableGroup
 from ycsbpy.tables.scenarios.drop import ScenarioTableDropper
 from ycsbpy.tables.scenarios.emptied_marker import (
@@ -37,6 +38,7 @@ from ycsbpy.tables.scenarios.emptied_marker import (
 )
 from ycsbpy.tables.scenarios.key_patterns import make_scenario_key_matcher
 from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory
+from ycsbpy.tables.scenarios.recovery import ScenarioCheckpointer
 from ycsbpy.tables.scenarios.resume_point import ResumePoint, check_tables_not_emptied, scenario_resume_point
 from ycsbpy.tables.scenarios.schema import (
     check_no_user_rows_deleted,
@@ -123,7 +125,7 @@ class ScenarioDataLifecycle(DataLifecycle):
         table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
         manager = capabilities.create_table_manager(driver)
         inventory = ScenarioDbObjectInventory(
-            table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata
+            driver, table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata
         )
         has_keys = "keys" in capabilities.supported_query_apis and not self.tables_listed_in_script
         kind = ScenarioKeyValueTable if has_keys else ScenarioTableGroup
@@ -183,10 +185,10 @@ class ScenarioDataLifecycle(DataLifecycle):
                 and found.owned_tables
                 and not await table.is_empty()
             ):
+                resume = "" if any(checkpoint_values(table, "restart")) else ", and --resume continues that load"
                 raise UsageError(
                     f"an earlier load has filled {catalog.inventory.format_table_names(found.owned_tables)}; "
-                    "-p dropdata=true starts "
-                    "over, and --resume continues that load"
+                    f"-p dropdata=true starts over{resume}"
                 )
             if _is_first_shard_of_load(job) and not job.drops_table and found:
                 await check_tables_to_recreate_are_empty(catalog, found, is_only_loader=_is_only_shard_of_load(job))
@@ -239,7 +241,8 @@ class ScenarioDataLifecycle(DataLifecycle):
     def make_checkpointer(self, job: ReadOnlyJobView, table: BenchmarkTable) -> Checkpointer:
         if self.multi_step_loader is not None:
             return MultiStepLoadCheckpointer(table, self.multi_step_loader)
-        return super().make_checkpointer(job, table)
+        assert isinstance(self._workload, ScenarioDataLoader)
+        return ScenarioCheckpointer(table, self._workload)
 
     async def finish_load(
         self, driver: DriverBase, table: BenchmarkTable | None, notify: Callable[[str], None]
@@ -273,7 +276,8 @@ class ScenarioDataLifecycle(DataLifecycle):
             state.status is LoadStatus.DATA_LOST
             and state.ownership
             and state.ownership.owned_tables
-            and state.ownership.missing_tables
+            and (state.ownership.missing_tables or not state.ownership.created_objects.is_schema_ready)
+            and not await table.is_empty()
         ):
             raise UsageError(f"--resume: {state.problem_message}")
 
@@ -370,11 +374,13 @@ class ScenarioDataLifecycle(DataLifecycle):
     async def save_table_metadata_at_job_end(self, table: BenchmarkTable) -> None:
         with suppress(YcsbpyError, TimeoutError):
             async with asyncio.timeout(_METADATA_UPDATE_TIMEOUT_S):
-                if (
-                    catalog := _get_scenario_table_group(table)
-                ) is not None and CREATED_TABLES_METADATA_KEY not in table.metadata:
-                    await catalog.inventory.restore_lost_ownership_metadata()
-                    await catalog.inventory.register_tables_created_by_run()
+                is_unlisted = CREATED_TABLES_METADATA_KEY not in table.metadata
+                if (catalog := _get_scenario_table_group(table)) is not None:
+                    if is_unlisted or self._config.is_load_command:
+                        is_resumable = self._config.is_load_command and not table.is_lost
+                        await catalog.inventory.restore_lost_ownership_metadata(is_resumable=is_resumable)
+                    if is_unlisted:
+                        await catalog.inventory.register_tables_created_by_run()
                 if (
                     catalog is not None
                     and self.tables_listed_in_script

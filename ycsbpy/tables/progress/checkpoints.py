@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.origins import is_setting_from_resumed_load
+from ycsbpy.config.origins import Origin, is_setting_from_resumed_load
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import VersionedFormat
@@ -40,7 +40,13 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Checkpointer", "ranges_to_check_on_resume", "read_checkpoints", "read_possibly_lost_record_ranges"]
+__all__ = [
+    "Checkpointer",
+    "checkpoint_values",
+    "ranges_to_check_on_resume",
+    "read_checkpoints",
+    "read_possibly_lost_record_ranges",
+]
 
 CHECKPOINT_FORMAT = VersionedFormat("load progress", 2, version_key="format")
 """The storage format of a load checkpoint. Version 2 is a JSON object. Version 1 was a list of two record numbers,
@@ -62,7 +68,13 @@ def read_checkpoints(
     Raises ``NotSupportedError`` for a newer format version.
     """
     entries = {name: text for name, text in table.metadata.items() if name.startswith(CHECKPOINT_PREFIX)}
+    if entries and loaded_with is None:
+        loaded_with = _manifest_of_load(table, config).data_generation_properties
     return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}
+
+
+def _manifest_of_load(table: BenchmarkTable, config: Config, seed: int | None = None) -> Manifest:
+    return Manifest.from_config(config, seed).spell_like(table.dataset_manifest, config)
 
 
 def _parse_checkpoint(
@@ -86,6 +98,12 @@ def _parse_checkpoint(
     except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
         return None
     return next((part for part in possible if part.checkpoint_name(config, loaded_with) == name), None)
+
+
+def checkpoint_values(table: BenchmarkTable, field: str) -> list[Any]:
+    """Return the value of an optional field in each of the table's checkpoints; ``None`` where it is absent."""
+    names = (name for name in table.metadata if name.startswith(CHECKPOINT_PREFIX))
+    return [(table.parse_metadata_entry(name, CHECKPOINT_FORMAT) or {}).get(field) for name in names]
 
 
 def read_possibly_lost_record_ranges(table: BenchmarkTable, names: Iterable[str]) -> PossiblyLostRecords:
@@ -132,32 +150,49 @@ class Checkpointer(NullObserver):
         self._first = self._next = self.load_range.first
         """The bounds of the records that have been acknowledged, in this command or earlier ones."""
         self._end_of_records = self.load_range.end
-        self._name = self.load_range.checkpoint_name(config)
+        self._name = self.load_range.checkpoint_name(
+            config, _manifest_of_load(table, config).data_generation_properties
+        )
         self._write_task: asyncio.Task[None] | None = None
         self.has_batch_log = False
         """Whether each batch commits a log row together with its records, so that the log shows which records exist."""
         self.is_unverifiable = False
-        """Whether the records cannot be verified, so that the load counts as complete only if no failover occurred."""
+        """Whether the records cannot be verified, so that they must be written again after a failover."""
         self._rewound_to_record: int | None = None
+        self._unproven_from: int | None = None
+        """The first record that has to be written again after a failover."""
         self._ended_cleanly = False
         """Whether the load has ended cleanly, without writing any record beyond its checkpoint."""
 
     @property
     def is_data_loss_suspected(self) -> bool:
         """Whether the load has seen signs of a failover, and has no way to verify that its records survived."""
-        failover_watch = self.failover_watch
-        if not self.is_unverifiable or not (failover_watch.server_loss_count or failover_watch.has_lost_metadata):
-            return False
-        return bool(self.previously_loaded) or any(
-            span.stop > self.load_range.first + 1 for span in failover_watch.possibly_lost_ranges.written_during_outages
-        )
+        return False
+
+    @property
+    def restart_advice(self) -> str:
+        """How to start over if ``--resume`` would refuse to continue this load; otherwise an empty string."""
+        return ""
+
+    def advice(self, what_resume_does: str = "continues it") -> str:
+        """Return the advice on how to complete this load."""
+        if not self._table.uses_metadata:
+            return "load the table again"
+        return self.restart_advice or f"load --resume {what_resume_does}"
+
+    async def recover(self) -> None:
+        """Wait until the records are written again that a failover may have lost, and that cannot be looked up."""
 
     async def store_initial_checkpoint(
         self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]
     ) -> None:
         """Save the load's settings and starting position in the table's metadata, and delete outdated metadata."""
         table, config, part = self._table, self._config, self.load_range
-        old, new, parts = table.dataset_manifest, Manifest.from_config(config, seed), read_checkpoints(table, config)
+        old, new, parts = (
+            table.dataset_manifest,
+            _manifest_of_load(table, config, seed),
+            read_checkpoints(table, config),
+        )
         if is_setting_from_resumed_load(config.origin("insertstart")):
             self.previously_loaded = range(
                 _first_written_record([each for each in parts.values() if each], part.first), part.first
@@ -188,6 +223,10 @@ class Checkpointer(NullObserver):
         if new.is_from_scenario and await self._has_keys_from_other_workloads(old, new):
             new = replace(new, table_had_keys_before_load=True)
             warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
+        if old is not None and old.is_from_scenario and not new.is_from_scenario:
+            warn(
+                f"this load replaces the manifest of the {printable(old.workload)}, which has the same name as {table}"
+            )
         await table.delete_metadata(*outdated)
         if reason := await self._write_with_retries(MANIFEST_METADATA_KEY, new.serialize(), notify):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
@@ -232,6 +271,9 @@ class Checkpointer(NullObserver):
     def progress(self, progress: PhaseProgress) -> None:
         """Handle a periodic progress report by saving a checkpoint in the background."""
         self.failover_watch.on_time_window_end(progress.window)
+        self._write_in_background()
+
+    def _write_in_background(self) -> None:
         if self._write_task is None or self._write_task.done():
             self._advance_checkpoint_position()
             self._write_task = asyncio.create_task(self._write_checkpoint())
@@ -297,11 +339,18 @@ class Checkpointer(NullObserver):
     async def _write_checkpoint(self) -> None:
         await self._table.write_metadata(self._name, await self._build_checkpoint())
 
+    def _position_to_store(self) -> int:
+        return min(each for each in (self._next, self._rewound_to_record, self._unproven_from) if each is not None)
+
+    @property
+    def _is_exact(self) -> bool:
+        """Whether the load has ended, and the database has exactly the records before the checkpoint."""
+        return self._ended_cleanly and self._rewound_to_record is None and not self.is_data_loss_suspected
+
     async def _build_checkpoint(self) -> str:
-        part = self.load_range._replace(first=self._first, next=self._next)
-        if (end := self._first if self.is_data_loss_suspected else self._rewound_to_record) is not None:
-            part = part._replace(next=min(part.next, end))
-            await self._delete_checkpoints_beyond(end)
+        part = self.load_range._replace(first=self._first, next=self._position_to_store())
+        if self._rewound_to_record is not None or self._unproven_from is not None:
+            await self._delete_checkpoints_beyond(part.next)
         # --resume writes the later records anyway.
         suspects = self.failover_watch.possibly_lost_ranges.truncate_at_record(part.next)
         checkpoint = {
@@ -310,18 +359,21 @@ class Checkpointer(NullObserver):
             **suspects.to_checkpoint(),
             **self._load_step_info_for_checkpoint(),
         }
-        if self.is_unverifiable and self._ended_cleanly and end is None:
+        if self.is_unverifiable and self._is_exact:
             checkpoint["exact"] = True
+        if self._config.origin("shard") is Origin.WORKERS_FLAG:
+            checkpoint["workers"] = True
         return json.dumps(checkpoint)
 
     async def _delete_checkpoints_beyond(self, record: int) -> None:
-        """Delete the checkpoints of other shards or earlier attempts that claim progress beyond ``record``, so that
-        ``--resume`` does not skip lost records."""
-        others = {
-            name: part for name, part in read_checkpoints(self._table, self._config).items() if name != self._name
+        """Delete the checkpoints of earlier attempts that claim progress beyond ``record``, so that ``--resume`` does
+        not skip lost records. Those of this load's other shards stay, because the slowest shard counts."""
+        own, stored = self.load_range, read_checkpoints(self._table, self._config)
+        earlier = {
+            name: part for name, part in stored.items() if part and (part.shards, part.batch) != (own.shards, own.batch)
         }
         await self._table.delete_metadata(
-            *(name for name, part in others.items() if part and part.end == self.load_range.end and part.next > record)
+            *(name for name, part in earlier.items() if part.end == own.end and part.next > record)
         )
 
 

@@ -40,6 +40,9 @@ class FailoverWatch:
         self.possibly_lost_ranges = PossiblyLostRecords()
         self.server_loss_count = 0
         self.has_lost_metadata = False
+        self.disruption_count = 0
+        """The signs of a failover so far: lost servers and lost metadata."""
+        self.can_look_up_records = can_map_record_number_to_key(workload)
         self._positions = deque([part.first], maxlen=_LOAD_PROGRESS_HISTORY_LENGTH)
         """The record number that the load had reached at the end of each recent time window."""
         self._last_window_s = math.inf
@@ -49,9 +52,10 @@ class FailoverWatch:
         """Called when a connection breaks or a server changes its role. Marks the records being written as possibly
         lost."""
         self.server_loss_count += 1
+        self.disruption_count += 1
         part, position = self._part, self._first_record_not_yet_inserted()
         start = position
-        if not can_map_record_number_to_key(self._workload):  # no search can find where the hole begins
+        if not self.can_look_up_records:  # no search can find where the hole begins
             start = max(part.first, min(self._positions[0], position - part.batch * part.shards))
         self.possibly_lost_ranges += PossiblyLostRecords([range(start, position + 1)])
 
@@ -68,6 +72,7 @@ class FailoverWatch:
         """Called when the database has lost a recent metadata write. Marks the recently written records as possibly
         lost."""
         self.has_lost_metadata = True
+        self.disruption_count += 1
         lately = [range(self._positions[0], self._first_record_not_yet_inserted() + 1)]
         self.possibly_lost_ranges += (
             PossiblyLostRecords(written_during_stalls=lately)

@@ -20,7 +20,9 @@ from ycsbpy.drivers.scenario_tables import (
     ScriptDdlPermissions,
     ScriptRefusedError,
 )
-from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
+from ycsbpy.scenario.step_executor import table_names
+from ycsbpy.scenario.table_size import with_detected_table_size
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreationState
 from ycsbpy.tables.metadata.kept_objects import DoNotDropListStore, ReasonNotToDrop
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, MANIFEST_METADATA_KEY, Manifest
@@ -29,6 +31,7 @@ from ycsbpy.tables.scenarios.legacy import correct_legacy_ownership_metadata, in
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard, ScenarioTableManager
     from ycsbpy.scenario.workload import ScenarioWorkload
@@ -85,6 +88,7 @@ class ScenarioDbObjectInventory:
 
     def __init__(
         self,
+        driver: DriverBase,
         catalog: Catalog,
         manager: ScenarioTableManager,
         table: str,
@@ -94,7 +98,7 @@ class ScenarioDbObjectInventory:
     ) -> None:
         self.catalog, self.table_manager, self.table, self.workload = catalog, manager, table, workload
         self.table_names, self.scenario = workload.tables, workload.scenario
-        self.uses_metadata = uses_metadata
+        self._driver, self.uses_metadata = driver, uses_metadata
         self.kept_object_store = DoNotDropListStore(
             catalog, table, self.scenario.name, may_write=uses_metadata and manager.supports_non_table_objects
         )
@@ -104,6 +108,7 @@ class ScenarioDbObjectInventory:
         self._table_ids_before_run: Collection[str] = ()
         self._last_created_objects_json = ""
         """The serialised list of created objects, as this command last read or wrote it."""
+        self._written_created_objects: CreatedObjects | None = None
         self._in_memory_created_objects: CreatedObjects | None = None
         """The list of created objects with ``--ignore-manifest``, when it is kept only in memory."""
 
@@ -119,21 +124,27 @@ class ScenarioDbObjectInventory:
 
     async def write_created_objects(self, created: CreatedObjects) -> None:
         if self.uses_metadata:
-            self._last_created_objects_json = created.serialize()
+            self._written_created_objects, self._last_created_objects_json = created, created.serialize()
             await self.catalog.write_note(self.table, CREATED_TABLES_METADATA_KEY, self._last_created_objects_json)
         else:
             self._in_memory_created_objects = created
 
-    async def restore_lost_ownership_metadata(self) -> None:
+    async def restore_lost_ownership_metadata(self, *, is_resumable: bool) -> None:
         """Save the list of benchmark-created tables again if the database has lost it, as Redis does on a restart.
 
         ycsbpy drops or reloads only the tables on that list, so without it the benchmark's data could not be cleaned
-        up.
+        up. ``is_resumable`` is for a load that has accounted for the loss; its size is saved even without tables.
         """
-        if not self._last_created_objects_json or CREATED_TABLES_METADATA_KEY in await self.read_table_metadata():
+        known = self._written_created_objects or CreatedObjects.parse(self._last_created_objects_json, self.table)
+        if known is None:
             return
-        state = await self._resolve_ownership(CreatedObjects.parse(self._last_created_objects_json, self.table), "")
-        if state.owned_tables:
+        stored = await self.read_created_objects()
+        if stored is not None and (stored.is_schema_ready or not known.is_schema_ready or not is_resumable):
+            return
+        state = await self._resolve_ownership(known, "")
+        if is_resumable and not self.scenario.schema_steps:
+            await self.write_created_objects(known)
+        elif is_resumable or state.owned_tables:
             await self.write_created_objects(
                 replace(state.created_objects, schema_state=SchemaCreationState.NOT_CREATED)
             )
@@ -144,7 +155,10 @@ class ScenarioDbObjectInventory:
         metadata, table = await self.read_table_metadata(), self.table
         manifest = Manifest.parse(metadata.get(MANIFEST_METADATA_KEY, ""), table)
         if manifest is not None and not manifest.is_from_scenario:
-            raise UsageError(f"the table {printable(table)} belongs to another workload; name another with --table")
+            advice = "name another with --table"
+            if CREATED_TABLES_METADATA_KEY in metadata:
+                advice = f"drop it first, with ycsbpy drop --table {printable(table)} and without the scenario"
+            raise UsageError(f"the table {printable(table)} belongs to another workload; {advice}")
         stored = self._in_memory_created_objects or CreatedObjects.parse(
             metadata.get(CREATED_TABLES_METADATA_KEY, ""), table
         )
@@ -295,13 +309,23 @@ class ScenarioDbObjectInventory:
         if other := await self._name_of_dataset_owning_tables(state):
             way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
         else:
+            names = [*state.existing_table_ids, *await self._tables_of_a_larger_load()]
             way = (
                 "delete them with: "
-                f"{printable(await self.table_manager.manual_drop_statement(list(state.existing_table_ids)), 1 << 20)}"
+                f"{printable(await self.table_manager.manual_drop_statement(list(dict.fromkeys(names))), 1 << 20)}"
             )
         return UsageError(
             f"{await self.explain_tables_created_by_others(state)}, {consequence}; if nobody needs the data, {way}"
         )
+
+    async def _tables_of_a_larger_load(self) -> list[str]:
+        """Return the existing tables that the scenario has at its last loaded size, or at the size that it finds."""
+        if self.scenario._tables_function is None:  # noqa: SLF001  ours
+            return []
+        names = list((await self.read_created_objects() or CreatedObjects()).table_ids_by_name)
+        with suppress(YcsbpyError):
+            names += table_names(self.scenario, await with_detected_table_size(self.workload.config, self._driver))
+        return list(await self.table_manager.fetch_unique_table_ids(names))
 
     async def _name_of_dataset_owning_tables(self, state: TableOwnership) -> str:
         """Find another ``ycsbpy load`` that has created tables with the names that this benchmark needs.

@@ -3,8 +3,7 @@
 ycsbpy does not know the script's keys, so it cannot check which records exist. Where possible, it reads a log table
 that lists the committed batches.
 
-Without that log, it uses the last checkpoint, or the first record if a failover may have lost data. Records may then be
-written twice, so only idempotent calls are allowed.
+Without that log, it uses the last checkpoint. Records may then be written twice, so only idempotent calls are allowed.
 """
 
 from __future__ import annotations
@@ -16,7 +15,12 @@ from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR_NAME, READ_MODI
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.runner.stop import REFUSED_CALL
-from ycsbpy.tables.progress.checkpoints import CHECKPOINT_FORMAT, read_checkpoints, read_possibly_lost_record_ranges
+from ycsbpy.tables.progress.checkpoints import (
+    CHECKPOINT_FORMAT,
+    checkpoint_values,
+    read_checkpoints,
+    read_possibly_lost_record_ranges,
+)
 from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
 
 if TYPE_CHECKING:
@@ -27,6 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import ErrorCount, Summary
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.config import ScenarioConfig
+    from ycsbpy.scenario.load_config import DataLoadingConfig
     from ycsbpy.scenario.load_steps import LoaderRecordRange
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.table import BenchmarkTable
@@ -36,8 +41,10 @@ __all__ = [
     "ResumePoint",
     "check_tables_not_emptied",
     "reload_advice",
+    "resume_advice",
     "scenario_resume_point",
     "why_load_progress_is_unreliable",
+    "why_log_forbids_resume",
 ]
 
 
@@ -53,11 +60,32 @@ def reload_advice(table: BenchmarkTable | None, *, has_only_keys: bool = False) 
 
     ycsbpy can delete declared tables and key-value data itself. Other data must be removed by hand.
     """
-    if has_only_keys:
+    if has_only_keys or (table is not None and not isinstance(table.catalog, ScenarioTableGroup)):
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
     if table is not None and isinstance(table.catalog, ScenarioTableGroup) and table.catalog.table_names:
         return "start over with load -p dropdata=true, without --resume"
     return "to start over, remove what the load has written, and load without --resume"
+
+
+def resume_advice(table: BenchmarkTable) -> str:
+    """Return advice on how to complete the table's unfinished load."""
+    return reload_advice(table) if any(checkpoint_values(table, "restart")) else "load --resume continues it"
+
+
+def why_log_forbids_resume(log: CommittedBatchLog, config: DataLoadingConfig) -> str:
+    """Return why writing the missing batches may not complete a load, or an empty string."""
+    from ycsbpy.scenario.builtin_identity import builtin_scenario_version
+
+    if log.has_partly_committed_batch:
+        return "a statement of the load has committed a part of a batch"
+    # The steps of the built-in scenarios read nothing.
+    allows_any_order = builtin_scenario_version(config.source) is not None or config.boolean("force")
+    if not allows_any_order and _did_load_steps_run_out_of_order(log, config.assign_records_to_load_steps()):
+        return (
+            "the database has lost records of a step, and a later step has run without them "
+            "(--force continues, if the steps do not depend on each other)"
+        )
+    return ""
 
 
 async def why_load_progress_is_unreliable(table: BenchmarkTable) -> str:
@@ -121,12 +149,8 @@ async def _find_record_to_resume_from(
     steps = config.assign_records_to_load_steps()
     if missing := log.unloaded_ranges(range(this_part.first, min(start, steps[-1].record_numbers.stop))):
         start = missing[0].start
-    reason = ""
-    if log.has_partly_committed_batch:
-        reason = "a statement of the load has committed a part of a batch"
-    elif _did_load_steps_run_out_of_order(log, steps):
-        reason = "the database has lost records of a step, and a later step has run without them"
-    elif start < this_part.end and not await table.is_empty():
+    reason = why_log_forbids_resume(log, config)
+    if not reason and start < this_part.end and not await table.is_empty():
         reason = await why_load_progress_is_unreliable(table)
     if reason:
         raise UsageError(f"--resume cannot tell which records are there: {reason}; {reload_advice(table)}")

@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
-from ycsbpy.tables.progress.checkpoints import CHECKPOINT_FORMAT, Checkpointer, read_checkpoints
-from ycsbpy.tables.scenarios.resume_point import reload_advice
+from ycsbpy.tables.metadata.load_parts import first_unwritten_record
+from ycsbpy.tables.progress.checkpoints import CHECKPOINT_FORMAT, checkpoint_values, read_checkpoints
+from ycsbpy.tables.scenarios.recovery import ScenarioCheckpointer
+from ycsbpy.tables.scenarios.resume_point import reload_advice, resume_advice
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,15 +32,14 @@ __all__ = [
 ]
 
 
-class MultiStepLoadCheckpointer(Checkpointer):
+class MultiStepLoadCheckpointer(ScenarioCheckpointer):
     """Saves the progress of a data load with several steps, such as filling two tables and then building indexes. Call
     ``mark_load_complete`` after the last step."""
 
     is_multi_step_load = True
 
     def __init__(self, table: BenchmarkTable, load: ScenarioDataLoader) -> None:
-        super().__init__(table, load.config, load)
-        self._load = load
+        super().__init__(table, load)
         self._end_of_records = load.config.assign_records_to_load_steps()[-1].record_numbers.stop
 
     async def store_initial_checkpoint(
@@ -61,19 +61,6 @@ class MultiStepLoadCheckpointer(Checkpointer):
         self._next = self.load_range.end
         await self._write_checkpoint_with_timeout()
 
-    async def rewind_checkpoint_to_lost_batch(self) -> int:
-        """Move the checkpoint back to the first batch that the database acknowledged but then lost, and return the
-        number of lost records.
-
-        Each batch also inserts a row into a progress table, so a missing row reveals a lost batch. Call this after all
-        inserts were acknowledged.
-        """
-        log = await self._table.read_log_of_loaded_batches() if self.has_batch_log else None
-        missing = [] if log is None else log.unloaded_ranges(range(self._end_of_records))
-        if missing:
-            await self.rewind_to(missing[0].start)
-        return sum(map(len, missing))
-
     def _advance_checkpoint_position(self) -> None:
         self._next = self._load.first_unloaded_record()
 
@@ -82,6 +69,7 @@ class MultiStepLoadCheckpointer(Checkpointer):
 
     def _load_step_info_for_checkpoint(self) -> dict[str, Any]:
         return {
+            **super()._load_step_info_for_checkpoint(),
             "steps": _count_records_per_load_step(self._load.config),
             "after": self._load.config.after_load_hook_names,
         }
@@ -152,12 +140,7 @@ def describe_steps_added_since_load(
 def _checkpointed_load_steps(table: BenchmarkTable) -> list[Any] | None:
     """Return the name and record count of each load step, as stored in the table's checkpoint, or ``None`` if it lists
     no steps."""
-    checkpoints = (
-        table.parse_metadata_entry(name, CHECKPOINT_FORMAT) or {}
-        for name in table.metadata
-        if name.startswith(CHECKPOINT_PREFIX)
-    )
-    return next((checkpoint["steps"] for checkpoint in checkpoints if "steps" in checkpoint), None)
+    return next(filter(None, checkpoint_values(table, "steps")), None)
 
 
 def describe_unfinished_load(table: BenchmarkTable, parts: list[ShardLoadRange]) -> str:
@@ -174,4 +157,4 @@ def describe_unfinished_load(table: BenchmarkTable, parts: list[ShardLoadRange])
                 location = f"{position} the step {printable(str(name))}"
                 break
             number -= count
-    return f"the load is unfinished: it has stopped {location}; load --resume continues it"
+    return f"the load is unfinished: it has stopped {location}; {resume_advice(table)}"

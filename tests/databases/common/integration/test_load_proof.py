@@ -1,9 +1,12 @@
 """The load of a scenario is complete only if that is proven, and ``--resume`` writes nothing twice."""
 
+import asyncio
+import uuid
 from types import SimpleNamespace
 
 import pytest
 from scenariokit import answer_of, load
+from serverkit import notes
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisCluster
 from shared_servers import TIKV, on
 
@@ -85,11 +88,42 @@ def harmless_load(server, table):
 
 
 @on(TIKV, MariaDB, PostgreSQL, Redis, Etcd, MongoDB)
-def test_a_disturbed_load_stays_incomplete_until_all_of_it_is_repeated(server, table):
+def test_a_disturbed_load_repeats_its_records(server, table):
     harmless = harmless_load(server, table)
-    harmless.with_fault(lose_connection)
+    harmless.faults[7] = lose_connection
+    assert not has_failed(harmless.command())
+    assert harmless.written.count(7) == 2
+    assert harmless.is_complete()
+
+
+@on(Redis, RedisCluster)
+def test_a_checkpoint_that_survives_proves_the_records_on_its_server(server, table):
+    async def write(db, number):
+        while number == 5 and '"next": 5' not in str(await asyncio.to_thread(notes, server, table)):
+            if 5 in slow.written:
+                break
+        await db.command("SET", f"{table}:{number}", 1)
+
+    slow = Load(server, table, write, tables=[f"{table}:"])
+    slow.faults[7] = lose_connection
+    assert not has_failed(slow.command())
+    assert (slow.written.count(3), slow.written.count(7)) == (1 + isinstance(server, RedisCluster), 2)
+
+
+@on(Redis)
+def test_a_step_with_random_keys_is_not_repeated_unasked(server, table):
+    random = Load(server, table, lambda db, _: db.command("SADD", f"{table}:", uuid.uuid4().hex), tables=[f"{table}:"])
+    random.with_fault(lose_connection)
+    assert server.cli("SCARD", f"{table}:") == str(RECORDS)
+
+
+@on(TIKV, MariaDB, PostgreSQL, Redis, Etcd, MongoDB)
+@pytest.mark.in_ci_with(server=[Redis])
+def test_without_retries_a_disturbed_load_stays_incomplete_until_it_is_resumed(server, table):
+    harmless = harmless_load(server, table)
+    harmless.with_fault(lose_connection, core_workload_insertion_retry_limit=0)
     assert not has_failed(harmless.command(resume=True))
-    assert harmless.written == list(range(RECORDS))
+    assert harmless.written[-5:] == list(range(7, RECORDS))
     assert harmless.is_complete()
 
 
@@ -229,7 +263,7 @@ def test_an_insert_that_names_its_key_is_repeated(server, table):
     server.sql(f"CREATE TABLE {table}_own (id int PRIMARY KEY)")
     insert = f"INSERT INTO {table}_own VALUES ($1) ON CONFLICT (id) DO NOTHING"
     upserts = Load(server, table, lambda db, number: db.sql(insert, number))
-    upserts.with_fault(lose_connection)
+    upserts.with_fault(fail)
     assert not has_failed(upserts.command(resume=True))
     assert rows(server, f"{table}_own") == RECORDS
 
