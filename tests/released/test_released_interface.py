@@ -17,10 +17,14 @@ from ycsbpy.drivers.registry import driver_class, driver_names
 from ycsbpy.observe import health, snapshot, waiting
 from ycsbpy.workload.trace import TraceWorkload
 
+# These compiled classes had these arguments, but no signature that a release's list could record.
+UNRECORDED = {"Draw": "source number", "Operation": "number kind key * key_number= fields= values= scan_length="}
+
 
 def released(release):
     lines = (RELEASED / release / "interface.txt").read_text().splitlines()
-    return {name: words.split() for name, _, words in (line.partition(":") for line in lines)}
+    entries = (line.partition(":") for line in lines)
+    return {name: words.split() or UNRECORDED.get(name.split()[-1], "").split() for name, _, words in entries}
 
 
 def old_module(name):
