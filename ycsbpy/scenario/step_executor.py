@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.workload import Draw, OperationRngFactory, ScenarioFunctionCaller
 from ycsbpy.config.user_code import format_error_with_location
@@ -148,7 +148,7 @@ class ScriptedOperationExecutor(ScenarioFunctionCaller):
             table = replace(table, expected_errors=step.expected | {ROLLBACK_COUNTER_NAME})
         self._is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
         mode = table.transaction_options(step.transaction) if self._is_transaction else None
-        db_type = table.make_db if isinstance(table, RetrySafeTableHandle) else Db
+        db_type: Any = table.make_db if isinstance(table, RetrySafeTableHandle) else Db
         function = fail_if_awaited_task_cancelled(function)
         super().__init__(
             function,

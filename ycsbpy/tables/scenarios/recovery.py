@@ -53,7 +53,7 @@ class ScenarioCheckpointer(Checkpointer):
         self._step = next(self._later_steps, range(self.load_range.end))
         if begun := checkpoint_values(table, "begun"):
             load.begun_until = max(end if isinstance(end, int) else self.load_range.end for end in begun)
-        self._begun_earlier = load.begun_until if begun else 0
+        self._begun_earlier = load.begun_until if begun or load.config.is_resumed_load() else 0
 
     async def prepare(self, notify: Callable[[str], None], stop_load: Callable[[str], None]) -> None:
         """Find out how this load can prove its records. ``stop_load`` is called with the reason if it cannot go on."""
