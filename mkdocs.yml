@@ -55,6 +55,7 @@ nav:
       - Redis: redis.md
       - etcd: etcd.md
       - MongoDB: mongodb.md
+      - SQLite: sqlite.md
   - Workloads:
       - Choose a workload: workloads.md
       - Scenarios in Python: scenarios.md
@@ -63,6 +64,7 @@ nav:
       - Redis and MongoDB commands: custom-commands.md
       - Table ownership: table-ownership.md
       - Key-value API: keys.md
+      - Workload classes: workload-classes.md
       - Trace replay: traces.md
   - Results:
       - Throughput and latency: report.md

@@ -134,7 +134,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
     ``live_problems``, which were detected while the phase ran."""
     if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
         others = (_wrong_data_problem(summary), _early_stop_problem(plan, summary, live_problems), *live_problems)
-        return worst_first([*script_errors, *filter(None, dict.fromkeys(others))])
+        return worst_first([*script_errors, *filter(None, others)])
     stall, missed = stall_warning(summary), _detect_missed_target_rate(summary, live_problems)
     if stall is not None and missed is not None and missed.cause == ProblemCause.NO_SERVER_RESPONSES:
         stall = None
@@ -150,7 +150,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
         missed,
         *(verdict.problem for verdict in summary.objectives),
     )
-    return worst_first([*filter(None, problems), *(one for one in live_problems if one not in problems)])
+    return worst_first([*filter(None, problems), *live_problems])
 
 
 def suspected_script_errors(
