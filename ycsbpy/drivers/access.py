@@ -35,6 +35,7 @@ __all__ = [
     "Transaction",
     "UncommittedWrites",
     "aborted_transaction_error",
+    "require_bytes",
     "unsupported_call_error",
 ]
 
@@ -254,3 +255,9 @@ class AutoCommitKeyValueApi(KeyValueApi):
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
         raise unsupported_call_error("swap")
+
+
+def require_bytes(data: object, noun: str) -> bytes:
+    if not isinstance(data, bytes):
+        raise TypeError(f"a {noun} must be bytes, not {type(data).__name__}")
+    return data

@@ -5,7 +5,14 @@ from __future__ import annotations
 from abc import abstractmethod
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, Transaction, UncommittedWrites, unsupported_call_error
+from ycsbpy.drivers.access import (
+    WRITE_CONFLICT,
+    AccessError,
+    Transaction,
+    UncommittedWrites,
+    require_bytes,
+    unsupported_call_error,
+)
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome
 
@@ -19,22 +26,16 @@ __all__ = ["BufferedTransaction", "validate_and_sort_key_values", "validate_and_
 
 def validate_and_sort_keys(keys: Iterable[bytes]) -> list[bytes]:
     """Return the distinct keys, sorted. Raises ``TypeError`` if a key is not ``bytes``."""
-    return sorted({_require_bytes(key, "key") for key in keys})
+    return sorted({require_bytes(key, "key") for key in keys})
 
 
 def validate_and_sort_key_values(pairs: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
     """Return a copy sorted by key. Raises ``TypeError`` if a key or value is not ``bytes``."""
-    return {key: _require_bytes(pairs[key], "value") for key in validate_and_sort_keys(pairs)}
+    return {key: require_bytes(pairs[key], "value") for key in validate_and_sort_keys(pairs)}
 
 
 def write_conflict_error() -> AccessError:
     return AccessError(Outcome.FAILED, WRITE_CONFLICT, "another transaction has changed one of its keys")
-
-
-def _require_bytes(data: object, noun: str) -> bytes:
-    if not isinstance(data, bytes):
-        raise TypeError(f"a {noun} must be bytes, not {type(data).__name__}")
-    return data
 
 
 class BufferedTransaction(Transaction):

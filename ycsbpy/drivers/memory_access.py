@@ -16,6 +16,7 @@ from ycsbpy.drivers.access import (
     AutoCommitKeyValueApi,
     Transaction,
     UncommittedWrites,
+    require_bytes,
     unsupported_call_error,
 )
 from ycsbpy.drivers.sorted_keys import SortedKeys
@@ -50,7 +51,7 @@ class MemoryKeyValueStore:
         self.open_transactions: set[_Transaction] = set()
 
     def get(self, key: bytes) -> bytes | None:
-        value, expires = self._values.get(_require_bytes(key), _VALUE_AND_EXPIRY_IF_MISSING)
+        value, expires = self._values.get(require_bytes(key, "key"), _VALUE_AND_EXPIRY_IF_MISSING)
         return value if time.monotonic() < expires else None
 
     def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool) -> list[Pair]:
@@ -88,7 +89,7 @@ class InMemoryKeyValueApi(AutoCommitKeyValueApi):
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         for key, value in pairs.items():
-            self._pairs.write(_require_bytes(key), _require_bytes(value), ttl)
+            self._pairs.write(require_bytes(key, "key"), require_bytes(value, "value"), ttl)
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
@@ -97,7 +98,7 @@ class InMemoryKeyValueApi(AutoCommitKeyValueApi):
             raise unsupported_call_error("atomic")
         before = self._pairs.get(key)
         if before == expected:
-            self._pairs.write(key, _require_bytes(value), ttl)
+            self._pairs.write(key, require_bytes(value, "value"), ttl)
         return before == expected, before
 
 
@@ -143,13 +144,13 @@ class _Transaction(Transaction):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
             raise unsupported_call_error("ttl")
-        self._write({_require_bytes(key): _require_bytes(value) for key, value in pairs.items()})
+        self._write({require_bytes(key, "key"): require_bytes(value, "value") for key, value in pairs.items()})
 
     async def delete(self, key: bytes) -> None:
         await self.delete_many([key])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        self._write(dict.fromkeys(map(_require_bytes, keys)))
+        self._write(dict.fromkeys(require_bytes(key, "key") for key in keys))
 
     def _write(self, values: Mapping[bytes, bytes | None]) -> None:
         track_memory_use(sum(map(len, values)), [value or b"" for value in values.values()])
@@ -169,9 +170,3 @@ class _Transaction(Transaction):
 
 def _is_in_range(key: bytes, start: bytes, end: bytes) -> bool:
     return start <= key and (not end or key < end)
-
-
-def _require_bytes(data: object) -> bytes:
-    if not isinstance(data, bytes):
-        raise TypeError(f"keys and values must be bytes, not {type(data).__name__}")
-    return data

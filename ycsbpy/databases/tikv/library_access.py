@@ -19,6 +19,7 @@ from ycsbpy.drivers.access import (
     KeyValueApi,
     Pair,
     Transaction,
+    require_bytes,
     unsupported_call_error,
 )
 from ycsbpy.drivers.rowcodec import table_range
@@ -118,12 +119,12 @@ class RawKeyValueApi(KeyValueApi):
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
         put = self._library.put(
-            self._table.prefix + key, _require_bytes(value), self._deadline(), ttl=ttl, atomic=self._atomic
+            self._table.prefix + key, require_bytes(value, "value"), self._deadline(), ttl=ttl, atomic=self._atomic
         )
         await _await_and_convert_error(put, write=True)
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
-        whole = {self._table.prefix + key: _require_bytes(value) for key, value in pairs.items()}
+        whole = {self._table.prefix + key: require_bytes(value, "value") for key, value in pairs.items()}
         await _await_batch_write(self._library.put_many(whole, self._deadline(), ttl=ttl, atomic=self._atomic))
 
     async def delete(self, key: bytes) -> None:
@@ -142,7 +143,7 @@ class RawKeyValueApi(KeyValueApi):
         if not self._atomic:
             raise unsupported_call_error("atomic")
         whole = self._table.prefix + key
-        swap = self._library.compare_and_swap(whole, expected, _require_bytes(value), self._deadline(), ttl=ttl)
+        swap = self._library.compare_and_swap(whole, expected, require_bytes(value, "value"), self._deadline(), ttl=ttl)
         return await _await_and_convert_error(swap, write=True)
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
@@ -234,7 +235,7 @@ class _Transaction(Transaction):
             raise unsupported_call_error("ttl")
         async with self._use_transaction_exclusively() as inner:
             for key, value in pairs.items():
-                await _await_if_needed(inner.put(self._table.prefix + key, _require_bytes(value)))
+                await _await_if_needed(inner.put(self._table.prefix + key, require_bytes(value, "value")))
 
     async def delete(self, key: bytes) -> None:
         await self.delete_many([key])
@@ -259,12 +260,6 @@ class _Transaction(Transaction):
 async def _await_if_needed(call: Awaitable[None] | None) -> None:
     if call is not None:
         await call
-
-
-def _require_bytes(value: object) -> bytes:
-    if not isinstance(value, bytes):
-        raise TypeError(f"a value must be bytes, not {type(value).__name__}")
-    return value
 
 
 def _failures_to_exception(failures: Sequence[Failure], *, write: bool) -> AccessError:

@@ -30,6 +30,7 @@ __all__ = [
     "go_ycsb_name",
     "regroup_by_go_ycsb_name",
     "to_java_ycsb_series_name",
+    "to_microseconds",
 ]
 
 _OPERATION_NAME_WIDTH = 6
@@ -126,7 +127,7 @@ def format_cells(row: OperationStatsRow) -> list[str]:
         f"{row.measured_duration_s:.1f}",
         str(stats.count),
         f"{row.rate:.1f}",
-        *(str(_to_microseconds(ns)) for ns in latencies),
+        *(str(to_microseconds(ns)) for ns in latencies),
     ]
 
 
@@ -198,5 +199,5 @@ def _format_json(rows: Sequence[OperationStatsRow], percentiles: Sequence[float]
     return json.dumps(objects, ensure_ascii=False)
 
 
-def _to_microseconds(ns: float) -> int:
+def to_microseconds(ns: float) -> int:
     return int(ns / 1000 + 0.5)

@@ -13,7 +13,12 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.ops import OpKind, Outcome
-from ycsbpy.report.export.go_ycsb_styles import build_stats_rows, count_records, to_java_ycsb_series_name
+from ycsbpy.report.export.go_ycsb_styles import (
+    build_stats_rows,
+    count_records,
+    to_java_ycsb_series_name,
+    to_microseconds,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -64,10 +69,10 @@ def _summary_entries(
         stats, name = row.stats, to_java_ycsb_series_name(series_name)
         yield name, "Operations", stats.count
         yield name, "AverageLatency(us)", stats.mean_ns / 1000
-        yield name, "MinLatency(us)", _to_microseconds(stats.min_ns)
-        yield name, "MaxLatency(us)", _to_microseconds(stats.max_ns)
+        yield name, "MinLatency(us)", to_microseconds(stats.min_ns)
+        yield name, "MaxLatency(us)", to_microseconds(stats.max_ns)
         for percentile, value in stats.percentiles_ns.items():
-            yield name, f"{format_percentile_ordinal(percentile)}PercentileLatency(us)", _to_microseconds(value)
+            yield name, f"{format_percentile_ordinal(percentile)}PercentileLatency(us)", to_microseconds(value)
         yield from returns.pop(series_name, [])
         for start_ms, (sum_ns, count) in over_time.get(row.name, {}).items():
             yield name, str(start_ms), sum_ns / count / 1000
@@ -124,7 +129,3 @@ def _format_json_object(metric: str, measurement: str, value: float) -> str:
 
 def _format_java_number(value: float) -> str:
     return str(value) if isinstance(value, int) else repr(float(value))
-
-
-def _to_microseconds(ns: float) -> int:
-    return int(ns / 1000 + 0.5)

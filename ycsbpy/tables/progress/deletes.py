@@ -19,6 +19,7 @@ from ycsbpy.ops import OpKind
 from ycsbpy.tables.heartbeat import call_every_second, writers_with_heartbeat
 from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY
 from ycsbpy.tables.metadata.suspect_ranges import merge_ranges
+from ycsbpy.tables.progress.inserts import parse_record_number
 from ycsbpy.tables.records.lookup import (
     MAX_CONSECUTIVE_MISSING_RECORDS,
     estimate_missing_fraction,
@@ -153,7 +154,7 @@ def _parse_deleted_ranges(
     stored: dict[str, Any], table: BenchmarkTable
 ) -> tuple[DeletedRanges, _DeleteCheckpoint | None]:
     if "done" not in stored:  # the legacy format; a killed run has left its heartbeat behind
-        oldest = _parse_record_number(stored["oldest"])
+        oldest = parse_record_number(stored["oldest"])
         was_killed = any(
             user.numbers for name, user in writers_with_heartbeat(table).items() if name not in table.written_metadata
         )
@@ -168,17 +169,11 @@ def _parse_deleted_ranges(
         )
         return DeletedRanges(_join_ranges([range(oldest)])), killed_run
     done, doubtful = (
-        _join_ranges(range(_parse_record_number(a), _parse_record_number(b)) for a, b in stored[name])
+        _join_ranges(range(parse_record_number(a), parse_record_number(b)) for a, b in stored[name])
         for name in ("done", "doubtful")
     )
-    unfinished = _DeleteCheckpoint(*map(_parse_record_number, stored["unfinished"])) if stored["unfinished"] else None
+    unfinished = _DeleteCheckpoint(*map(parse_record_number, stored["unfinished"])) if stored["unfinished"] else None
     return DeletedRanges(done, doubtful, bool(stored["suspect"])), unfinished
-
-
-def _parse_record_number(value: object) -> int:
-    if type(value) is not int or not 0 <= value <= MAX_RECORDS_OR_OPERATIONS:
-        raise ValueError(value)
-    return value
 
 
 async def _find_end_of_deleted_range(

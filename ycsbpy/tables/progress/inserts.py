@@ -38,6 +38,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "find_end_of_inserted_range",
+    "parse_record_number",
     "resolve_unacknowledged_inserts",
     "restore_insert_tracking_state",
     "track_inserts",
@@ -114,11 +115,11 @@ def _serialize_shard_state(entry: _ShardInsertState) -> str:
 def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
     gaps, stop = [], 0
     for distance, length, *max_missing in stored["gaps"]:
-        start = stop + _parse_record_number(distance)
-        stop = _parse_record_number(start + _parse_record_number(length))
+        start = stop + parse_record_number(distance)
+        stop = parse_record_number(start + parse_record_number(length))
         if max_missing:
             gaps.append(
-                MissingRecordRange(start, stop, _parse_record_number(max_missing[0]), has_only_unacked_inserts=False)
+                MissingRecordRange(start, stop, parse_record_number(max_missing[0]), has_only_unacked_inserts=False)
             )
         else:
             gaps.append(MissingRecordRange.from_range(range(start, stop)))
@@ -126,15 +127,15 @@ def _parse_shard_state(shard: int, stored: dict[str, Any]) -> _ShardInsertState:
     if (members := stored["rest"]) is not None:
         numbering = InsertSequenceSettings(*(members["numbering"][name] for name in InsertSequenceSettings._fields))
         pending = _FirstPendingInsert(
-            _parse_record_number(members["insert"]),
-            _parse_record_number(members["record"]),
+            parse_record_number(members["insert"]),
+            parse_record_number(members["record"]),
             bool(members["may_be_sent"]),
             numbering,
         )
-    return _ShardInsertState(shard, MissingRecordRanges.coalesce(gaps), _parse_record_number(stored["end"]), pending)
+    return _ShardInsertState(shard, MissingRecordRanges.coalesce(gaps), parse_record_number(stored["end"]), pending)
 
 
-def _parse_record_number(value: object) -> int:
+def parse_record_number(value: object) -> int:
     if type(value) is not int or not 0 <= value <= MAX_RECORDS_OR_OPERATIONS:
         raise ValueError(value)
     return value

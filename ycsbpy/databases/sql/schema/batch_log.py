@@ -15,9 +15,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR
 from ycsbpy.drivers.scenario_tables import CommittedBatchLog
 from ycsbpy.ops import Result
+from ycsbpy.tables.metadata.suspect_ranges import merge_ranges
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterable, Sequence
+    from collections.abc import AsyncIterator, Sequence
 
     from ycsbpy.databases.sql.catalog import SqlTableAdmin
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
@@ -51,7 +52,7 @@ class SqlLoadProgressLog(NamedTuple):
         insert = f"INSERT INTO {self.log_table_name} (about, name, note) VALUES ($1, $2, $3)"
         update = f"UPDATE {self.log_table_name} SET note = $3 WHERE about = $1 AND name = $2"
         return CommittedBatchLog(
-            _merge_ranges(entries),
+            merge_ranges(filter(None, entries)),
             has_partly_committed_batch=not all(entries),
             sql_to_mark_batch_started=lambda first: (insert, (self.key_of_log_rows, str(first), str(first))),
             sql_to_mark_batch_done=lambda batch: (update, (self.key_of_log_rows, str(batch.start), str(batch.stop))),
@@ -69,7 +70,7 @@ class SqlLoadProgressLog(NamedTuple):
         while True:
             page = await self._read_page_of_log_rows(after)
             entries = list(filter(None, page))
-            if len(entries) - len(_merge_ranges(entries)) >= _MIN_ROWS_TO_COMPACT:
+            if len(entries) - len(merge_ranges(entries)) >= _MIN_ROWS_TO_COMPACT:
                 await self.sql_catalog.run_with_long_timeout(partial(self._merge_rows, entries))
             if len(page) < _LOG_ROWS_PER_QUERY:
                 return
@@ -104,7 +105,7 @@ class SqlLoadProgressLog(NamedTuple):
         ranges, unfinished, after = list[range](), list[range](), ""
         async with self._transaction(connection):
             while page := await self._select_page_of_log_rows(connection, after):
-                ranges, after = _merge_ranges([*ranges, *page]), str(page[-1].start)
+                ranges, after = merge_ranges([*ranges, *filter(None, page)]), str(page[-1].start)
                 unfinished = unfinished or [entry for entry in page if not entry]
         return ranges + unfinished
 
@@ -121,7 +122,7 @@ class SqlLoadProgressLog(NamedTuple):
             f"name IN ({self.dialect.placeholders(_LOG_ROWS_PER_QUERY)})"
         )
         rows = ", ".join(
-            f"('{self.key_of_log_rows}', '{entry.start}', '{entry.stop}')" for entry in _merge_ranges(entries)
+            f"('{self.key_of_log_rows}', '{entry.start}', '{entry.stop}')" for entry in merge_ranges(entries)
         )
         async with self._transaction(connection):
             locked = await connection.fetch_rows(f"SELECT name, note {chosen} FOR UPDATE", names)
@@ -147,14 +148,3 @@ class SqlLoadProgressLog(NamedTuple):
         except BaseException:
             connection.abort()
             raise
-
-
-def _merge_ranges(entries: Iterable[range]) -> list[range]:
-    """Return the union of the entries, as sorted ranges that do not touch."""
-    ranges: list[range] = []
-    for entry in sorted(filter(None, entries), key=lambda entry: entry.start):
-        if ranges and entry.start <= ranges[-1].stop:
-            ranges[-1] = range(ranges[-1].start, max(entry.stop, ranges[-1].stop))
-        else:
-            ranges.append(entry)
-    return ranges
