@@ -86,7 +86,7 @@ def test_terminal_page_and_notebook_show_the_same_facts() -> None:
     ycsbpy.load("workloadc", driver=driver, recordcount=50)
     more = {"allowmisses": "100%", "ignoremanifest": True, "requestdistribution": "uniform"}
     summary = ycsbpy.run("workloadc", driver=driver, recordcount=100, operationcount=900, **more)
-    misses, facts = str(summary.accounting.not_found), phase_details(summary)
+    misses, facts = str(summary.accounting.not_found), phase_details(summary, below_table=True)
     assert "Hit ratio" in dict(facts)
     page = render_run_report(replace(reportkit.document(3), phases=(summary,)))
     for texts in (Cells(summary._repr_html_()).texts, Cells(page).texts):

@@ -65,6 +65,19 @@ def test_stores_are_shown_with_the_slowest_first() -> None:
     assert format_store_metrics(progress()) == ""
 
 
+def test_the_bar_takes_the_free_width(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TERM", "xterm")
+    done = progress(ended=2000)
+    for width in (64, 80, 120):
+        monkeypatch.setenv("COLUMNS", str(width))
+        terminal = Terminal()
+        with LiveProgress(terminal) as live:
+            live.progress(done)
+        bar, text = re.findall(r"(━+)\S* (100%.*?left)", terminal.getvalue())[-1]
+        assert text == format_progress(done)
+        assert len(f"  run {bar} {text}") == width
+
+
 def test_a_time_limit_may_come_first() -> None:
     assert format_progress(progress(seconds=4)).endswith("0:02 left")
 

@@ -39,6 +39,8 @@ from ycsbpy.measure.summary import (
 from ycsbpy.measure.windows import Window, WindowSeries
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import Document
+from ycsbpy.report.formatting.details import phase_details
+from ycsbpy.report.terminal.result_view import ResultView, as_text
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import failed_operations_problem
 
@@ -140,6 +142,13 @@ def shown(name: str) -> str:
 @pytest.mark.parametrize("name", NAMES)
 def test_screens_look_as_they_did(name: str) -> None:
     assert shown(name) == (SCREENS / f"{name}.txt").read_text(encoding="utf-8")
+
+
+def test_the_only_row_of_a_table_is_not_repeated() -> None:
+    both = summary(troubled=False)
+    reads = replace(both, by_kind={"READ": both.by_kind["READ"]})
+    assert "Overall" not in as_text(ResultView(reads))
+    assert "Overall" in dict(phase_details(reads))  # a pipe has no table
 
 
 def test_a_search_for_the_capacity_shows_each_warning_once(capsys: pytest.CaptureFixture[str]) -> None:

@@ -42,12 +42,15 @@ _SLOW_SHARD_THROUGHPUT_RATIO, _MAX_SLOW_SHARDS_SHOWN = 0.8, 3
 _NEGLIGIBLE_MISS_RATIO = 0.001
 
 
-def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, str]]:
+def phase_details(
+    summary: Summary, show: Latency = Latency.BOTH, *, below_table: bool = False
+) -> list[tuple[str, str]]:
     """Return the (title, sentence) pairs shown below a result table, such as operation counts, errors and CPU usage."""
     lines = [("Operations", _format_operation_counts(summary))]
     if summary.records_by_kind:
         lines.insert(0, ("Records", _format_loaded_records(summary)))
-    if overall := format_overall_metrics(summary, show):
+    repeats_table = below_table and len(summary.by_kind) == 1 and not compute_tps_qps_tpmc(summary)
+    if not repeats_table and (overall := format_overall_metrics(summary, show)):
         lines.insert(0, ("Overall", overall))
     if (reads := summary.by_kind.get("READ")) and reads.not_found > _NEGLIGIBLE_MISS_RATIO * reads.ok:
         completed = reads.ok + reads.not_found

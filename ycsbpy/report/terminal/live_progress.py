@@ -30,9 +30,6 @@ if TYPE_CHECKING:
 
 __all__ = ["LiveProgress", "format_cluster_event", "format_progress", "format_store_metrics", "make_live_progress"]
 
-_PROGRESS_TEXT_WIDTH = 78
-"""The number of terminal columns reserved for the text beside the progress bar."""
-
 
 def make_live_progress(stream: TextIO | None = None) -> LiveProgress | None:
     """Create a live progress display, or return ``None`` if the stream (default: stderr) is not a capable terminal."""
@@ -62,7 +59,7 @@ class LiveProgress:
         self._bars: Bars = WithLines(
             SpinnerColumn(),
             TextColumn("{task.description}"),
-            BarColumn(bar_width=min(24, max(4, console.width - _PROGRESS_TEXT_WIDTH))),
+            BarColumn(bar_width=None),  # the width that the text leaves free
             TextColumn("{task.fields[facts]}"),
             console=console,
             transient=True,

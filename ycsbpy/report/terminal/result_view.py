@@ -71,7 +71,7 @@ class ResultView:
         yield ""
         yield from map(Text, format_rate_stage_table(self.summary, service=self.latency_display_mode is Latency.OP))
         yield from map(Text, format_impacts(self.summary))
-        yield _details_table([*phase_details(self.summary, self.latency_display_mode), *self.notes])
+        yield _details_table([*phase_details(self.summary, self.latency_display_mode, below_table=True), *self.notes])
         if why := format_diagnosis(self.summary):
             yield ""
             yield _details_table(why)
