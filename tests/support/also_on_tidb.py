@@ -5,7 +5,7 @@ from tidb_cluster import TiDB
 
 SHARED_TESTS = {
     "test_both_paths.py": (),
-    "test_key_calls.py": (),
+    "test_key_value_api.py": (),
     "test_key_tables.py": (),
     "test_sql_scenario_tables.py": (),
     "test_server_contract.py": (),

@@ -98,7 +98,7 @@ ELSEWHERE = {
     "docs/tidb.md": "it needs a TiDB; .ci/real starts one",
     "docs/install.md": "it installs from the network; .ci/run and .ci/try-wheel have commands like these",
     "docs/kubernetes.md": "it needs a Kubernetes cluster",
-    "docs/machines.md": "it needs machines; tests/fleet/integration/test_workers.py has a scheduler and workers",
+    "docs/machines.md": "it needs machines; tests/fleet/integration/test_dask_workers.py has a scheduler and workers",
 }
 """Pages whose commands are not run."""
 
