@@ -16,7 +16,6 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
 from ycsbpy.jobs.job import IncompleteJobConfig, Job
 from ycsbpy.jobs.table_queries import is_dataset_metadata_enabled, needs_settings_from_database, query_table
-from ycsbpy.tables.actions.resume import build_config_to_resume_load
 from ycsbpy.tables.actions.table_config import fill_config_from_interrupted_load, fill_config_from_table_metadata
 from ycsbpy.tables.metadata.manifest import is_error_about_unset_property
 from ycsbpy.workload.registry import ConfigWithWorkload
@@ -111,6 +110,8 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
 
 
 async def _read_resume_config(driver: Driver | SyncDriver, table: BenchmarkTable, config: Config) -> Config:
+    from ycsbpy.tables.actions.resume import build_config_to_resume_load
+
     if table.dataset_manifest is None:
         config = fill_config_from_interrupted_load(table, config)
     if (rest := await build_config_to_resume_load(driver, table, config)) is None:

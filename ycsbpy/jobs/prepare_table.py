@@ -12,8 +12,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.jobs.ordered_load import check_end_of_load, finish_load
 from ycsbpy.jobs.server_checks import make_heartbeat_info
 from ycsbpy.jobs.workload_checks import run_workload_checks
-from ycsbpy.tables.actions.analyze import update_table_statistics
-from ycsbpy.tables.actions.drop import TableDropper
 from ycsbpy.tables.checks.after_load import PostLoadCheck
 from ycsbpy.tables.checks.after_phase import detect_data_loss
 from ycsbpy.tables.heartbeat import Heartbeat, send_periodic_heartbeats
@@ -74,6 +72,8 @@ async def _prepare_table(
 
 async def drop_data(job: Job, table: BenchmarkTable, notify: Notify) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
+    from ycsbpy.tables.actions.drop import TableDropper
+
     # Delete the metadata even with --ignore-manifest.
     with_metadata = BenchmarkTable(table.driver, table.catalog, table.name)
     with_metadata.stale_heartbeats = table.stale_heartbeats
@@ -98,5 +98,7 @@ async def _check_data_after_last_phase(
         running.problems.append(problem)
     await finish_load(running, resources.driver, table, summary)
     if job.command == "load" and table is not None:
+        from ycsbpy.tables.actions.analyze import update_table_statistics
+
         await stop.unless_requested(update_table_statistics(table, job.config, running.notify, running.warn))
         await check_end_of_load(running, table)

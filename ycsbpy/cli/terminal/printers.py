@@ -19,7 +19,6 @@ from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.document import deduplicated_warnings
 from ycsbpy.report.export.go_ycsb_output import format_end_of_run_banner, format_interval_metrics, format_properties
 from ycsbpy.report.export.measurement_writers import format_final_metrics
-from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
 from ycsbpy.report.formatting.details import format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.impacts import format_impacts
@@ -204,6 +203,8 @@ class HumanReadablePrinter(ResultPrinter):
         ]
         problems = [self._reword_missed_rate_warning(one, document) for one in problems]
         if document.capacity is not None:
+            from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
+
             show(render_notices(problems, warnings))
             click.echo("\n" * bool(problems) + "\n".join(capacity_report_lines(document)))
             return
@@ -272,6 +273,8 @@ class MachineReadablePrinter(ResultPrinter):
         show = self._job.settings.shown_latency
         self._print_header_once()
         if document.capacity is not None:
+            from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
+
             self._print_info_lines(capacity_report_lines(document))
             return
         for phase in document.phases:

@@ -15,10 +15,6 @@ from ycsbpy.measure.summary import with_inner
 from ycsbpy.ops import KIND_NAMES
 from ycsbpy.report.export.go_ycsb_output import summary_table
 from ycsbpy.report.export.go_ycsb_styles import regroup_by_go_ycsb_name
-from ycsbpy.report.export.hdrlog import CombinedHdrLog, PerSeriesHdrLogs
-from ycsbpy.report.export.java_ycsb import export_summary
-from ycsbpy.report.export.percentile_files import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
-from ycsbpy.report.export.raw_latencies import RawLatencyWriter
 from ycsbpy.report.files import (
     StreamedOutputFiles,
     check_output_folder_exists,
@@ -33,6 +29,8 @@ if TYPE_CHECKING:
     from ycsbpy.config import Latency, OutputSettings
     from ycsbpy.measure.sinks import HistogramSink
     from ycsbpy.measure.summary import Series, Summary
+    from ycsbpy.report.export.hdrlog import CombinedHdrLog, PerSeriesHdrLogs
+    from ycsbpy.report.export.raw_latencies import RawLatencyWriter
 
 __all__ = [
     "FileWriteResults",
@@ -42,7 +40,7 @@ __all__ = [
     "open_measurement_writers",
 ]
 
-_Writer = TypeVar("_Writer", bound=CombinedHdrLog | PerSeriesHdrLogs | HistoryFile | RawLatencyWriter)
+_Writer = TypeVar("_Writer", bound="CombinedHdrLog | PerSeriesHdrLogs | HistoryFile | RawLatencyWriter")
 
 _SLOW_OUTPUT_THRESHOLD_NS = 50_000_000
 
@@ -78,12 +76,16 @@ class MeasurementWriters:
         sinks: list[HistogramSink] = []
         try:
             if settings.hlog:
+                from ycsbpy.report.export.hdrlog import CombinedHdrLog
+
                 sinks.append(
                     self._open_writer(
                         lambda files: CombinedHdrLog(files.register_output_file(settings.hlog), settings.log_unit)
                     )
                 )
             if (prefix := settings.logs) is not None:
+                from ycsbpy.report.export.hdrlog import PerSeriesHdrLogs
+
                 sinks.append(
                     self._open_writer(
                         lambda files: PerSeriesHdrLogs(prefix, files.register_output_file, settings.log_unit)
@@ -94,6 +96,8 @@ class MeasurementWriters:
                     lambda files: HistoryFile(path, open_for_writing(files.register_output_file(path)))
                 )
             if settings.raw:
+                from ycsbpy.report.export.raw_latencies import RawLatencyWriter
+
                 lines = partial(RawLatencyWriter, as_go_ycsb=settings.as_go_ycsb, names=names)
                 self._raw = self._open_writer(
                     lambda files: lines(settings.raw_file and files.register_output_file(settings.raw_file))
@@ -136,11 +140,15 @@ class MeasurementWriters:
     def _write_percentile_files(self, summary: Summary, messages: FileWriteResults) -> None:
         settings, series = self._settings, self._series_for_export(summary)
         if settings.percentile_files is not None:
+            from ycsbpy.report.export.percentile_files import format_go_ycsb_percentiles, write_percentile_files
+
             written = write_percentile_files(
                 series, settings.percentile_files, "-percentiles.txt", format_go_ycsb_percentiles
             )
             messages.success_messages += [f"latency spectrum of {name}: {path}" for name, path in written]
         if settings.hgrm is not None:
+            from ycsbpy.report.export.percentile_files import format_hgrm, write_percentile_files
+
             written = write_percentile_files(series, settings.hgrm, ".hgrm", format_hgrm)
             messages.success_messages += [f"latency spectrum of {name}: {path}" for name, path in written]
 
@@ -188,5 +196,7 @@ def open_measurement_writers(
 def format_final_metrics(settings: OutputSettings, summary: Summary, show: Latency) -> str:
     """Format a phase's metrics in the configured style or exporter format, with a final newline."""
     if settings.exporter != "none":
+        from ycsbpy.report.export.java_ycsb import export_summary
+
         return export_summary(settings.exporter, summary, show, settings.percentiles, settings.time_series_ms)
     return "".join(f"{line}\n" for line in summary_table(summary, show, settings))
