@@ -83,7 +83,7 @@ def test_a_load_quotes_the_permanent_error_that_stops_it():
 
 @pytest.mark.parametrize(
     ("seconds", "stops"),
-    [("SPPPP", True), ("P....P", True), ("RRRRP", True), ("P......", False), ("PPPSPPP", False), ("PPPTPPP", False)],
+    [("SPPPP", True), ("P....P", True), ("RRRR", True), ("P......", False), ("PPPSPPP", False), ("PPPTPPP", False)],
 )
 def test_only_unbroken_permanent_errors_stop_a_load(seconds, stops):
     """Each second has a Success, a Permanent error, a Retry of it, a retry of a Transient error, or nothing."""

@@ -23,7 +23,7 @@ from ycsbpy.runner.run_problems import (
     suspected_script_errors,
 )
 from ycsbpy.runner.script_error_watch import UserScriptBugDetector
-from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
+from ycsbpy.runner.stop import INTERRUPT, LOW_DISK, MISSING_RECORDS, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -123,7 +123,7 @@ class PhaseMonitor:
         self._measure_stall(now_ns, ended, started_operations)
         self._stores.update(now_ns, [*self._probe_unreachable_stores(), *lost])
         plan = self._plan
-        if plan.stops_on_permanent_errors and not self._stop.reason:
+        if plan.stops_on_permanent_errors and self._stop.reason in ("", LOW_DISK):
             self._stop_if_errors_are_permanent(now_ns, errors, attempts)
         limit_ns = stall_timeout_s(plan, ended, errors) * NS_PER_SECOND
         if (
@@ -156,9 +156,9 @@ class PhaseMonitor:
         if error := self._permanent_errors.update(
             now_ns, errors, attempts, has_success=self._last_success_ns == now_ns
         ):
-            text = f"only permanent errors for {PERMANENT_ERRORS_LIMIT_S} s; {error.error}: {error.example}"
+            text = f"only permanent errors for {PERMANENT_ERRORS_LIMIT_S} s; {error}"
             self._gave_up = [make_problem(ProblemKind.GAVE_UP, text.removesuffix(": "), RunError.exit_code)]
-            self._stop.request(NO_PROGRESS)
+            self._stop_once(NO_PROGRESS)
 
     def _do_results_suggest_empty_table(
         self, by_kind: Mapping[str, Accounting], in_flight: int, *, use_low_rate_limits: bool
@@ -218,21 +218,20 @@ class _PermanentErrorStreak:
         self._since_ns: int | None = None
         self._failed, self._retried = Counter[str](), Counter[str]()
 
-    def update(
-        self, now_ns: int, errors: Sequence[ErrorCount], attempts: Attempts | None, *, has_success: bool
-    ) -> ErrorCount | None:
-        """Take the phase's totals. Return the error with which operations still fail if the period is long enough."""
+    def update(self, now_ns: int, errors: Sequence[ErrorCount], attempts: Attempts | None, *, has_success: bool) -> str:
+        """Take the phase's totals. Once the period is long enough, return the error's name and message."""
         failed = sum((Counter({error.error: error.count}) for error in errors), Counter[str]())
-        retried = Counter(attempts.failed if attempts else {})  # TiKV's drivers retry "disk full" until their timeout
+        retried = Counter(attempts.failed if attempts else {})
         newly_failed, newly_retried = failed - self._failed, retried - self._retried
         self._failed, self._retried = failed, retried
         if has_success or not TRANSIENT_ERRORS.isdisjoint(newly_failed + newly_retried):
             self._since_ns = None
-        elif self._since_ns is None:
-            self._since_ns = now_ns if newly_failed or newly_retried else None
-        elif newly_failed and now_ns - self._since_ns >= PERMANENT_ERRORS_LIMIT_S * NS_PER_SECOND:
-            return max(errors, key=lambda error: newly_failed[error.error])
-        return None
+        elif newly_failed or newly_retried["disk_full"]:  # the engine retries this error of TiKV until its timeout
+            self._since_ns = now_ns if self._since_ns is None else self._since_ns
+            if now_ns - self._since_ns >= PERMANENT_ERRORS_LIMIT_S * NS_PER_SECOND:
+                texts = (f"{one.error}: {one.example}" for one in errors if newly_failed[one.error])
+                return next(texts, "disk_full: a store has less free space than its storage.reserve-space")
+        return ""
 
 
 class _ReachabilityProbe:
