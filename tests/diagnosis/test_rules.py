@@ -127,7 +127,7 @@ CASES = {
             "parts": {"rest": 9},
             "every": {"machine_ticks": 1600, "machine_busy_ticks": 1590},
         },
-        ["other_programs", "few_clients"],
+        ["other_programs"],
     ),
     "one gRPC thread": ({"parts": {"rest": 9}, "every": {"busiest.grpc": 0.98, "cpu.grpc": 1.2}}, ["one_stream"]),
     "all gRPC threads": ({"parts": {"rest": 9}, "every": {"busiest.grpc": 0.98, "cpu.grpc": 3.8}}, ["full_pool"]),

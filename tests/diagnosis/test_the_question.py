@@ -65,6 +65,23 @@ def test_a_missed_target_and_the_diagnosis_advise_once():
     assert "--threads" not in why(summary)
 
 
+@pytest.mark.parametrize(
+    ("cluster", "target", "rules"),
+    [
+        ({"version": "v8.5.0"}, None, ["few_clients"]),
+        ({"version": "v8.5.0+ycsbpy.1"}, None, []),
+        ({"kind": "embedded"}, None, []),
+        ({"kind": "embedded"}, 500, ["few_clients"]),
+    ],
+)
+def test_an_embedded_cluster_lacks_clients_only_for_a_target(cluster, target, rules):
+    job = Job.from_config("run", "memory", make_config({"recordcount": 1, "operationcount": 1}))
+    clock = VirtualClock()
+    summary = go(clock, PhasePlan(Phase.RUN, None, target_rate=target, time_limit_s=3), taking(clock, 8 * MS))
+    (phase,) = job.build_report([explained(summary)], cluster=cluster).phases
+    assert [finding.rule for finding in phase.findings] == rules
+
+
 def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
     slower = document_of(explained(paced(8)))
     document, _ = Baseline((NamedReport("old", document_of(paced(2))),)).compare(slower)

@@ -18,7 +18,6 @@ from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import (
     advice_for_cpu_bound_client,
     find_problems,
-    reword_to_cite_earlier_warning,
     with_diagnosis,
 )
 from ycsbpy.testing import VirtualClock
@@ -145,15 +144,15 @@ def test_the_sleep_of_a_scenario_is_no_silence():
     assert stall_warning(replace(summary, calls={name: CallCounts(own_ns=3200 * MS)})) is None
 
 
-def test_a_busy_machine_is_shown_beside_too_few_clients():
+def test_a_busy_machine_is_shown_instead_of_too_few_clients():
     clock, plan = VirtualClock(), replace(PLAN, clients=1)
     summary = go(clock, plan, taking(clock, 40 * MS))
     for waiting, is_shown in ((0.4, True), (0.05, False)):
         summary = replace(summary, client_load=ClientLoad(1, 0.1, waiting))
         (missed,) = find_problems(plan, summary)
-        assert (missed.kind, missed.cause) == ("target_missed", "few_clients")
-        for text in (missed.text, reword_to_cite_earlier_warning(missed, summary).text):
-            assert ("Busy machine: the client waited for a core 40% of the time" in text) == is_shown
+        assert (missed.kind, missed.cause) == ("target_missed", "unknown" if is_shown else "few_clients")
+        assert ("busy machine" in missed.text) == is_shown
+        assert ("--threads" in missed.text) != is_shown
 
 
 @pytest.mark.parametrize(("engine", "more"), [("python", "processes"), ("native", "threads")])

@@ -65,6 +65,7 @@ _NS_PER_MS = 1_000_000
 _MIB = 1 << 20
 _TIKV_QUEUE_NAMES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _CPU_WAIT_FRACTION_THRESHOLD = 0.6
+_SATURATED_MACHINE_FRACTION = 0.95
 _DOMINANT_CAUSE_TIME_FRACTION = 0.4
 """A bottleneck counts as the main limit on throughput if it accounts for at least this fraction of the mean latency.
 
@@ -118,8 +119,10 @@ def _is_symptom_of(one: BottleneckCause, other: BottleneckCause, run: PhaseMetri
 
 def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> bool:
     """Return whether ``finding`` is only a symptom of ``other``."""
-    if other is finding or other.rule == "other_programs":
+    if other is finding:
         return False
+    if other.rule == "other_programs":
+        return finding.rule == FEW_CLIENTS
     if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
         return other.rule != FEW_CLIENTS
     if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
@@ -152,6 +155,8 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
         return None
     missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}
     if not summary.target and missed and "rate" not in missed:  # more clients make no operation faster
+        return None
+    if not summary.target and run.machine_cpu_fraction >= _SATURATED_MACHINE_FRACTION:
         return None
     is_behind = waited.mean_ns >= run.mean_service_ns or has_problem(summary.problems, ProblemKind.TARGET_MISSED)
     if (summary.target and not is_behind) or any(
@@ -343,7 +348,7 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
 def detect_cpu_taken_by_other_programs(run: PhaseMetrics) -> Finding | None:
     """Detect that programs other than the stores and the client saturate the machine's CPU."""
     if (
-        run.machine_cpu_fraction < 0.95
+        run.machine_cpu_fraction < _SATURATED_MACHINE_FRACTION
         or not run.host_loads
         or _saturated_hosts(run)
         or not _are_requests_queueing(run, run.host_loads[0].total_cores)

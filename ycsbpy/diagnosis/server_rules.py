@@ -191,10 +191,10 @@ def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
         )
     if not causes or causes[0].finding.rule == SLOW_NETWORK_RULE_ID:
         last = None if causes else detect_client_cpu_bottleneck(run) or detect_busy_machine(server)
-        causes += map(
-            BottleneckCause,
-            filter(None, [last or detect_too_few_clients(run, has_write_timings=server.has_write_timings)]),
-        )
+        if last is None and (run.summary.target or not server.is_machine_saturated):
+            last = detect_too_few_clients(run, has_write_timings=server.has_write_timings)
+        if last is not None:
+            causes.append(BottleneckCause(last))
     return causes
 
 

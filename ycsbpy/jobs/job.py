@@ -21,6 +21,7 @@ from ycsbpy.measure.objectives import Objective, PeriodObjective, parse_slos, re
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import CapacitySearchFunction, PhaseRunner, RunPhaseArguments, run_in_process
+from ycsbpy.runner.run_problems import without_advice_to_add_clients
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
@@ -291,7 +292,7 @@ class Job:
         added = (entry for name, entry in self.config.properties.items() if name not in PROPERTY_TABLE)
         if names := [entry.name for entry in added if not entry.affects_result]:  # a reader may lack the driver
             context["not_affecting"] = " ".join(names)
-        return Document(
+        document = Document(
             command=self.command,
             database=self.database,
             profile=self.config.text("profile"),
@@ -307,6 +308,11 @@ class Job:
             environment=context,
             written_at=datetime.now(UTC).isoformat(timespec="seconds"),
         )
+        if not document.is_embedded:
+            return document
+        # The throughput of embedded stores is not worth raising, but a missed target rate still needs its true reason.
+        phases = (one if one.target else without_advice_to_add_clients(one, reason="") for one in document.phases)
+        return replace(document, phases=tuple(phases))
 
 
 def _ensure_thread_for_each_shard(config: Config, shards: int) -> Config:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import TOO_FEW_CLIENTS, Problem, ProblemKind, has_problem, make_problem
 from ycsbpy.measure.skipped_records import count_already_loaded_records
@@ -38,6 +39,7 @@ __all__ = [
     "diagnose_too_few_clients",
     "has_stall_or_slowdown",
     "is_latency_dominated_by_writes",
+    "is_machine_busy",
     "records_per_call",
 ]
 
@@ -106,7 +108,7 @@ def diagnose_too_few_clients(
     """
     mean_ns, rate = _mean_service_ns(summary), _peak_target_rate(summary)
     is_worthless = not summary.accounting.ok or has_problem(summary.problems, ProblemKind.RECORDS_NOT_FOUND)
-    if not mean_ns or is_worthless or describe_contention(summary):
+    if not mean_ns or is_worthless or describe_contention(summary) or is_machine_busy(summary):
         return None
     busy = rate * mean_ns / NS_PER_SECOND if rate else _mean_in_flight(summary)
     if busy < _HIGH_CLIENT_UTILIZATION * summary.clients:
@@ -126,6 +128,11 @@ def diagnose_too_few_clients(
     )
     evidence = _format_max_rate(summary.clients, mean_ns, records_per_call(summary))
     return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
+
+
+def is_machine_busy(summary: Summary) -> bool:
+    """Whether the load generator often waited for a CPU core, for which more clients would only compete."""
+    return summary.client_load is not None and summary.client_load.waiting >= HIGH_CPU_WAIT_FRACTION
 
 
 def is_latency_dominated_by_writes(summary: Summary) -> bool:

@@ -40,6 +40,7 @@ from ycsbpy.runner.client_estimate import (
     diagnose_too_few_clients,
     has_stall_or_slowdown,
     is_latency_dominated_by_writes,
+    is_machine_busy,
     records_per_call,
 )
 from ycsbpy.runner.contention import describe_contention
@@ -436,7 +437,7 @@ def without_advice_to_add_clients(summary: Summary, reason: str) -> Summary:
 def reword_to_cite_earlier_warning(missed: Problem, summary: Summary) -> Problem:
     """Reword a "target missed" problem so that it refers to the earlier warning about too few clients."""
     if missed.cause == ProblemCause.TOO_FEW_CLIENTS:
-        reason = f"see the warning about the clients above{_format_cpu_wait_notice(summary)}"
+        reason = "see the warning about the clients above"
         return target_rate_missed_warning(summary, ProblemCause.TOO_FEW_CLIENTS, reason)
     return replace(missed, text=f"{missed.text}; this replaces the warning about the clients above")
 
@@ -554,17 +555,21 @@ def _diagnose_low_throughput(summary: Summary, latencies: Sequence[LatencyCounts
     else:
         advice = diagnose_too_few_clients(summary)
     if advice is not None:
-        reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_format_cpu_wait_notice(summary)}"
+        reason = f"the clients are too few: {advice.evidence}. {advice.advice}"
         return ProblemCause.TOO_FEW_CLIENTS, reason
     if summary.findings and summary.findings[0].rule in SINGLE_STATEMENT_BOTTLENECKS:
         return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
     mean = format_latency(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
-    if summary.findings or has_stall_or_slowdown(summary):
+    rules = {finding.rule for finding in summary.findings}
+    if rules - {"other_programs"} or has_stall_or_slowdown(summary):
         slowest = format_latency(max(counts.max_ns for counts in latencies))
         return (
             ProblemCause.CLUSTER,
             f"the cluster was the bottleneck: operations took {mean} on average and up to {slowest}",
         )
+    if "other_programs" in rules or is_machine_busy(summary):
+        clients = format_count(summary.clients, "client")
+        return ProblemCause.UNKNOWN, f"operations took {mean} on average with {clients}, on a busy machine"
     if is_latency_dominated_by_writes(summary):
         reason = f"operations took {mean} on average, mostly in writes, and it is not known what these waited for"
         return ProblemCause.UNKNOWN, reason
@@ -574,16 +579,3 @@ def _diagnose_low_throughput(summary: Summary, latencies: Sequence[LatencyCounts
         f"and the fastest {fastest}, so "
         "they may queue in the cluster; ycsbpy capacity finds its limit"
     )
-
-
-def _format_cpu_wait_notice(summary: Summary) -> str:
-    """Return a sentence that reports how much the load generator waited for a free CPU core, or an empty string if that
-    is not worth reporting."""
-    load = summary.client_load
-    if (
-        load is None
-        or load.waiting < HIGH_CPU_WAIT_FRACTION
-        or any(one.rule == "other_programs" for one in summary.findings)
-    ):
-        return ""
-    return f". Busy machine: the client waited for a core {load.waiting:.0%} of the time"
