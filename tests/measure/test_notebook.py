@@ -86,12 +86,13 @@ def test_terminal_page_and_notebook_show_the_same_facts() -> None:
     ycsbpy.load("workloadc", driver=driver, recordcount=50)
     more = {"allowmisses": "100%", "ignoremanifest": True, "requestdistribution": "uniform"}
     summary = ycsbpy.run("workloadc", driver=driver, recordcount=100, operationcount=900, **more)
-    misses, facts = str(summary.accounting.not_found), phase_details(summary, below_table=True)
+    misses, facts = str(summary.accounting.not_found), phase_details(summary)
     assert "Hit ratio" in dict(facts)
     page = render_run_report(replace(reportkit.document(3), phases=(summary,)))
     for texts in (Cells(summary._repr_html_()).texts, Cells(page).texts):
         assert {"not found", misses, *(text for _, text in facts)} <= {*texts}
     terminal = " ".join(ycsbpy.table(summary).split())
+    facts = phase_details(summary, below_table=True)
     assert all(text in terminal for text in (f"{misses} not found", *(text for _, text in facts)))
 
 
