@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import printable
-from ycsbpy.databases.tikv.compaction import reclaim_space
 from ycsbpy.databases.tikv.data_kind import raw_txn_mismatch_error
 from ycsbpy.databases.tikv.deletion import open_key_deleter
 from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
@@ -137,6 +136,8 @@ class TikvCatalog(Catalog):
         return not self._raise_on_failure(found).rows
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        from ycsbpy.databases.tikv.compaction import reclaim_space
+
         settings, prefix, sizes = self._settings(), _encode_utf8(f"{table}:"), list[int]()
         with _reraise_as_cluster_error():
             async with open_key_deleter(settings) as keys:
