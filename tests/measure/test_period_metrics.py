@@ -14,6 +14,7 @@ from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective, PeriodObjective, resolve_slo_operations
 from ycsbpy.measure.period_metrics import judge_period, measure_impacts
 from ycsbpy.observe.events import with_recovery_stats
+from ycsbpy.report.formatting.impacts import build_period_table
 from ycsbpy.report.page.impact_section import render_impacts
 from ycsbpy.report.summary_json import summary_from_json, summary_to_json
 
@@ -138,3 +139,10 @@ def test_correlated_noise_is_no_cost_and_hides_no_drop(runs):
     rng = random.Random(5)
     assert sum(shows_a_cost(noisy_sleep(rng, 0.8, 0.05)) for _ in range(runs)) <= 0.05 * runs
     assert sum(noisy_sleep(rng, 0.8, 0.05, 0.2).during.changes["rate"] < 0 for _ in range(runs)) >= 0.9 * runs
+
+
+def test_a_large_difference_that_the_noise_hides_is_not_shown_as_none():
+    impact = measure_impacts(queue(40), [(command(15, 5), 0)])[0]
+    hidden = replace(impact, during=replace(impact.during, p99_ns=4 * impact.before.p99_ns))
+    changes = {row[0]: row[3] for row in build_period_table(hidden)}
+    assert (changes["p50"], changes["p99"]) == ("within noise", "too noisy")

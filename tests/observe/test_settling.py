@@ -20,7 +20,8 @@ class SimulatedPd:
         self.counts = self.listing()
         self.stores = {store: {"state_name": "Up", "node_state": 1} for store in (1, 2, 3)}
         self.records, self.limit, self.is_down = [], 15, False
-        self.schedulers, self.replicated = ["balance-region-scheduler"], "REPLICATED"
+        self.schedulers, self.replicated = ["balance-region-scheduler", "evict-slow-store-scheduler"], "REPLICATED"
+        self.slow_stores = []
         self.watcher = SettlingWatcher(self, finds_changes=finds_changes, now_s=lambda: self.now)
         self.watcher.poll()
 
@@ -46,6 +47,7 @@ class SimulatedPd:
             "/stores": {"stores": stores},
             "/operators": [],
             "/schedulers": self.schedulers,
+            "/scheduler-config/evict-slow-store-scheduler/list": {"evict-stores": self.slow_stores},
             "/regions/replicated": self.replicated,
             "/config/schedule": {"store-limit": {str(store): {"add-peer": self.limit} for store in self.stores}},
         }[path.partition("?")[0]]
@@ -113,6 +115,7 @@ def test_the_counts_of_100_000_regions_survive_a_change_of_the_leader():
         {"stores": {1: {"state_name": "Offline", "node_state": 2}}},
         {"stores": {1: {"state_name": "Disconnected", "node_state": 1}}},
         {"schedulers": ["evict-leader-scheduler"]},
+        {"slow_stores": [1]},
         {"replicated": "INPROGRESS"},
         {"is_down": True},
         {"stores": {"x": {}}},

@@ -11,6 +11,7 @@ import re
 import threading
 import time
 from collections import Counter
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
@@ -212,8 +213,7 @@ class SettlingWatcher(NullObserver):
             for one in stores.values()
             if one.regions and one.state != "Offline" and (not one.up or (one.heartbeat_age_s or 0) > LATE_HEARTBEAT_S)
         ]
-        if any(name.startswith("evict-leader") for name in schedulers):
-            faults.append("a store's leaders are evicted (evict-leader-scheduler)")
+        faults += [f"a store's leaders are evicted ({name})" for name in schedulers if self._is_evicting(name)]
         # Under load, some replica always lags for a moment. So this counts only right after a change.
         lagging = sum(entry.get("pending_peer_count", 0) for entry in entries.values())
         if lagging and change.active_s and change.active_s >= change.polled_s:
@@ -234,6 +234,15 @@ class SettlingWatcher(NullObserver):
             if not change.has_all_replicas and change.replicas_checked_s > change.quiet_from_s:
                 obstacles.append("some Regions lack replicas")
         change.obstacle, change.polled_s = "; ".join(obstacles[:2]), now_s
+
+    def _is_evicting(self, scheduler: str) -> bool:
+        """Whether a scheduler keeps leaders off a store. Those for slow and stopping stores are listed even if idle."""
+        if scheduler.startswith("evict-leader"):
+            return True
+        if scheduler.startswith("evict-") and not all(store.leaders for store in self.stores.values()):
+            with suppress(ClusterError, AttributeError):  # older versions do not tell
+                return bool(self._pd.get(f"/scheduler-config/{scheduler}/list").get("evict-stores"))
+        return False
 
     def _count_moves(self, change: ClusterChange) -> bool:
         """Count the operators that have finished since the last poll. Return whether any has finished or is running."""

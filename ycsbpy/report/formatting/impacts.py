@@ -24,6 +24,7 @@ _ROWS = {
     "worst_rate": "worst 10 s: ops/s",
     "worst_p99_ns": "worst 10 s: p99",
 }
+_TOO_NOISY = "too noisy"
 _HEADINGS = {"command": "Command", "stores": "Scaling", "outage": "Outage"}
 _MAX_OUTAGES_SHOWN = 5
 
@@ -56,8 +57,8 @@ def build_period_table(impact: Impact) -> list[list[str]]:
     for name, period in impact.periods.items():
         values = (_format_metric(period, metric) for metric in _ROWS)
         columns.append([name, format_elapsed_hms(round(period.seconds)), *values, f"{period.errors:,}"])
-        if period.changes:
-            columns.append(["change", "", *(_format_change(period.changes.get(metric)) for metric in _ROWS), ""])
+        if impact.before and period.changes:
+            columns.append(["change", "", *(_format_change(impact.before, period, metric) for metric in _ROWS), ""])
     return [list(row) for row in zip(*columns, strict=True)]
 
 
@@ -66,9 +67,12 @@ def _format_metric(period: Period, metric: str) -> str:
     return format_rate(value) if metric.endswith("rate") else format_latency(value) if value else "-"
 
 
-def _format_change(change: float | None) -> str:
-    if not change:
-        return "-" if change is None else "within noise"
+def _format_change(before: Period, period: Period, metric: str) -> str:
+    if (change := period.changes.get(metric)) is None:
+        return "-"
+    if not change:  # a large difference that the noise hides must not read as no difference
+        low, high = sorted(getattr(one, metric) for one in (before, period))
+        return _TOO_NOISY if low < high * (LOW_SHARE if metric.endswith("rate") else 2 / 3) else "within noise"
     return f"{change + 1:,.0f} times" if change >= 9 else f"{change:+.0%}"
 
 
@@ -85,6 +89,9 @@ def describe_impact(impact: Impact, *, has_fixed_rate: bool = False) -> list[tup
     notes = list(impact.notes)
     if impact.during and not impact.during.changes:
         notes.append("changes are not shown, because no steady period of at least 5 s came before")
+    if any(_TOO_NOISY in row for row in build_period_table(impact)):
+        advice = "; try a longer --steady" if impact.kind == "command" else ""
+        notes.append(f"{_TOO_NOISY}: the steady seconds vary too much to tell whether the change is real{advice}")
     if has_fixed_rate and impact.replicas:
         notes.append("a fixed rate shows a cost, but no gain in capacity")
     return pairs + [("Note", note) for note in notes]
