@@ -88,6 +88,15 @@ def test_finding_the_columns_advances_no_counter():
         def draw(self, phase, number):
             return super().draw(phase, next(counter))
 
+    class InClass(Counting):
+        total = 0
+
+        def draw(self, phase, number):
+            InClass.total += 1
+            return super().draw(phase, number)
+
+    assert with_fields_of_workload(usual, InClass(), "sqlite", is_load=True) is not usual
+    assert InClass.total == 0
     config = with_fields_of_workload(usual, own, "sqlite", is_load=True)
     assert (field_names(config), config.integer("fieldlength"), own.calls) == (["LOAD", "RUN"], 1024, 0)
     assert with_fields_of_workload(usual, Shared(), "sqlite", is_load=True) is usual

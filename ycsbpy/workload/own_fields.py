@@ -5,7 +5,7 @@ from __future__ import annotations
 import dis
 import inspect
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from copy import deepcopy
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -54,7 +54,8 @@ def _sample_field_lengths(workload: Workload, usual_names: set[str], usual_lengt
     if _has_shared_counter(workload):
         return lengths
     for phase in (Phase.LOAD, Phase.RUN):
-        with suppress(Exception):  # it may have fewer operations, and the job reports its bugs
+        # It may have fewer operations, and the job reports its bugs.
+        with _class_attributes_restored(type(workload)), suppress(Exception):
             locks = {id(value): value for value in vars(workload).values() if hasattr(value, "acquire")}
             copy = deepcopy(workload, locks)  # locks cannot be copied, so they are shared
             for number in range(_SAMPLED_OPERATIONS):
@@ -63,6 +64,18 @@ def _sample_field_lengths(workload: Workload, usual_names: set[str], usual_lengt
                 if lengths and lengths.keys() <= usual_names and max(lengths.values()) <= usual_length:
                     return {}
     return lengths
+
+
+@contextmanager
+def _class_attributes_restored(cls: type) -> Iterator[None]:
+    """Undo assignments such as ``MyWorkload.count += 1``, which a copy shares with the original."""
+    saved = [(base, name, value) for base in cls.__mro__ for name, value in vars(base).items()]
+    try:
+        yield
+    finally:
+        for base, name, value in saved:
+            if vars(base).get(name) is not value:
+                setattr(base, name, value)
 
 
 def _has_shared_counter(workload: Workload) -> bool:
