@@ -146,3 +146,13 @@ def test_a_large_difference_that_the_noise_hides_is_not_shown_as_none():
     hidden = replace(impact, during=replace(impact.during, p99_ns=4 * impact.before.p99_ns))
     changes = {row[0]: row[3] for row in build_period_table(hidden)}
     assert (changes["p50"], changes["p99"]) == ("within noise", "too noisy")
+
+
+@pytest.mark.parametrize(("settled_s", "includes_outage"), [(31, False), (60, True)])
+def test_a_scale_out_is_not_blamed_for_an_outage_that_overlaps_it(settled_s, includes_outage):
+    joining = replace(command(20, None, settled_s=settled_s), kind="stores")
+    summary = replace(queue(100, [(50, 6)], target=20), impacts=(joining,), diagnosis=Diagnosis(20))
+    summary = with_recovery_stats(summary, [])
+    scaling, outage = summary.impacts
+    assert (scaling.low_s > 5, len(scaling.notes), round(outage.low_s)) == (includes_outage, 1, 6)
+    assert summary.findings[0].title == "Outage"

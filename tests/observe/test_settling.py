@@ -154,3 +154,14 @@ def test_each_change_of_stores_is_found_without_a_command():
     joined, left = pd.watcher.found_impacts(0)
     assert (joined.title, joined.settled_s, joined.replicas[4]) == ("stores 4, 5 joined", 3, (0, 1))
     assert (left.title, left.settled_s, left.has_ended) == ("store 4 left", None, False)
+
+
+def test_a_removal_during_a_scale_out_is_another_operation():
+    pd = SimulatedPd(finds_changes=True)
+    pd.join(4)
+    pd.move(0, 4)
+    pd.wait(3)
+    pd.stores[4]["state_name"] = "Offline"
+    pd.wait(3)
+    found = [(one.title, one.settled_s) for one in pd.watcher.found_impacts(0)]
+    assert found == [("store 4 joined", None), ("store 4 left", None)]

@@ -17,6 +17,7 @@ from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.statistics.noise import MIN_SECONDS_FOR_NOISE, Noise
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -64,7 +65,13 @@ def measure_impacts(
         steady = steady_windows_before(index, span.start, steady_s, calm_from)
         if len(steady) >= min(len(before), MIN_SECONDS_FOR_NOISE):  # otherwise it follows the previous one too closely
             before = steady
-        limit = next((other.start for _, other in spans if other.start >= span.stop), len(summary.windows))
+        # It ends where a later one begins that outlasts it. Other outages are part of it.
+        later = [(one, other) for one, other in spans if other.start > span.start]
+        ends = (other.start for one, other in later if other.stop >= span.stop or one.kind == "stores")
+        limit = next(ends, len(summary.windows))
+        notes = ["the figures end where the next operation or outage begins"] * (limit < span.stop and bool(later))
+        if inner := sum(other.start < limit for _, other in later):
+            notes.append(f"the figures include {format_count(inner, 'outage')}, which may have another cause")
         normal = NormalLevel(index, before, has_one_rate=has_one_rate(summary))
         end = find_end_of_disturbance(index, normal, range(span.start, limit), span.stop, steady_s)
         during = range(span.start, limit if end.after is None else end.after)
@@ -75,6 +82,7 @@ def measure_impacts(
             has_ended=end.after is not None,
             recovered_s=_seconds_to_recover(index, end, impact.started_wall_ns - summary.started_wall_ns),
             low_s=normal.low_seconds(during),
+            notes=tuple(dict.fromkeys((*impact.notes, *notes))),
         )
         measured.append(_with_periods(timed, summary, index, (before, during, after)))
         calm_from = max(calm_from, during.stop)

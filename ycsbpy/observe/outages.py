@@ -104,7 +104,7 @@ def _describe_outage(outage: _Outage, start_wall_ns: int, events: Sequence[Clust
 
 def _with_finding(summary: Summary) -> Summary:
     """Name the disruptions under "Why" if they explain a quarter of the mean latency, or have doubled the p99."""
-    whole, added_ns, until_s = summary.glance(), 0.0, 0.0
+    whole, until_s = summary.glance(), 0.0
     causes = [
         (impact, impact.before, impact.during)
         for impact in summary.impacts
@@ -112,11 +112,15 @@ def _with_finding(summary: Summary) -> Summary:
     ]
     if summary.diagnosis is None or not causes or not whole.mean_ns or not whole.count:
         return summary
-    for _, before, during in causes:
-        if during.start_s >= until_s:  # otherwise it lies within an earlier one
-            added_ns += (during.mean_ns - before.mean_ns) * during.rate / summary.batch * during.seconds / whole.count
-            until_s = during.end_s
-    impact, before, during = max(causes, key=lambda cause: cause[2].mean_ns * cause[2].rate * cause[2].seconds)
+    costs_ns, outer = list[float](), 0
+    for number, (_, before, during) in enumerate(causes):
+        costs_ns.append((during.mean_ns - before.mean_ns) * during.rate / summary.batch * during.seconds / whole.count)
+        if during.start_s >= until_s:
+            outer, until_s = number, during.end_s
+        else:  # an operation is not blamed for an outage within it
+            costs_ns[outer] -= costs_ns[-1]
+    impact, before, during = causes[costs_ns.index(max(costs_ns))]
+    added_ns = sum(costs_ns)
     share = min(1.0, added_ns / whole.mean_ns)
     if share < 1 / 4 and not (share > 0 and 2 * before.p99_ns < whole.p99_ns <= during.p99_ns):
         return summary

@@ -70,11 +70,17 @@ class ClusterChange:
     first_move_s: float = 0.0
     tokens: dict[tuple[str, str], float] = field(default_factory=dict)
     store_limit_note: str = ""
+    moves_at_store_limit: int = 0
 
     @property
     def is_at_rest(self) -> bool:
         """Whether nothing is wrong and nothing has moved lately, although the full wait may not be over."""
         return self.has_all_replicas and not self.obstacle
+
+    def is_reversed_by(self, stores: dict[int, StoreFacts]) -> bool:
+        """Whether a store now leaves during a scale-out, or joins during a scale-in. That is another operation."""
+        first, last, now = map(_members, (self.before, self.after, stores))
+        return bool((last - first and last - now) or (first - last and now - last))
 
     def awaited(self, not_before_s: float = 0.0) -> str:
         """Say what the cluster still lacks; empty once it has settled. The wait begins at ``not_before_s`` or later."""
@@ -183,7 +189,9 @@ class SettlingWatcher(NullObserver):
         has_restart = any(self._start_times.get(store, at) != at for store, at in start_times.items())
         if self._finds_changes:
             is_next = has_other_members or has_restart or self._has_lost_store
-            if self._current and self._current.is_at_rest and (is_next or not self._current.awaited()):
+            if (change := self._current) and (
+                change.is_reversed_by(stores) or (change.is_at_rest and (is_next or not change.awaited()))
+            ):
                 self._current, self._records_from_s = None, 0
             if has_other_members and self._current is None:
                 self.begin_change()
@@ -273,10 +281,14 @@ class SettlingWatcher(NullObserver):
             if (limit := limits.get(store, {}).get(direction))
         ]
         needed_minutes, store, direction, limit = max(needed, default=(0.0, "", "", 0))
-        change.store_limit_note = (
-            f"PD's store limit has set the pace: store {store} has {direction} = {limit:g} per minute; "
-            f"raise it with pd-ctl store limit all N {direction}"
-        ) * (needed_minutes >= max(1 / 6, _MIN_SHARE_OF_STORE_LIMIT * minutes))
+        if needed_minutes >= max(1 / 6, _MIN_SHARE_OF_STORE_LIMIT * minutes):
+            change.moves_at_store_limit = change.moves
+            change.store_limit_note = (
+                f"PD's store limit has set the pace: store {store} has {direction} = {limit:g} per minute; "
+                f"raise it with pd-ctl store limit all N {direction}"
+            )
+        elif change.moves_at_store_limit < _MIN_SHARE_OF_STORE_LIMIT * change.moves:  # more than a few late moves
+            change.store_limit_note = ""
 
 
 def _members(stores: dict[int, StoreFacts]) -> set[int]:
