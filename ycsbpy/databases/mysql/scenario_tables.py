@@ -30,8 +30,11 @@ class MysqlTableManager(SqlScenarioTableManager):
         return f"SET foreign_key_checks = 0; {statement}; SET foreign_key_checks = 1"
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
+        engines = await self._fetch_storage_engines(names)
+        if set(engines.values()) <= {"InnoDB"}:
+            return ""
         lacking = await self._rows("SELECT engine FROM information_schema.engines WHERE transactions <> 'YES'")
-        for name, engine in (await self._fetch_storage_engines(names)).items():
+        for name, engine in engines.items():
             if [engine] in lacking:
                 return f"the table {printable(name)} has the engine {engine}, which has no transactions"
         return ""

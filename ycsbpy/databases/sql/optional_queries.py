@@ -26,6 +26,7 @@ __all__ = ["BestEffortQueryRunner"]
 T = TypeVar("T")
 
 _NO_RESPONSE_RESULT = Result(Outcome.FAILED, error="unanswered")
+_NO_SYSTEM_TABLE_ERROR = "unknown_table"  # of MySQL's information_schema
 
 
 class BestEffortQueryRunner:
@@ -52,10 +53,7 @@ class BestEffortQueryRunner:
             except Exception as error:
                 if (rejection := self._dialect.classify_error(error)) is None:
                     raise
-            if rejection.error not in (
-                NO_TABLE_ERROR,
-                NO_PRIVILEGE_ERROR,
-            ):
+            if rejection.error not in (NO_TABLE_ERROR, NO_PRIVILEGE_ERROR, _NO_SYSTEM_TABLE_ERROR):
                 # After a panic, TiDB sends an error and then closes.
                 with suppress(Exception):
                     await connection.close_gracefully()

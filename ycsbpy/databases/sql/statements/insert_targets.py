@@ -32,13 +32,14 @@ _POSTGRES_REFERENCED_TABLES_QUERY = (
 )
 _POSTGRES_COLUMNS_QUERY = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
     WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
-_MYSQL_CAN_REORDER_INSERTS_QUERY = """SELECT 1 FROM information_schema.tables
+_MYSQL_TARGET_QUERY = """SELECT referenced_table_name FROM information_schema.key_column_usage
+    WHERE table_schema = $1 AND table_name = $2 AND referenced_table_name IS NOT NULL
+    UNION ALL SELECT NULL FROM information_schema.tables
     WHERE table_schema = $1 AND table_name = $2 AND table_type = 'BASE TABLE' AND NOT EXISTS (
         SELECT 1 FROM information_schema.triggers WHERE event_object_schema = $1 AND event_object_table = $2
     ) AND NOT EXISTS (SELECT 1 FROM information_schema.columns
         WHERE table_schema = $1 AND table_name = $2 AND column_default LIKE '%lastval(%')"""
-_MYSQL_REFERENCED_TABLES_QUERY = """SELECT referenced_table_name FROM information_schema.key_column_usage
-    WHERE table_schema = $1 AND table_name = $2 AND referenced_table_name IS NOT NULL"""
+"""The query that lists the tables which a table references, and a NULL if its inserts can safely be reordered."""
 
 
 class TargetColumn(NamedTuple):
@@ -89,10 +90,9 @@ async def inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
     slows the load.
     """
     *given_schema, table = (part.strip('"`') for part in name.split("."))
-    [(usual_schema,)] = await query("SELECT DATABASE()")
-    schema = given_schema[0] if given_schema else usual_schema
-    if not await query(_MYSQL_CAN_REORDER_INSERTS_QUERY, schema, table):
+    sql = _MYSQL_TARGET_QUERY if given_schema else _MYSQL_TARGET_QUERY.replace("$1", "DATABASE()").replace("$2", "$1")
+    parents = [parent for (parent,) in await query(sql, *given_schema[:1], table)]
+    if None not in parents:
         return None
-    parents = [parent for (parent,) in await query(_MYSQL_REFERENCED_TABLES_QUERY, schema, table)]
-    names = (parent.decode() if isinstance(parent, bytes) else parent for parent in parents)
+    names = (parent.decode() if isinstance(parent, bytes) else parent for parent in parents if parent)
     return InsertTarget(table.lower(), frozenset(map(str.lower, names)))

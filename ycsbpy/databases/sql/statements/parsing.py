@@ -178,6 +178,8 @@ def _parse_statement_uncached(text: str, syntax: Syntax) -> ParsedStatement:
     may_be_plain = (
         effect in (SqlStatementCategory.CONTROLS_TRANSACTION, SqlStatementCategory.COMMITS_TRANSACTION)
         or words[:2] in _TABLE_CHECK_COMMANDS
+        # These run only once, and MySQL needs a round trip to prepare them.
+        or (syntax.is_mysql and words[:2] in (["create", "table"], ["create", "index"]) and ";" not in text)
     )
     is_plain = may_be_plain and not order and not any(token["end"] for token in tokens)
     returns_modified_rows = effect is SqlStatementCategory.WRITES and words[0] != "with"
