@@ -2,6 +2,7 @@
 
     python bench/bench_own_load.py                     # about 15 minutes
     python bench/bench_own_load.py --only oltp --rounds 1
+    python bench/bench_own_load.py --quick             # the small loads of oltp, and tpcb
 
 - ``oltp`` alternates with ``sysbench prepare``, and ``tpcc`` with ``go-tpc prepare``, on MariaDB. Each pair runs
   directly, and through a proxy with round trips of 10 ms. All tools have 4 clients.
@@ -202,10 +203,15 @@ def main() -> int:
     from harness import machine
 
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=("oltp", "tpcc", "tpcb", "resume", "memory"), help="default: all")
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("--only", choices=("oltp", "tpcc", "tpcb", "resume", "memory"), help="default: all")
     parser.add_argument("--rounds", type=int, default=3, help="default: 3")
+    choice.add_argument("--quick", action="store_true", help="only the small loads of oltp, and tpcb")
     options = parser.parse_args()
     print(*machine(), "", HEAD, sep="\n", flush=True)
+    if options.quick:
+        within = [compare(load, options.rounds) for load in LOADS if load.model == "tpcb" or load.rows <= 1_000_000]
+        return 0 if all(within) else 1
     within = [compare(load, options.rounds) for load in LOADS if options.only in (None, load.model)]
     if options.only in (None, "resume"):
         within.append(check_resume())

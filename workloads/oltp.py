@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from functools import cache
 from itertools import takewhile
 
-from ycsbpy import Db, Draw, Scenario
+from ycsbpy import Batch, Db, Draw, Scenario
 from ycsbpy.errors import PropertyError, UsageError
 
 SYSBENCH_TESTS = (
@@ -179,7 +179,7 @@ async def create_tables(db: Db, names: list[str], recordcount: int, *, auto_inc:
 
 @oltp.load(count=lambda recordcount, tables: recordcount * tables)
 async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, turn: int, load_keys: KeyGenerator) -> None:
-    """Insert one row.
+    """Insert consecutive rows of one table.
 
     Tables are filled round-robin, ``turn`` rows at a time, so that concurrent clients write to different tables.
     """
@@ -187,8 +187,10 @@ async def add_row(db: Db, draw: Draw, names: list[str], recordcount: int, turn: 
     earlier_rows, index = number // round_size * turn, number % round_size
     if earlier_rows + turn > recordcount:  # the last round is shorter
         turn = recordcount - earlier_rows
-    k, c, pad = random_row_values(draw, load_keys)
-    await db.sql(insert_statement(names[index // turn]), earlier_rows + index % turn + 1, k, c, pad)
+    batch, first_id = Batch(draw, limit=turn - index % turn), earlier_rows + index % turn + 1
+    k = batch.between(1, recordcount) if load_keys.rand_type == "uniform" else list(map(load_keys.next_key, batch))
+    c, pad = batch.text(119, BYTE_TO_DIGIT_TABLE), batch.text(59, BYTE_TO_DIGIT_TABLE)
+    await batch.sql(db, insert_statement(names[index // turn]), range(first_id, first_id + len(batch)), k, c, pad)
 
 
 @oltp.after_load(for_each=lambda names, index_first: [] if index_first else names)

@@ -8,7 +8,7 @@ clients.
 
 import math
 
-from ycsbpy import Db, Draw, Scenario
+from ycsbpy import Batch, Db, Draw, Scenario
 from ycsbpy.errors import UsageError
 
 TABLES = ["branches", "tellers", "accounts", "history"]
@@ -54,7 +54,7 @@ INSERT_ACCOUNT = f"INSERT INTO {TABLE_PREFIX}accounts (aid, bid, abalance, fille
 
 @tpcb.load
 async def open_account(db: Db, draw: Draw) -> None:
-    """Insert an account and, every 100,000 accounts, a branch and its tellers.
+    """Insert consecutive accounts of one branch and, with its first account, the branch and its tellers.
 
     All three tables are filled here, because loading from several machines (--shard) works only if a single function
     inserts all rows.
@@ -67,7 +67,8 @@ async def open_account(db: Db, draw: Draw) -> None:
             await db.sql(
                 f"INSERT INTO {TABLE_PREFIX}tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch
             )
-    await db.sql(INSERT_ACCOUNT, number + 1, branch)
+    batch = Batch(draw, limit=branch * ACCOUNTS_PER_BRANCH - number)
+    await batch.sql(db, INSERT_ACCOUNT, range(number + 1, number + 1 + len(batch)), branch)
 
 
 @tpcb.after_load(for_each=lambda prefix, index_first: [] if index_first else [f"{prefix}accounts"])

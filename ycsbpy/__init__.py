@@ -14,7 +14,7 @@ from ycsbpy.measure import notebook as _notebook
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
-    from ycsbpy._native.workload import Draw
+    from ycsbpy._native.workload import Batch, Draw
     from ycsbpy.api import capacity, compare, drop, load, load_async, replay, run, run_async, table, verify_data
     from ycsbpy.config import Config, Property, load_config, make_config
     from ycsbpy.databases.sql.statements.scripts import split_sql
@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Accounting",
+    "Batch",
     "Config",
     "CoreWorkload",
     "Db",
@@ -80,7 +81,7 @@ __all__ = [
 ]
 
 _EXPORTED_NAMES_BY_MODULE = {
-    "ycsbpy._native.workload": ("Draw",),
+    "ycsbpy._native.workload": ("Batch", "Draw"),
     "ycsbpy.api": (
         "capacity",
         "compare",

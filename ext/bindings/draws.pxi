@@ -98,6 +98,8 @@ cdef class Draw:
     cdef readonly Py_ssize_t operation
     cdef OperationRngFactory _source
     cdef CxxPerOperationRng _draws
+    cdef Py_ssize_t _records_offered  # how many records a `Batch` may take; 0 outside of a load's SQL transaction
+    cdef Py_ssize_t _records_taken  # 0 without a `Batch`
 
     def __cinit__(self, OperationRngFactory source not None, uint64_t number):
         self._source = source

@@ -69,13 +69,31 @@ cdef class InsertBuffer:
 
     def try_add(self, text, tuple values not None):
         cdef BufferedInsert insert_statement = self.inserts.get(text)
+        cdef Py_ssize_t size = self.size_if_mergeable(insert_statement, values, 1)
+        if size < 0:
+            return None
+        self.add(insert_statement, values, size)
+        return size
+
+    def try_add_rows(self, text, list values not None, Py_ssize_t rows):
+        cdef BufferedInsert insert_statement = self.inserts.get(text)
+        cdef Py_ssize_t size = self.size_if_mergeable(insert_statement, values, rows)
+        if size < 0:
+            return None
+        self.batch_pending_rows()
+        self.add_to_batch(insert_statement, values, rows)
+        self.size += size + rows * insert_statement.row_bytes
+        return size
+
+    cdef Py_ssize_t size_if_mergeable(self, BufferedInsert insert_statement, values, Py_ssize_t rows) except -2:
+        """Return the size of the values in bytes, or -1 if the rows need the slow path."""
         cdef Py_ssize_t size = 0
         if (
             insert_statement is None
             or not insert_statement.is_table_schema_known
-            or insert_statement.placeholder_count != len(values)
+            or insert_statement.placeholder_count * rows != len(values)
         ):
-            return None
+            return -1
         for value in values:
             kind = type(value)
             if kind is str or kind is bytes:
@@ -83,11 +101,8 @@ cdef class InsertBuffer:
             elif kind is int or value is None or kind in IMMUTABLE_TYPES:
                 size += NUMBER_BYTES
             else:
-                return None
-        if self.size + size >= self.max_bytes:
-            return None
-        self.add(insert_statement, values, size)
-        return size
+                return -1
+        return size if self.size + size < self.max_bytes else -1
 
     cpdef add(self, BufferedInsert insert_statement, tuple values, Py_ssize_t size):
         self.append_last_row_to_unbatched()
@@ -95,13 +110,16 @@ cdef class InsertBuffer:
         self.size += size + insert_statement.row_bytes
 
     def group_new_rows_into_batches(self):
+        self.batch_pending_rows()
         self.record += 1
+
+    cdef batch_pending_rows(self):
         if self.pending_rows:
             for insert_statement, values in self.pending_rows:
-                self.add_to_batch(insert_statement, values)
+                self.add_to_batch(insert_statement, values, 1)
             del self.pending_rows[:]
         if self.last_insert is not None:
-            self.add_to_batch(self.last_insert, self.last_values)
+            self.add_to_batch(self.last_insert, self.last_values, 1)
             self.last_insert = self.last_values = None
 
     cdef append_last_row_to_unbatched(self):
@@ -109,13 +127,12 @@ cdef class InsertBuffer:
             self.pending_rows.append((self.last_insert, self.last_values))
             self.last_insert = self.last_values = None
 
-    cdef add_to_batch(self, BufferedInsert insert_statement, tuple values):
+    cdef add_to_batch(self, BufferedInsert insert_statement, values, Py_ssize_t rows):
         cdef InsertBatch batch = self.last_batches.get(insert_statement)
         if batch is None or not self.can_append_to_batch(batch):
             batch = self.new_batch(insert_statement)
-        for value in values:
-            batch.values.append(value)
-        batch.rows += 1
+        batch.values.extend(values)
+        batch.rows += rows
         batch.record = self.record
 
     def take_batches(self):
@@ -164,14 +181,15 @@ def build_multirow_insert(
     InsertBatch batch not None, Py_ssize_t first, SqlStatement single not None, bytes head, size_t max_bytes
 ):
     cdef SendBuffer text
-    cdef SqlRequest request
+    cdef SqlRequest request = None
     cdef Py_ssize_t row = first, placeholder_count = batch.insert_statement.placeholder_count
     cdef size_t end = 0
     text.append_bytes(as_string_view(head))
     while row < batch.rows:
-        request = single.build_request(
-            tuple(batch.values[row * placeholder_count : (row + 1) * placeholder_count]), 0, None
-        )
+        if request is None or request.statement is not single or not try_rebind(request, batch, row):
+            request = single.build_request(
+                tuple(batch.values[row * placeholder_count : (row + 1) * placeholder_count]), 0, None
+            )
         has_literals = write_with_literals(
             text, as_string_view(request.statement.text).substr(len(head)), request.parameters
         )
@@ -181,6 +199,18 @@ def build_multirow_insert(
         text.append_bytes(as_string_view(b","))
         row += 1
     return PyBytes_FromStringAndSize(text.at(0), end), row - first
+
+
+cdef bint try_rebind(SqlRequest request, InsertBatch batch, Py_ssize_t row) except -1:
+    """Reuse a request for another row, if that has only integers and text. A new request takes longer."""
+    cdef size_t position
+    cdef Py_ssize_t start = row * batch.insert_statement.placeholder_count
+    for position in range(request.parameters.size()):
+        value = batch.values[start + request.statement.parameter_order[position]]
+        if type(value) is not int and type(value) is not str:
+            return False
+        request.set_parameter(&request.parameters[position], value)
+    return True
 
 
 def encode_copy_data(InsertBatch batch not None, list fields not None):

@@ -109,6 +109,8 @@ cdef class _ScenarioOperationCoroutine(_DelegatingCoroutine):
 
 cdef enum:
     MAX_TRANSACTION_BYTES = 8 << 20  # far below TiDB's limit of 100 MiB, which also counts index entries
+    MAX_OFFERED_RECORDS = 1000
+    MAX_OFFERED_BYTES = 256 << 10
 
 
 @cython.final
@@ -121,6 +123,8 @@ cdef class RecordRangeLoader(_DelegatingCoroutine):
     cdef uint64_t first  # the number of the first record
     cdef uint64_t size
     cdef uint64_t count  # records loaded so far
+    cdef Draw draw  # of the current call
+    cdef size_t written_before_call
 
     def __init__(self, DbHandleBase db not None, function, OperationRngFactory source not None, records, size_limits):
         self.db, self.function, self.source, self.size_limits = db, function, source, size_limits
@@ -129,17 +133,28 @@ cdef class RecordRangeLoader(_DelegatingCoroutine):
         self.first, self.size = records.start, len(records)
 
     cdef object start_coroutine(self):
-        return self.function(self.db, Draw.__new__(Draw, self.source, self.first + self.count))
+        return self.call_step(1)
+
+    cdef object call_step(self, uint64_t offered):
+        self.draw = Draw.__new__(Draw, self.source, self.first + self.count)
+        self.draw._records_offered, self.written_before_call = offered, self.db._written
+        return self.function(self.db, self.draw)
+
+    cdef uint64_t next_offer(self, uint64_t taken) except? 0:
+        """Return how many records the next `Batch` may take. Batches grow gradually, and only if the records are small,
+        because the size of the transaction is checked only between calls."""
+        cdef uint64_t record_bytes = (self.db._written - self.written_before_call) // taken + 1
+        return min(4 * taken, <uint64_t> MAX_OFFERED_RECORDS, <uint64_t> MAX_OFFERED_BYTES // record_bytes + 1)
 
     cdef object on_result(self, response):
         self.db.check_unhandled_errors()
         self.end_record()
-        self.count += 1
-        if self.count == self.size or self.count >= <uint64_t> self.size_limits.max_transaction_records:
+        cdef uint64_t taken = self.draw._records_taken or 1
+        cdef uint64_t limit = min(self.size, <uint64_t> self.size_limits.max_transaction_records)
+        self.count += taken
+        if self.count >= limit or self.db._written >= MAX_TRANSACTION_BYTES:
             return self.count
-        if self.db._written >= MAX_TRANSACTION_BYTES:
-            return self.count
-        return self.delegate_to(self.start_coroutine())
+        return self.delegate_to(self.call_step(min(self.next_offer(taken), limit - self.count)))
 
     cdef object on_error(self, error):
         raise error

@@ -394,6 +394,7 @@ include "delegating_coroutine.pxi"
 include "direct_resume.pxi"
 include "clients.pxi"
 include "db.pxi"
+include "batch.pxi"
 include "steps.pxi"
 
 

@@ -274,6 +274,9 @@ class InsertBuffer:
         buffer is full.
         """
 
+    def try_add_rows(self, text: str, values: list[object], rows: int) -> int | None:
+        """Like ``try_add``, for the values of several rows, one row after another."""
+
     def add(self, insert: BufferedInsert, values: tuple[object, ...], size: int) -> None:
         """Buffer one row of an ``INSERT`` for bulk loading. ``size`` is the size of the values in bytes."""
 

@@ -12,7 +12,7 @@ the state of inserts and deletes.
 
 import builtins
 from asyncio import Task
-from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable, Iterator, Mapping, Sequence
 from contextvars import Context, ContextVar
 from typing import Any, Final, Generic, NoReturn, TypeVar, final
 
@@ -570,8 +570,31 @@ class ScenarioFunctionCaller:
     async def execute(self, operation: Operation) -> Any: ...
 
 @final
+class Batch:
+    """Consecutive records that a load step writes in one call, column by column.
+
+    The batch begins with ``draw.number``, and the step is not called for its other records. ycsbpy chooses its length,
+    from 1 to ``limit``. Each record has its own random generator, so its values do not depend on that length.
+    Iterating yields these generators, beginning with ``draw``.
+    """
+
+    def __new__(cls, draw: Draw, limit: int | None = None) -> Batch: ...
+    def __len__(self) -> int: ...
+    def __iter__(self) -> Iterator[Draw]: ...
+    def between(self, low: int, high: int) -> list[int]:
+        """Return ``draw.between(low, high)`` of each record."""
+
+    def text(self, length: int, table: bytes | None = None) -> list[str]:
+        """Return ``draw.text(length)`` of each record, or with a ``table`` of 256 ASCII characters,
+        ``draw.bytes(length).translate(table).decode()``."""
+
+    def sql(self, db: DbHandleBase, text: str, /, *columns: object) -> Coroutine[Any, Any, None]:
+        """Execute a statement once for each record. A list or a range has one value for each record; any other value
+        is the same for all."""
+
+@final
 class RecordRangeLoader:
-    """Loads a non-empty range of records in one transaction, by calling the user's function once per record.
+    """Loads a non-empty range of records in one transaction, by calling a load step for each record or ``Batch``.
 
     Awaiting it returns the number of records loaded. It stops early after ``size_limits.max_transaction_records``
     records, or once the transaction has written 8 MiB.

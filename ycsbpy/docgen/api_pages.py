@@ -49,6 +49,7 @@ MAIN_REFERENCE_PAGES = (
             "ycsbpy.scenario.definition:Scenario",
             "ycsbpy.scenario.db:Db",
             "ycsbpy._native.workload:Draw",
+            "ycsbpy._native.workload:Batch",
             "ycsbpy.scenario.expected:Rollback",
             "ycsbpy.databases.sql.statements.scripts:split_sql",
         ),

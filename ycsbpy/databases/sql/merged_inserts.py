@@ -53,6 +53,7 @@ class LoadBatchTransaction(SqlTransaction):
         self._waiting_rows = InsertBuffer(self.session_factory.mergeable_inserts, _MAX_BUFFERED_BYTES)
         self.end_record = self._waiting_rows.group_new_rows_into_batches
         self.try_merge = self._waiting_rows.try_add  # the native fast path, which db.sql tries first
+        self.try_merge_rows = self._waiting_rows.try_add_rows
         self._sent: dict[SqlStatement, MergeableInsert] = {}
         self._last_sent: Awaitable[Rows] | None = None
 
