@@ -39,6 +39,9 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioDbObjectInventory", "TableOwnership", "format_object_names", "use_schema_guard"]
 
+_RECENT_DDL_METADATA_KEY = "sent"
+_MAX_RECENT_DDL_HASHES = 100
+
 
 @dataclass(frozen=True, slots=True)
 class TableOwnership:
@@ -111,6 +114,8 @@ class ScenarioDbObjectInventory:
         self._written_created_objects: CreatedObjects | None = None
         self._in_memory_created_objects: CreatedObjects | None = None
         """The list of created objects with ``--ignore-manifest``, when it is kept only in memory."""
+        self._recent_ddl_hashes = ""
+        """The text that ``save_statement_hashes`` has stored beside that list."""
 
     # -- the list of created objects
 
@@ -126,8 +131,24 @@ class ScenarioDbObjectInventory:
         if self.uses_metadata:
             self._written_created_objects, self._last_created_objects_json = created, created.serialize()
             await self.catalog.write_note(self.table, CREATED_TABLES_METADATA_KEY, self._last_created_objects_json)
+            if self._recent_ddl_hashes:
+                self._recent_ddl_hashes = ""
+                await self.catalog.delete_note(self.table, _RECENT_DDL_METADATA_KEY)
         else:
             self._in_memory_created_objects = created
+
+    async def save_statement_hashes(self, created: CreatedObjects) -> None:
+        """Save a list of created objects in which only ``attempted_statement_hashes`` has changed.
+
+        The list grows with the tables, so the latest hashes go into a small entry until the list is next written.
+        """
+        written, hashes = self._written_created_objects, created.attempted_statement_hashes or frozenset()
+        saved = (written and written.attempted_statement_hashes) or frozenset()
+        if written is None or not saved <= hashes or len(hashes - saved) > _MAX_RECENT_DDL_HASHES:
+            await self.write_created_objects(created)
+        elif (text := " ".join(sorted(hashes - saved))) != self._recent_ddl_hashes:
+            await self.catalog.write_note(self.table, _RECENT_DDL_METADATA_KEY, text)
+            self._recent_ddl_hashes = text
 
     async def restore_lost_ownership_metadata(self, *, is_resumable: bool) -> None:
         """Save the list of benchmark-created tables again if the database has lost it, as Redis does on a restart.
@@ -162,6 +183,9 @@ class ScenarioDbObjectInventory:
         stored = self._in_memory_created_objects or CreatedObjects.parse(
             metadata.get(CREATED_TABLES_METADATA_KEY, ""), table
         )
+        self._recent_ddl_hashes = metadata.get(_RECENT_DDL_METADATA_KEY, "")
+        if stored is not None and (hashes := stored.attempted_statement_hashes) is not None:
+            stored = replace(stored, attempted_statement_hashes=hashes.union(self._recent_ddl_hashes.split()))
         return await self._resolve_ownership(stored, metadata[MANIFEST_METADATA_KEY] if manifest else "")
 
     async def _resolve_ownership(self, stored: CreatedObjects | None, manifest: str) -> TableOwnership:

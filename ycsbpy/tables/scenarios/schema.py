@@ -261,7 +261,7 @@ class _SchemaChangeSupervisor:
             rights.persist_names_before_create = self._persist_names_before_create
             rights.hint_for_rejected_sql = _DROPDATA_ADVICE if created_objects.is_incomplete_legacy_list else ""
         if hook is DdlHookKind.AFTER_LOAD:
-            rights.save_ddl_progress_for_resume = lambda: inventory.write_created_objects(
+            rights.save_ddl_progress_for_resume = lambda: inventory.save_statement_hashes(
                 self._add_executed_statement_hashes(self._created_objects)
             )
             if is_retry or inventory.workload.config.is_resumed_load():

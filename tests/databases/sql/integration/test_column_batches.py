@@ -1,10 +1,14 @@
 """A load step with a ``Batch`` writes the same rows as one that is called for each record."""
 
 import hashlib
+import os
+import subprocess
+import sys
 from decimal import Decimal
 
 import pytest
 from scenariokit import answer_of, load
+from serverkit import arguments
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
@@ -126,3 +130,37 @@ def test_more_indexes_do_not_rewrite_the_list_of_tables_more_often(server, monke
         assert loaded_rows(server, "oltp", [query], tables=tables, recordcount=5) == [[]]
         counts.append(names.count("created"))
     assert counts[1] <= counts[0]
+
+
+KILLED_AFTER_INDEXES = """
+import os, ycsbpy
+scenario = ycsbpy.Scenario("TABLE_", tables=["TABLE_"], recordcount=1)
+@scenario.schema
+async def create(db):
+    await db.sql("CREATE TABLE TABLE_ (id int)")
+@scenario.load
+async def add(db, draw):
+    await db.sql("INSERT INTO TABLE_ VALUES (1)")
+@scenario.after_load
+async def add_indexes(db):
+    for number in range(105):
+        await db.sql(f"CREATE INDEX TABLE__{number} ON TABLE_ (id)")
+    if "DIE" in os.environ and await db.sql("SELECT 1"):  # the offline check gets no rows
+        os._exit(9)
+@scenario.operation
+async def idle(db, draw):
+    pass
+"""
+
+
+@on(PostgreSQL)
+@pytest.mark.long
+def test_a_resumed_load_knows_both_early_and_recent_indexes(server, table, tmp_path):
+    (path := tmp_path / "killed.py").write_text(KILLED_AFTER_INDEXES.replace("TABLE_", table))
+    command = [sys.executable, "-m", "ycsbpy", *arguments(server, f"load -P {path}", {})]
+    assert subprocess.run(command, env=os.environ | {"DIE": "1"}, capture_output=True, check=False).returncode == 9
+    recent = f"SELECT note FROM ycsbpy_notes WHERE about = '{table}' AND name = 'sent'"
+    assert len(server.sql(recent).split()) == 4
+    resumed = subprocess.run([*command, "--resume"], capture_output=True, text=True, check=False)
+    assert resumed.returncode == 0, resumed.stderr
+    assert not server.sql(recent).split()
