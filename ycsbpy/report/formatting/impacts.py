@@ -90,8 +90,7 @@ def describe_impact(impact: Impact, *, has_fixed_rate: bool = False) -> list[tup
     if impact.during and not impact.during.changes:
         notes.append("changes are not shown, because no steady period of at least 5 s came before")
     if any(_TOO_NOISY in row for row in build_period_table(impact)):
-        advice = "; try a longer --steady" if impact.kind == "command" else ""
-        notes.append(f"{_TOO_NOISY}: the steady seconds vary too much to tell whether the change is real{advice}")
+        notes.append(f"{_TOO_NOISY}: the steady seconds are too few, or vary too much, to tell whether it is a change")
     if has_fixed_rate and impact.replicas:
         notes.append("a fixed rate shows a cost, but no gain in capacity")
     return pairs + [("Note", note) for note in notes]
