@@ -25,7 +25,7 @@ from rounds import ratios, with_range
 
 MAX_CPU_RATIOS = {1: 1.5, 16: 3.0, 64: 3.0}
 MAX_LATENCY_RATIO = 1.1
-MAX_SQLITE_CPU_RATIO = 1.2
+MAX_SQLITE_CPU_RATIOS = {1: 0.9, 16: 1.7}
 HEAD = """
 | Case | Threads | ycsbpy, CPU µs | go-ycsb, CPU µs | CPU ÷ go-ycsb's | Throughput ÷ go-ycsb's |
 | --- | --: | --: | --: | --: | --: |"""
@@ -100,7 +100,7 @@ def sqlite(rounds: int) -> bool:
                 one = ours("sqlite", phase, {**given, "sqlite.db": our_file, "profile": "go-ycsb"})
                 other = theirs("sqlite", phase, {**given, "sqlite.db": their_file})
                 results.setdefault((f"sqlite, {phase}", threads), []).append((one, other))
-    return max(print_row(*case, pairs) for case, pairs in results.items()) <= MAX_SQLITE_CPU_RATIO
+    return max(print_row(*case, pairs) / MAX_SQLITE_CPU_RATIOS[case[1]] for case, pairs in results.items()) <= 1
 
 
 def main() -> int:

@@ -52,12 +52,12 @@ class Load(NamedTuple):
 
 
 LOADS = (
-    Load("oltp", "mariadb", 1_000_000, 0.0, 1.7, 1.8),
-    Load("oltp", "mariadb", 1_000_000, 0.01, 2.3, 1.8),
+    Load("oltp", "mariadb", 1_000_000, 0.0, 1.55, 1.6),
+    Load("oltp", "mariadb", 1_000_000, 0.01, 1.8, 1.6),
     Load("oltp", "mariadb", 5_000_000, 0.01, 2.0, 1.8),
     Load("tpcc", "mariadb", 2_000_000, 0.0, 1.5, 1.4),
     Load("tpcc", "mariadb", 2_000_000, 0.01, 1.5, 1.4),
-    Load("tpcb", "postgresql", 5_000_000, 0.0, 1.9, 2.5),
+    Load("tpcb", "postgresql", 5_000_000, 0.0, 1.5, 2.0),
 )
 
 shop = ycsbpy.Scenario("shop", tables=["shop_order", "shop_line"])
