@@ -225,8 +225,10 @@ def _spelling_hint(word: str, known: Collection[str]) -> str:
     names, name = {each.lstrip("-"): each for each in known}, word.lstrip("-")
     meant = [each for each in names if (len(name) > 2 and each.startswith(name)) or _is_typo(name, each)]
     if len(meant) != 1:
-        meant = difflib.get_close_matches(name, names, n=1, cutoff=_MIN_TYPO_SIMILARITY)
-    return f'; did you mean "{names[meant[0]]}"?' if meant else ""
+        closest = difflib.get_close_matches(name, names, n=1, cutoff=_MIN_TYPO_SIMILARITY)
+        meant = sorted(meant) if len(meant) == 2 and not closest else closest
+    choices = " or ".join(f'"{names[each]}"' for each in meant)
+    return f"; did you mean {choices}?" if meant else ""
 
 
 def _is_typo(word: str, known: str) -> bool:
