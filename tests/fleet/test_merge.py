@@ -23,7 +23,9 @@ from ycsbpy.fleet.merge import validate_and_merge_reports
 from ycsbpy.fleet.merge_concurrent import merge_concurrent_reports
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
+from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.measure.server_info import RegionCounts
 from ycsbpy.measure.summary import Accounting, Series, Summary
 from ycsbpy.report.document import Document, from_json, to_json, write_document
 from ycsbpy.runner.run_problems import is_client_bound
@@ -67,6 +69,16 @@ def test_independent_runs_are_merged_by_the_wall_clock() -> None:
     for wrong, reason in ((lasting_four_seconds(other, 5), "1.0 s before"), (early, "same run"), (merged, "same run")):
         with pytest.raises(UsageError, match=reason):
             merge_concurrent_reports({"early": early, "wrong": wrong})
+
+
+def test_stores_that_one_shard_saw_join_are_measured_for_all_shards():
+    parts = dict(documents())
+    joined = Impact("stores", "store 4 joined", parts["0.json"].phases[0].started_wall_ns, replicas={4: (0, 9)})
+    parts["0.json"] = changed(parts["0.json"], impacts=(joined,), region_counts=(RegionCounts(0, {4: 9}, {4: 3}),))
+    phase = validate_and_merge_reports(parts).phases[0]
+    [impact] = [one for one in phase.impacts if one.kind == "stores"]
+    assert (impact.replicas, len(phase.region_counts)) == ({4: (0, 9)}, 1)
+    assert impact.during is not None
 
 
 def test_the_whole_is_that_of_one_load_generator() -> None:

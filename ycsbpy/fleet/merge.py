@@ -136,7 +136,8 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     if watching := next((part for part in parts.values() if part.region_counts), None):  # only one shard asks PD
         late_s = (watching.started_wall_ns - merged.started_wall_ns) / NS_PER_SECOND
         counts = tuple(replace(one, second=one.second + late_s) for one in watching.region_counts)
-        merged = replace(merged, impacts=watching.impacts, region_counts=counts)
+        changes = tuple(impact for impact in watching.impacts if impact.kind == "stores")  # measured again for all
+        merged = replace(merged, impacts=changes, region_counts=counts)
     reasons = {part.stopped_by for part in parts.values()}
     if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS, MISTAKE) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit
