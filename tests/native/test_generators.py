@@ -397,8 +397,9 @@ def test_operations_can_be_made() -> None:
     assert seen(op) == (3, UPDATE, b"other", 0, ["a"], {"a": b"1"}, 5)
     assert repr(op).startswith("Operation(3, 1, b'other', ")
     assert gc.is_tracked(op)
+    assert Operation(3, UPDATE, "k").key == b"k"
     with pytest.raises(TypeError):
-        Operation(3, UPDATE, "k")  # type: ignore[arg-type]
+        Operation(3, UPDATE, 7)  # type: ignore[arg-type]
     with pytest.raises(OverflowError):
         Operation(-1, UPDATE, b"k")
 

@@ -22,6 +22,14 @@ SAYS = {
 }
 """What an example says, where that is not a table of latencies."""
 
+RUN_WORKLOAD_FILE = """import ycsbpy
+driver = ycsbpy.MemoryDriver()
+ycsbpy.load({0!r}, driver=driver, recordcount=100)
+summary = ycsbpy.run({0!r}, driver=driver, recordcount=100, operationcount=500)
+assert summary.accounting.ok == 500
+print(ycsbpy.table(summary))
+"""
+
 
 def run(source: str, *arguments: str) -> str:
     """Run a program, with 10,000 operations instead of 100,000."""
@@ -39,7 +47,8 @@ def run(source: str, *arguments: str) -> str:
     ],
 )
 def test_examples(path: Path) -> None:
-    said = run(path.read_text(), *(["minicluster"] if path.name == "grow_a_cluster.py" else []))
+    source = RUN_WORKLOAD_FILE.format(str(path)) if path.name == "moving_hot_range.py" else path.read_text()
+    said = run(source, *(["minicluster"] if path.name == "grow_a_cluster.py" else []))
     assert re.search(SAYS.get(path.name, r" ops/s +p50 "), said, re.DOTALL), said
 
 

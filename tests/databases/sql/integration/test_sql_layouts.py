@@ -52,7 +52,8 @@ def load(server, table, **properties):
 def test_dropdata_empties_the_table_and_keeps_its_layout(server, table, definition, layout):
     create(server, table, definition)
     told = invoke(server, "load", table=table, **SMALL).output
-    assert f"emptied the table {table}\nit keeps {layout}\n" in told
+    assert f"emptied the table {table}\n" in told
+    assert f"\nit keeps {layout}\n" in told
     assert f"Layout: {layout}\n" in told
     assert server.sql(f"SELECT count(*) FROM {table}") == "6"
     assert load(server, table).diagnosis.setup.layout == layout  # the server is asked anew
