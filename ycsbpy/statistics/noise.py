@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["MIN_SECONDS_FOR_NOISE", "Noise"]
 
 MIN_SECONDS_FOR_NOISE = 5
-_STANDARD_ERRORS = 3.2
+_STANDARD_ERRORS = 3.5
 """The width of the margin. It is wide because one table makes about ten comparisons."""
 _MAX_CORRELATION = 0.9
 
