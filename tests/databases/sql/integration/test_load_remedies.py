@@ -8,6 +8,7 @@ import signal
 
 import pytest
 from ownershipkit import AppDatabase, scenario_of
+from processes import until
 from scenariokit import load
 from serverkit import invoke, said
 from servers import MariaDB, PostgreSQL
@@ -33,13 +34,19 @@ def app(server):
 @pytest.mark.parametrize("resumes", [False, True])
 def test_ctrl_c_while_the_tables_are_marked(app, monkeypatch, resumes):
     mark = MysqlSchemaObjects._add_ownership_marker
+    create_guard, guards = SqlScenarioTableManager.create_destructive_sql_guard, []
+
+    def remember_guard(*arguments):
+        guards.append(create_guard(*arguments))
+        return guards[-1]
 
     async def interrupted(*arguments):
         monkeypatch.setattr(MysqlSchemaObjects, "_add_ownership_marker", mark)
         os.kill(os.getpid(), signal.SIGINT)
-        await asyncio.sleep(0.3)
+        assert await asyncio.to_thread(until, lambda: guards[-1].is_stopping)
         await mark(*arguments)
 
+    monkeypatch.setattr(SqlScenarioTableManager, "create_destructive_sql_guard", remember_guard)
     monkeypatch.setattr(MysqlSchemaObjects, "_add_ownership_marker", interrupted)
     invoke(app, "load -P oltp --workers 1", 130, tables=3, recordcount=5)
     if resumes:
