@@ -1,13 +1,17 @@
 """The manual explains what the program can say."""
 
 import ast
+import re
 from pathlib import Path
+
+import pytest
 
 import ycsbpy
 from ycsbpy.docgen import problems
 from ycsbpy.measure.problems import ProblemKind
 
 DOCS = Path(__file__).parents[2] / "docs"
+BENCHMARKS = DOCS.parent / ".ci" / "benchmarks"
 
 
 def test_each_problem_has_a_declared_kind():
@@ -24,3 +28,10 @@ def test_the_reference_has_each_kind_of_problem():
     page = (DOCS / "problems.md").read_text()
     assert page == problems.render_problems_page()
     assert [kind for kind in ProblemKind if page.count(f">`{kind}` |") != 1] == []
+
+
+@pytest.mark.skipif(not BENCHMARKS.exists(), reason="needs a checkout")
+def test_one_script_runs_each_benchmark_of_the_performance_page():
+    named = set(re.findall(r"bench_\w+\.py", (DOCS / "performance.md").read_text()))
+    assert named
+    assert named <= set(re.findall(r"^bench (\S+)", BENCHMARKS.read_text(), re.MULTILINE))
