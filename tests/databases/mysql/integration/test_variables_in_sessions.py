@@ -102,4 +102,4 @@ def test_variants_with_variables_in_the_database_name_take_turns_with_their_tabl
 
     vary = {"mysql.db": ["test?lock_wait_timeout=5", "test?lock_wait_timeout=6"]}
     ycsbpy.sweep(scenario, vary=vary, repeat=2, database="mysql", out=tmp_path, operationcount=1, **server.properties)
-    assert seen == [(5, 5), (6, 6)] * 2
+    assert seen == [(5, 5), (6, 6), (6, 6), (5, 5)]
