@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "network/loop/clock.hpp"
 #include "servers/sql/scenario_statements.hpp"
 #include "servers/sql/sql_session.hpp"
 #include "servers/worker/codec.hpp"
@@ -263,7 +264,8 @@ class SingleStatementCodec final : public servers::Codec {
     SqlExecutionSettings _settings;
     servers::CodecArgs _conflicts;        ///< the names of the errors after which a statement is retried
     servers::CodecArgs _max_backoffs_ns;  ///< for each retry; the last one repeats
-    std::minstd_rand _jitter{std::random_device()()};
+    // With std::random_device as the seed, wheels would need glibc 2.36.
+    std::minstd_rand _jitter{static_cast<std::uint32_t>(loop::now_ns())};
     std::deque<CachedStatement> _statements;  ///< one per table; a deque keeps pointers valid
     std::unordered_map<std::string_view, CachedStatement*> _by_text;
     std::vector<CachedStatement*> _to_prepare;
