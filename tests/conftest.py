@@ -83,6 +83,7 @@ def _isolate() -> None:
     home = tempfile.mkdtemp(prefix="ycsbpy-tests-")
     atexit.register(shutil.rmtree, home, ignore_errors=True)
     os.environ |= {"HOME": home, "XDG_STATE_HOME": home, "XDG_CONFIG_HOME": home, "XDG_CACHE_HOME": home}
+    os.environ["PATH"] = os.pathsep.join(_without_real_tikv(folder, home) for folder in os.get_exec_path())
 
     offset, reserved = _reserve_ports()
     atexit.register(reserved.close)
@@ -96,6 +97,18 @@ def _isolate() -> None:
             signal.signal(
                 number, lambda *_: None
             )  # still without effect here; a program that is started gets the default
+
+
+def _without_real_tikv(folder: str, home: str) -> str:
+    """Return a folder for PATH with the same programs, except those that playgrounds prefer to the embedded cluster."""
+    hidden = {"pd-server", "tikv-server"} | (set() if os.environ.get("YCSBPY_TIUP") else {"tiup"})
+    if not any(shutil.which(name, path=folder) for name in hidden):
+        return folder
+    links = tempfile.mkdtemp(dir=home)
+    for program in Path(folder).absolute().iterdir():
+        if program.name not in hidden:
+            Path(links, program.name).symlink_to(program)
+    return links
 
 
 def _reserve_ports() -> tuple[int, socket.socket]:

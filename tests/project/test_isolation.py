@@ -36,6 +36,15 @@ def test_no_folder_of_the_user_is_used() -> None:
     assert config_folder().is_relative_to(home)
 
 
+def test_an_installed_tikv_is_hidden_and_its_neighbours_are_not(tmp_path: Path) -> None:
+    names = ["pd-server", "tikv-server", "tiup", "mariadbd"]
+    for name in names:
+        (tmp_path / name).touch(0o755)
+    environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[1]), "PATH": str(tmp_path), "YCSBPY_TIUP": ""}
+    command = [sys.executable, "-c", f"import conftest, shutil; print(*filter(shutil.which, {names}))"]
+    assert subprocess.check_output(command, env=environment, cwd=tmp_path, text=True).split() == ["mariadbd"]
+
+
 def test_signals_work_where_they_were_ignored_at_the_start(tmp_path: Path) -> None:
     program = """
 import json, signal, subprocess, sys
