@@ -49,6 +49,7 @@ class SimulatedPd:
             "/schedulers": self.schedulers,
             "/scheduler-config/evict-slow-store-scheduler/list": {"evict-stores": self.slow_stores},
             "/regions/replicated": self.replicated,
+            "/config/replicate": {"max-replicas": 3},
             "/config/schedule": {"store-limit": {str(store): {"add-peer": self.limit} for store in self.stores}},
         }[path.partition("?")[0]]
 
@@ -130,6 +131,20 @@ def test_a_quiet_cluster_has_not_settled_while_something_is_wrong(state):
     vars(pd).update(healthy)
     pd.wait(62)
     assert not change.awaited()
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "settles"),
+    [([1], [1], True), ([1], [1, 2], True), ([1], [1, 4], False), ([1], [1, 2, 3], False), ([1, 2, 3], [1, 2], False)],
+)
+def test_a_cluster_with_fewer_stores_than_replicas_settles_once_each_has_all_regions(before, after, settles):
+    pd = SimulatedPd()
+    up, pd.replicated = pd.stores[1], "PENDING"
+    pd.stores = dict.fromkeys(before, up)
+    pd.wait(1)
+    change, pd.stores = pd.watcher.begin_change(), dict.fromkeys(after, up)
+    pd.wait(62)
+    assert (not change.awaited(), bool(result(change).notes)) == (settles, settles)
 
 
 def test_pd_gets_a_minute_from_the_return_of_the_command_to_see_a_change():

@@ -54,6 +54,7 @@ class ClusterChange:
     - ``active_s``: the last move or unhealthy state; 0 if PD has seen no change.
     - ``quiet_from_s``: the start of the wait for further moves.
     - ``obstacle``: what keeps the cluster from being settled, apart from that wait.
+    - ``has_all_replicas``: whether each Region has its replicas, as far as there are stores for them.
     - ``tokens``: how much of its store limit each store has used, by store and direction.
     """
 
@@ -65,6 +66,7 @@ class ClusterChange:
     polled_s: float = 0.0
     replicas_checked_s: float = 0.0
     has_all_replicas: bool = False
+    has_too_few_stores: bool = False
     obstacle: str = "PD has not responded yet"
     moves: int = 0
     first_move_s: float = 0.0
@@ -92,6 +94,9 @@ class ClusterChange:
 
     def add_to(self, impact: Impact) -> Impact:
         """Return ``impact`` with the time at which the cluster settled, and with the stores' counts."""
+        if self.has_too_few_stores:
+            note = "Regions lack replicas, because the cluster has fewer stores than max-replicas"
+            impact = replace(impact, notes=(*impact.notes, note))
         if not self.active_s:
             return impact
         replicas, leaders = (
@@ -207,7 +212,7 @@ class SettlingWatcher(NullObserver):
             self._follow(change, entries)
 
     def _mark_active(self, change: ClusterChange) -> None:
-        change.has_all_replicas = False
+        change.has_all_replicas = change.has_too_few_stores = False
         change.active_s = change.quiet_from_s = self._now_s()
 
     def _follow(self, change: ClusterChange, entries: dict[int, dict[str, Any]]) -> None:
@@ -237,11 +242,22 @@ class SettlingWatcher(NullObserver):
         ] + faults
         if not obstacles and not change.has_all_replicas:
             if now_s - max(change.quiet_from_s, change.replicas_checked_s) >= min(_REPLICA_CHECK_S, QUIET_S):
-                change.has_all_replicas = self._pd.get("/regions/replicated?startKey=&endKey=") == "REPLICATED"
+                is_replicated = self._pd.get("/regions/replicated?startKey=&endKey=") == "REPLICATED"
+                change.has_too_few_stores = not is_replicated and self._only_lacks_stores(change)
+                change.has_all_replicas = is_replicated or change.has_too_few_stores
                 change.replicas_checked_s = now_s
             if not change.has_all_replicas and change.replicas_checked_s > change.quiet_from_s:
                 obstacles.append("some Regions lack replicas")
         change.obstacle, change.polled_s = "; ".join(obstacles[:2]), now_s
+
+    def _only_lacks_stores(self, change: ClusterChange) -> bool:
+        """Whether PD cannot add replicas, because each store has all Regions. A cluster that shrank does not count."""
+        before, after = (
+            [store.regions for store in stores.values() if not store.tiflash]
+            for stores in (change.before, change.after)
+        )
+        max_replicas = int(self._pd.get("/config/replicate")["max-replicas"])
+        return len(before) <= len(after) < max_replicas and len(set(after)) == 1
 
     def _is_evicting(self, scheduler: str) -> bool:
         """Whether a scheduler keeps leaders off a store. Those for slow and stopping stores are listed even if idle."""
