@@ -115,7 +115,8 @@ def test_the_question_about_times_to_live_writes_nothing(tikv_clusters):
     ],
 )
 def test_commands_name_the_property_that_a_real_cluster_needs(tikv_clusters, api, wrong, advice, line):
-    with tikv_clusters.shared("raw", api=api) as cluster:
+    must_be_unsplit = (api, wrong) == ("V1TTL", "tikv.type=txn")  # a split at a raw key would be reported first
+    with tikv_clusters.own(api=api) if must_be_unsplit else tikv_clusters.shared("raw", api=api) as cluster:
         result = command(cluster.pd_address, f"{line} -p {wrong}")
     assert result.exit_code == 2, result.output
     assert advice in result.stderr
