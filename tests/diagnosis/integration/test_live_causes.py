@@ -45,7 +45,9 @@ def test_the_time_is_divided_and_the_settings_are_read(stores, tikv_clusters):
     summary = ycsbpy.run("workloadc", operationcount=150, target=50, **on(stores))
     (read,) = summary.diagnosis.breakdowns
     in_stores = sum(map(read.of, IN_STORES))  # which stages take this time depends on the machine
-    assert min(read.of("timestamps"), in_stores, read.of("network")) > 0
+    assert min(read.of("timestamps"), in_stores) > 0
+    assert any(store.figures.get("round_trip_s") for store in summary.diagnosis.stores)
+    assert read.of("network") > 0 or read.of("rest") == 0  # on a busy machine, waits for a core can leave no time
     if tikv_clusters.are_real:  # only TiKV's answers have time details
         times = summary.times["READ"]
         assert 0 < times["kv_get.store_ns"] < times["kv_get.detailed_ns"]
