@@ -296,8 +296,10 @@ def shared_servers() -> Iterator[SharedServers]:
 
 
 @pytest.fixture
-def playground_flags(tikv_clusters: TikvClusters) -> list[str]:
+def playground_flags(tikv_clusters: TikvClusters, shared_servers: SharedServers) -> list[str]:
     """The flags for an embedded playground, or for a real one with ``--real``. It gets the whole machine."""
+    if tikv_clusters.are_real:
+        shared_servers.close()
     tikv_clusters.close()
     return tikv_clusters.playground_flags()
 

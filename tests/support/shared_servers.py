@@ -42,4 +42,5 @@ class SharedServers:
         return self._running[kind, certificates]
 
     def close(self):
+        self._running.clear()
         self._exits.close()
