@@ -21,7 +21,7 @@ class SimulatedPd:
         self.stores = {store: {"state_name": "Up", "node_state": 1} for store in (1, 2, 3)}
         self.records, self.limit, self.is_down = [], 15, False
         self.schedulers, self.replicated = ["balance-region-scheduler", "evict-slow-store-scheduler"], "REPLICATED"
-        self.slow_stores = []
+        self.slow_stores, self.rules = [], []
         self.watcher = SettlingWatcher(self, finds_changes=finds_changes, now_s=lambda: self.now)
         self.watcher.poll()
 
@@ -49,7 +49,8 @@ class SimulatedPd:
             "/schedulers": self.schedulers,
             "/scheduler-config/evict-slow-store-scheduler/list": {"evict-stores": self.slow_stores},
             "/regions/replicated": self.replicated,
-            "/config/replicate": {"max-replicas": 3},
+            "/config/replicate": {"max-replicas": 3, "enable-placement-rules": bool(self.rules)},
+            "/config/rules": self.rules,
             "/config/schedule": {"store-limit": {str(store): {"add-peer": self.limit} for store in self.stores}},
         }[path.partition("?")[0]]
 
@@ -145,6 +146,17 @@ def test_a_cluster_with_fewer_stores_than_replicas_settles_once_each_has_all_reg
     change, pd.stores = pd.watcher.begin_change(), dict.fromkeys(after, up)
     pd.wait(62)
     assert (not change.awaited(), bool(result(change).notes)) == (settles, settles)
+
+
+@pytest.mark.parametrize(("stores", "counts", "settles"), [([1, 2, 3], [3, 2], True), ([1, 2], [1, 1], False)])
+def test_placement_rules_decide_whether_there_are_too_few_stores(stores, counts, settles):
+    pd = SimulatedPd()
+    pd.stores, pd.replicated = dict.fromkeys(stores, pd.stores[1]), "PENDING"
+    pd.rules = [{"group_id": "pd", "role": "voter", "count": count} for count in counts]
+    pd.wait(1)
+    change = pd.watcher.begin_change()
+    pd.wait(62)
+    assert (not change.awaited(), change.has_too_few_stores) == (settles, settles)
 
 
 def test_pd_gets_a_minute_from_the_return_of_the_command_to_see_a_change():

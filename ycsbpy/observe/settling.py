@@ -22,7 +22,7 @@ from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.server_info import RegionCounts
 from ycsbpy.observe.downsampled import DownsampledList
 from ycsbpy.observe.health import LATE_HEARTBEAT_S, MAX_EMPTY_REGION_SIZE_MIB
-from ycsbpy.observe.snapshot import stores_of
+from ycsbpy.observe.snapshot import stores_of, wanted_voters
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -95,7 +95,7 @@ class ClusterChange:
     def add_to(self, impact: Impact) -> Impact:
         """Return ``impact`` with the time at which the cluster settled, and with the stores' counts."""
         if self.has_too_few_stores:
-            note = "Regions lack replicas, because the cluster has fewer stores than max-replicas"
+            note = "Regions lack replicas, because the cluster has too few stores"
             impact = replace(impact, notes=(*impact.notes, note))
         if not self.active_s:
             return impact
@@ -256,8 +256,7 @@ class SettlingWatcher(NullObserver):
             [store.regions for store in stores.values() if not store.tiflash]
             for stores in (change.before, change.after)
         )
-        max_replicas = int(self._pd.get("/config/replicate")["max-replicas"])
-        return len(before) <= len(after) < max_replicas and len(set(after)) == 1
+        return len(before) <= len(after) < wanted_voters(self._pd) and len(set(after)) == 1
 
     def _is_evicting(self, scheduler: str) -> bool:
         """Whether a scheduler keeps leaders off a store. Those for slow and stopping stores are listed even if idle."""
