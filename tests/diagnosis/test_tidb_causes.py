@@ -1,15 +1,17 @@
 """The rules name the cause that was planted in a recorded run on a real TiDB, and no other."""
 
 import json
+from collections import Counter
 from dataclasses import replace
 
 import pytest
 from tidb_recordings import answers, recorded, statement_counters
 
-from ycsbpy.databases.tidb.statement_summary import parse_rows, row_deltas
+from ycsbpy.databases.tidb.statement_summary import SummaryRow, parse_rows, row_deltas, sum_benchmark_statement_stats
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
 from ycsbpy.measure.statement_names import normalize_statement
+from ycsbpy.measure.waits import SessionActivity
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.page.run_report import render_run_report
@@ -116,6 +118,15 @@ def test_only_our_statements_are_kept():
     subjects = {name.partition(":")[2] for name in statement_counters("hot_row_in_transaction", [statement])}
     assert subjects == {"", normalize_statement(statement)}
     assert statement_counters("hot_row_in_transaction", ["SELECT 1 FROM elsewhere"]) == {}
+
+
+@pytest.mark.parametrize(("rows_each", "lock_wait_s"), [(0, 5), (1, 5), (10, 5), (1000, 0)])
+def test_the_work_of_a_bulk_write_is_no_lock_wait(rows_each, lock_wait_s):
+    write = "update t set n = ?"
+    totals = {write: {"ns": 6e9, "changed_rows": 10 * rows_each}, "commit": {"ns": 1e9, "writing_ns": 1e9}}
+    rows = [SummaryRow("", "", text, "test.t", True, "", "", Counter(totals[text], executions=10)) for text in totals]
+    counters = sum_benchmark_statement_stats(rows, totals, "", {})
+    assert counters.get(f"{SessionActivity.ROW_LOCK}_s:{normalize_statement(write)}", 0) == lock_wait_s
 
 
 def test_a_statement_that_was_evicted_counts_from_zero():

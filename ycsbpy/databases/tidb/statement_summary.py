@@ -327,7 +327,8 @@ def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Se
     takes_locks = not sums["writing_ns"] and (row.first_keyword in _WRITE_KEYWORDS or " for update" in row.text)
     if takes_locks and commit_ns is not None:
         usual_ns = commit_ns * sums["executions"]
-        if left_ns >= max(_LOCK_WAIT_DETECTION_FACTOR * usual_ns, _MIN_LOCK_WAIT_NS * sums["executions"]):
+        locked_rows = max(sums["executions"], sums["changed_rows"])  # a bulk write is slow without any wait
+        if left_ns >= max(_LOCK_WAIT_DETECTION_FACTOR * usual_ns, _MIN_LOCK_WAIT_NS * locked_rows):
             times[SessionActivity.ROW_LOCK] += left_ns - usual_ns
             left_ns = usual_ns
     times[SessionActivity.RUNNING] += left_ns
