@@ -73,7 +73,9 @@ def test_hot_keys(stores):
 
 @pytest.mark.real
 @pytest.mark.release
-def test_a_paused_store(stores):
+def test_a_paused_store(stores, tikv_clusters):
+    # A pause must end before an election, but stand out on a busy machine, where any real store can take 0.5 s.
+    pause_s, run_s = (3, 7) if tikv_clusters.are_real else (0.5, 3)
     serving = {store for window in run(stores, "workloadc", 0.5).windows for store in window.stores}
     leader = min(serving)
     store, over = next(store for store in stores.stores if store.id == leader), threading.Event()
@@ -81,13 +83,13 @@ def test_a_paused_store(stores):
     def pause():
         while not over.wait(0.4):
             os.kill(store.process.pid, signal.SIGSTOP)
-            over.wait(0.5)
+            over.wait(pause_s)
             os.kill(store.process.pid, signal.SIGCONT)
 
     thread = threading.Thread(target=pause)
     thread.start()
     try:
-        found = finding(run(stores, "workloadc", threadcount=64, target=100), "slow_store")
+        found = finding(run(stores, "workloadc", run_s, threadcount=64, target=100), "slow_store")
     finally:
         over.set()
         thread.join()
