@@ -105,22 +105,21 @@ def main() -> int:
     missed = []
 
     def show(figure: str, rounds: list[float], limit: float | None = None) -> None:
-        result = with_range(rounds) if len(rounds) > 1 else f"{rounds[0]:.2f}"
-        print(f"| {figure} | {result} | {'' if limit is None else limit} |", flush=True)
+        print(f"| {figure} | {with_range(rounds)} | {'' if limit is None else limit} |", flush=True)
         missed.append(limit is not None and abs(median(rounds)) > limit)
 
     raise_file_limit()
     with kind() as server:
         runs = Runs(server)
         show("CPU per operation with two threads, as a multiple of that with one", runs.second_thread(), 1.15)
-        show("the same with 4,096 clients, against 256", [runs.many_clients()])
+        show("the same with 4,096 clients, against 256", [runs.many_clients() for _ in range(5)])
         if server.database == "redis":
             show("the same with one thread, against a bare client", runs.against_bare_client(), 1.7)
         more_mib = [runs.most_mib(20 * OPERATIONS) - runs.most_mib(2 * OPERATIONS) for _ in range(5)]
         show("more memory in a run that is ten times as long, MiB", more_mib, 4)
         if shutil.which("strace"):
-            calls = runs.sends_and_receives(22_000) - runs.sends_and_receives(2_000)
-            show("sends and receives of an operation", [calls / 20_000], 2.02)
+            calls = [runs.sends_and_receives(22_000) - runs.sends_and_receives(2_000) for _ in range(5)]
+            show("sends and receives of an operation", [count / 20_000 for count in calls], 2.02)
         errors_ms = [runs.latency_error_ms() for _ in range(5)]
         show("error of the median latency through a proxy with a known delay, ms", errors_ms, 0.25)
     return int(any(missed))
