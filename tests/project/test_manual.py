@@ -31,7 +31,8 @@ def test_the_reference_has_each_kind_of_problem():
 
 
 @pytest.mark.skipif(not BENCHMARKS.exists(), reason="needs a checkout")
-def test_one_script_runs_each_benchmark_of_the_performance_page():
-    named = set(re.findall(r"bench_\w+\.py", (DOCS / "performance.md").read_text()))
+def test_one_script_runs_each_benchmark_with_published_figures():
+    internals = (DOCS.parent / "bench" / "README.md").read_text().split("## The same work as sysbench")[1]
+    named = set(re.findall(r"bench_\w+\.py", (DOCS / "performance.md").read_text() + internals))
     assert named
-    assert named <= set(re.findall(r"^bench (\S+)", BENCHMARKS.read_text(), re.MULTILINE))
+    assert named <= set(re.findall(r"^[^#\n]* bench (\S+)", BENCHMARKS.read_text(), re.MULTILINE))
