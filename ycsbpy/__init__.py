@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.db import Db
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.expected import Rollback
-    from ycsbpy.workload.base import Workload
+    from ycsbpy.workload.base import Fields, Workload
     from ycsbpy.workload.core import CoreWorkload
 
 __all__ = [
@@ -43,6 +43,7 @@ __all__ = [
     "Document",
     "Draw",
     "Driver",
+    "Fields",
     "LatencyStats",
     "MemoryDriver",
     "OpKind",
@@ -109,7 +110,7 @@ _EXPORTED_NAMES_BY_MODULE = {
     "ycsbpy.scenario.db": ("Db",),
     "ycsbpy.scenario.definition": ("Scenario",),
     "ycsbpy.scenario.expected": ("Rollback",),
-    "ycsbpy.workload.base": ("Workload",),
+    "ycsbpy.workload.base": ("Fields", "Workload"),
     "ycsbpy.workload.core": ("CoreWorkload",),
 }
 _MODULE_BY_EXPORTED_NAME = {name: home for home, names in _EXPORTED_NAMES_BY_MODULE.items() for name in names}

@@ -26,7 +26,7 @@ import time
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from ycsbpy.commands.compare_reports import compare
 from ycsbpy.commands.find_capacity import build_capacity_job, make_capacity_search_executor
@@ -37,11 +37,12 @@ from ycsbpy.config import Config, Placed
 from ycsbpy.config.config import to_property_text
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.database_names import parse_database_name_or_url
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, driver_specific_properties
+from ycsbpy.drivers.database_names import DatabaseSource, database_as_text, parse_database_name_or_url
+from ycsbpy.drivers.registry import DATABASE_TIKV
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.build import LoadAlreadyComplete, build_job, build_resume_job
+from ycsbpy.jobs.command_config import Files, list_workload_sources, read_command_config
 from ycsbpy.jobs.during_plan import Action, DuringPlan, plan_during
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.execute import run_job
@@ -52,7 +53,6 @@ from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.report.document import deduplicated_warnings, write_document
 from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD
 from ycsbpy.workload.base import Workload
@@ -73,16 +73,13 @@ if TYPE_CHECKING:
 
 __all__ = ["capacity", "compare", "drop", "load", "load_async", "replay", "run", "run_async", "table", "verify_data"]
 
-WorkloadSource: TypeAlias = "str | Path | Scenario | Workload | type[Workload]"
-Files: TypeAlias = "WorkloadSource | Sequence[WorkloadSource]"
-
 
 def load(
     files: Files = (),
     *,
-    database: str = DATABASE_TIKV,
+    database: DatabaseSource = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
-    workload: Workload | Scenario | None = None,
+    workload: Workload | type[Workload] | Scenario | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
@@ -95,10 +92,10 @@ def load(
 
     - ``files``: property files or names of built-in workloads. Later ones override earlier ones. One of them may be a
       scenario, a ``Workload`` class or object, or a Python file that defines either.
-    - ``database``: a database's name or a connection URL.
+    - ``database``: a database's name, a connection URL, or a driver's class.
     - ``driver``: an open driver to use instead of ``database``. It stays open. If you opened it on an event loop, call
       ``load_async`` on that loop.
-    - ``workload``: an object that replaces the ``workload`` property.
+    - ``workload``: a class or an object that replaces the ``workload`` property.
     - ``workers``: a number of processes on this machine, ``"auto"``, or the address of a Dask scheduler.
     - ``save``: a file for the complete result. A name that ends with ``.html`` gives an HTML report. Any other name
       gives a JSON report, which ``ycsbpy compare``, ``ycsbpy report`` and ``read_document`` can read.
@@ -126,9 +123,9 @@ def load(
 def run(
     files: Files = (),
     *,
-    database: str = DATABASE_TIKV,
+    database: DatabaseSource = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
-    workload: Workload | Scenario | None = None,
+    workload: Workload | type[Workload] | Scenario | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
@@ -175,9 +172,9 @@ def run(
 async def load_async(
     files: Files = (),
     *,
-    database: str = DATABASE_TIKV,
+    database: DatabaseSource = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
-    workload: Workload | Scenario | None = None,
+    workload: Workload | type[Workload] | Scenario | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
@@ -204,9 +201,9 @@ async def load_async(
 async def run_async(
     files: Files = (),
     *,
-    database: str = DATABASE_TIKV,
+    database: DatabaseSource = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
-    workload: Workload | Scenario | None = None,
+    workload: Workload | type[Workload] | Scenario | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
@@ -243,9 +240,9 @@ async def run_async(
 def capacity(
     files: Files = (),
     *,
-    database: str = DATABASE_TIKV,
+    database: DatabaseSource = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
-    workload: Workload | Scenario | None = None,
+    workload: Workload | type[Workload] | Scenario | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
     save: str | Path | None = None,
@@ -279,7 +276,7 @@ def replay(
     trace: str | Path | Sequence[str | Path],
     files: Files = (),
     *,
-    database: str = DATABASE_TIKV,
+    database: DatabaseSource = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
     properties: Mapping[str, object] | None = None,
     save: str | Path | None = None,
@@ -309,7 +306,7 @@ def replay(
 def verify_data(
     files: Files = (),
     *,
-    database: str = DATABASE_TIKV,
+    database: DatabaseSource = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
     properties: Mapping[str, object] | None = None,
     workers: str | int | None = None,
@@ -344,7 +341,7 @@ def verify_data(
 def drop(
     files: Files = (),
     *,
-    database: str = DATABASE_TIKV,
+    database: DatabaseSource = DATABASE_TIKV,
     driver: Driver | SyncDriver | None = None,
     properties: Mapping[str, object] | None = None,
     all_keys: bool = False,
@@ -378,10 +375,10 @@ class _BenchmarkRequest:
     """Turns the arguments that all API functions share into a job, and runs it."""
 
     workload_sources: Files
-    database: str
+    database: DatabaseSource
     property_values: Mapping[str, object]
     driver: Driver | SyncDriver | None = None
-    workload: Workload | Scenario | None = None
+    workload: Workload | type[Workload] | Scenario | None = None
     worker_count_or_dask_address: str | int | None = None
     report_path: str | Path | None = None
     stop: object = None
@@ -390,8 +387,8 @@ class _BenchmarkRequest:
     def __post_init__(self) -> None:
         driver, workload = self.driver, self.workload
         if driver is not None and not isinstance(driver, Driver | SyncDriver):
-            raise UsageError(f'driver: pass an open driver, not {driver!r:.80}; to name one, write database="memory"')
-        if workload is not None and not isinstance(workload, Workload | Scenario) and not _is_workload_class(workload):
+            raise UsageError(f"driver: pass an open driver, not {driver!r:.80}; pass a name or a class as database=")
+        if workload is not None and not isinstance(workload, Workload | Scenario | type):
             to_name = 'write properties={"workload": "closedeconomy"}'
             raise UsageError(f"workload: pass a Workload object, not {workload!r:.80}; to name one, {to_name}")
         if inspect.iscoroutinefunction(self.on_progress):
@@ -399,13 +396,13 @@ class _BenchmarkRequest:
 
     @property
     def database_name(self) -> str:
-        return parse_database_name_or_url(self.database)[0] if self.driver is None else self.driver.name
+        if self.driver is not None:
+            return self.driver.name
+        return parse_database_name_or_url(database_as_text(self.database))[0]
 
     @property
-    def _sources(self) -> list[Any]:
-        given = self.workload_sources
-        sources = [given] if isinstance(given, str | Path | Scenario | Workload | type) else list(given)
-        return sources if self.workload is None else [*sources, self.workload]
+    def _sources(self) -> list[str | Scenario | Workload | type[Workload]]:
+        return list_workload_sources(self.workload_sources, self.workload)
 
     @property
     def custom_workload(self) -> Workload | None:
@@ -415,19 +412,15 @@ class _BenchmarkRequest:
         return workloads[0] if workloads else None
 
     def build_workload_config(self) -> Config:
-        files = [source for source in self._sources if not isinstance(source, Workload)]
         values = {**self.property_values, **self._parameters_named_like_arguments()}
         duration, check = values.pop("duration", None), values.pop("check", None)
         flags: dict[str, str] = {}
-        if self.driver is not None:
-            extra = driver_specific_properties(self.driver)
-        else:
-            database, flags = parse_database_name_or_url(self.database)
-            extra = driver_properties(database, str(values.get("tikv.driver")))
+        database: str | DriverBase | None = self.driver
+        if database is None:
+            database, flags = parse_database_name_or_url(database_as_text(self.database))
         if duration is not None:
             flags["maxexecutiontime"] = Placed(to_property_text(duration), "duration")
-        names = [file if isinstance(file, Scenario) or _is_workload_class(file) else str(file) for file in files]
-        config = load_config_with_scenario(names, flags=flags, arguments=values, extra=extra)
+        config = read_command_config(database, self._sources, flags=flags, arguments=values)
         if check is None:
             return config
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter
@@ -511,10 +504,6 @@ class _BenchmarkRequest:
         file = "" if self.report_path is None else str(self.report_path)
         json_file, html_file = ("", file) if file.endswith(".html") else (file, "")
         return with_report_files(job, json_file, html_file, baseline, str(junit or ""))
-
-
-def _is_workload_class(source: object) -> bool:
-    return isinstance(source, type) and issubclass(source, Workload)
 
 
 def _run_and_wait(job: Job, executor: JobExecutor) -> Document:

@@ -336,7 +336,7 @@ def test_variants_with_other_records_share_no_table(scenario, name, reload):
     plan = SweepPlan.build(
         ["s.py"],
         [(name, [1, 2])],
-        lambda _, files, flags: load_config_with_scenario(files, flags=flags),
+        lambda _, files, flags, _tolerates: load_config_with_scenario(files, flags=flags),
         SweepOptions("memory"),
     )
     assert plan.options.reload == reload

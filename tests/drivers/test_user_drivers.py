@@ -3,6 +3,7 @@
 import asyncio
 import re
 import sys
+import threading
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
+from ycsbpy.config import Kind
 from ycsbpy.testing.driver_contract import DriverContract
 
 MANUAL = (Path(__file__).parents[2] / "docs" / "plugins.md").read_text()
@@ -127,6 +129,11 @@ def test_dropdata_is_named_as_without_effect():
         ("    def __init__(self): typo", NAME, 1, NEXT_LINE + "NameError"),
         ("    def __init__(self, path): ...", NAME, 2, "from_config"),
         ("    async def read(self, *_): ...", NAME, 2, "subclass Driver"),
+        ("    def from_config(cls, config): ...", NAME, 2, NEXT_LINE + "from_config is not a class method"),
+        ("    from_config = classmethod(lambda cls, config: None)", NAME, 2, "must return a MyStore"),
+        ("    properties = {'my.port': 1}", NAME, 2, "a list of Property"),
+        ("import mystore; mystore.connect()", NAME, 2, NEXT_LINE + "this file imports itself"),
+        ("from mystore import connect", NAME, 2, NEXT_LINE + "this file imports itself"),
         ("class Half(SyncDriver): ...", "mystore:Half", 2, "does not define delete, insert, read, update"),
         ("", f"{NAME} -P workloade", 2, "scans"),
         ("", "mystore:Mystore", 2, 'did you mean "MyStore"'),
@@ -141,6 +148,50 @@ def test_a_mistake_gets_one_line(file, more, arguments, code, text):
     assert (result.exit_code, len(result.stderr.splitlines())) == (code, 1), result.output
     assert text in result.stderr
     assert "secret" not in result.stderr
+
+
+@pytest.mark.parametrize("arguments", ["json:MyStore", "memory -p workload=json:MyStore"])
+def test_a_file_with_the_name_of_an_installed_module(file, arguments):
+    file.rename("json.py")
+    result = run(arguments)
+    assert (result.exit_code, "rename your json.py" in result.stderr) == (2, True)
+
+
+@pytest.mark.parametrize("is_async", [True, False])
+@pytest.mark.parametrize("prefix", ["", "async "])
+def test_open_and_close_may_be_of_either_form(file, is_async, prefix):
+    source = SOURCE.replace("SyncDriver", "Driver").replace("def ", "async def ") if is_async else SOURCE
+    methods = (f"    {prefix}def {name}(self): self.calls.append('{name}')\n" for name in ("open", "close"))
+    file.write_text(f"{source}    calls = []\n{''.join(methods)}")
+    assert not ycsbpy.run("workloadc", database=NAME, recordcount=5, operationcount=5).problems
+    assert sys.modules["mystore"].MyStore.calls == ["open", "close"]
+
+
+@pytest.mark.parametrize(("kind", "default", "text"), [("INT", 7, "7"), ("FLOAT", 0.5, "0.5"), ("BOOL", True, "true")])
+def test_a_default_may_be_a_python_value(kind, default, text):
+    entry = ycsbpy.Property("my.size", Kind[kind], default, "A size.")
+    assert (entry.default, entry.default_value) == (text, default)
+
+
+def test_a_driver_whose_methods_block_is_told_its_base_class(file):
+    file.write_text(SOURCE.replace("SyncDriver", "Driver"))
+    result = run(NAME)
+    assert (result.exit_code, "subclass SyncDriver" in result.stderr) == (4, True)
+
+
+def test_more_clients_than_the_system_has_threads_for(monkeypatch):
+    start, clients = threading.Thread.start, []
+
+    def limited(thread):
+        if type(getattr(thread._target, "__self__", None)).__name__ == "_BlockingBenchmarkClient":
+            if len(clients) == 3:
+                raise RuntimeError("can't start new thread")
+            clients.append(thread)
+        start(thread)
+
+    monkeypatch.setattr(threading.Thread, "start", limited)
+    result = run(f"{NAME} --threads 8")
+    assert (result.exit_code, "only 3 of" in result.stderr.splitlines()[-1]) == (1, True), result.stderr
 
 
 def test_an_exception_in_an_operation_has_its_line(file):

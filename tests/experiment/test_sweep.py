@@ -121,7 +121,7 @@ def test_the_page_has_the_command_without_secrets(tmp_path, monkeypatch, joined)
 
 
 def test_the_databases_take_turns_before_other_values_change() -> None:
-    def configure(_database, files, flags):
+    def configure(_database, files, flags, _tolerates):
         return load_config(files, flags=flags)
 
     plan = SweepPlan.build(
@@ -162,7 +162,7 @@ def test_the_plan_has_the_loads(flags, line) -> None:
 def test_tables_on_tikv_have_the_keys_that_0_7_stored() -> None:
     """With another key, a resumed sweep would drop its table and load it again."""
 
-    def configure(_database, files, flags):
+    def configure(_database, files, flags, _tolerates):
         return load_config(files, flags=flags)
 
     plan = SweepPlan.build(["workloadc"], [("recordcount", [10, 20])], configure, SweepOptions("tikv"))

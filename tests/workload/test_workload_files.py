@@ -1,6 +1,5 @@
 """A ``Workload`` class runs from its file, and its bugs are located."""
 
-import itertools
 import runpy
 import threading
 import traceback
@@ -12,12 +11,11 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy import Operation, OpKind, Phase
 from ycsbpy.cli.subcommands.load_run import run
-from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import UsageError, YcsbpyError
-from ycsbpy.workload.own_fields import with_fields_of_workload
 
 HEAD = "from ycsbpy import *\nclass Mine(Workload):\n"
 DRAW = "  def draw(self, phase, number):\n"
+CLASS = "  @classmethod\n"
 INSERT = "Operation(number, OpKind.INSERT, f'é{number}', values={'a': 'ü', 'b': b'x'})"
 
 
@@ -62,6 +60,13 @@ def test_drop_does_not_mistake_the_table_of_an_object():
         ("  pass", "mine.py:2: Mine has no draw"),
         (f"  def __init__(self): 1 / 0\n{DRAW}    pass", "mine.py:3: ZeroDivisionError"),
         (f"  def completed(self, *_): 1 / 0\n{DRAW}    return {INSERT}", "mine.py:3: ZeroDivisionError"),
+        (f"  def from_config(cls, config, seed): pass\n{DRAW}    pass", "mine.py:3: from_config is not a class"),
+        (f"  def from_config(self, config): pass\n{DRAW}    pass", "mine.py:3: from_config is not a class"),
+        (f"{CLASS}  def from_config(cls, config): pass\n{DRAW}    pass", "mine.py:3: from_config has the wrong"),
+        (f"{CLASS}  def from_config(cls, *_): cls()\n{DRAW}    pass", "mine.py:3: from_config must return a Mine"),
+        (f"{CLASS}  async def from_config(cls, *_): pass\n{DRAW}    pass", "mine.py:3: from_config only reads"),
+        ("  fields = Fields(['a', 'b'])", "mine.py:3: TypeError: Fields takes distinct names"),
+        ("  properties = [Property('my.size', int, '1', '')]", "mine.py:3: ValueError: my.size: its kind must be"),
         ("  pass\nclass Other(Workload): pass", "mine.py: has 2 workloads"),
     ],
 )
@@ -81,27 +86,14 @@ def test_a_program_gets_its_own_exception_with_a_short_traceback(tmp_path):
     assert len(frames) < 7
 
 
-def test_finding_the_columns_advances_no_counter():
-    counter, own, usual = itertools.count(), Counting(), ycsbpy.make_config()
-
-    class Shared(Counting):
-        def draw(self, phase, number):
-            return super().draw(phase, next(counter))
-
-    class InClass(Counting):
-        total = 0
-
-        def draw(self, phase, number):
-            InClass.total += 1
-            return super().draw(phase, number)
-
-    assert with_fields_of_workload(usual, InClass(), "sqlite", is_load=True) is not usual
-    assert InClass.total == 0
-    config = with_fields_of_workload(usual, own, "sqlite", is_load=True)
-    assert (field_names(config), config.integer("fieldlength"), own.calls) == (["LOAD", "RUN"], 1024, 0)
-    assert with_fields_of_workload(usual, Shared(), "sqlite", is_load=True) is usual
-    assert next(counter) == 0
-    assert with_fields_of_workload(usual, own, "tikv", is_load=True) is usual
+@pytest.mark.parametrize("kind", ["READ", "UPDATE", "DELETE"])
+def test_a_load_that_writes_nothing_is_named(tmp_path, kind):
+    body = (
+        f"{DRAW}    if phase == 'load': return {INSERT}\n    return Operation(number, OpKind.{kind}, 'k', values={{}})"
+    )
+    summary = ycsbpy.load(write(tmp_path, body), database="memory", recordcount=5)
+    assert "nothing_written" in [problem.kind for problem in summary.problems]
+    assert not ycsbpy.load(Counting, database="memory", recordcount=5).problems
 
 
 def test_the_hot_range_of_the_example_moves():

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError, YcsbpyError
 from ycsbpy.jobs.database import DatabaseUnderTest, make_database
 from ycsbpy.jobs.event_loop import run_blocking
+from ycsbpy.ops import Phase
 from ycsbpy.tables.actions.drop import Dropped, TableDropper
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
-from ycsbpy.workload.own_fields import with_fields_of_workload
-from ycsbpy.workload.registry import ConfigWithWorkload, ConfigWithWorkloadClass, make_workload
+from ycsbpy.workload.own_fields import has_columns, with_columns_of_workload
+from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -42,10 +44,12 @@ def drop(
     If ``UsageError`` is raised, nothing has been deleted. ``ClusterError`` means that the cluster is missing or has
     failed. The table may then be partly deleted; call this function again to delete the rest.
     """
-    if isinstance(config, ConfigWithWorkloadClass):
+    is_custom = not isinstance(config, ConfigWithWorkload) and config.text("workload") not in CORE_WORKLOAD_NAMES
+    if is_custom and not all_keys and driver is None and has_columns(name):
         with suppress(YcsbpyError):  # the class may need properties that only a load has
             sized = config if config.was_set("recordcount") else config.with_value("recordcount", "1000", "drop")
-            config = with_fields_of_workload(config, make_workload(sized, 0), name, is_load=True)
+            columns = with_columns_of_workload(sized, make_workload(sized, 0), name, Phase.LOAD, 0)._columns  # noqa: SLF001  ours
+            config = replace(config, _columns=columns)
     database = make_database(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.can_manage_tables:
         raise _make_cannot_drop_error(database)

@@ -34,7 +34,7 @@ from ycsbpy.config.masking import (
     register_secrets,
     sanitize_for_output,
 )
-from ycsbpy.config.no_effect_warnings import PropertyWarning, no_effect_warning
+from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import ConfigFileLocation, Origin, builtin_workload_name_of, is_setting_source_one_of
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
@@ -45,7 +45,9 @@ from ycsbpy.config.variable_expansion import expand_references, find_references
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+    from ycsbpy.config.workload_columns import WorkloadColumns
 
 __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", "written_value"]
 
@@ -127,8 +129,8 @@ class Config:
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
-    _own_field_names: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
-    """The fields of a user's workload, which replace the numbered ones in an SQL table."""
+    _columns: WorkloadColumns | None = dataclasses.field(default=None, compare=False, repr=False, kw_only=True)
+    """The columns that a user's ``Workload`` needs; ``None`` for other workloads, and for databases without columns."""
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""
@@ -288,6 +290,7 @@ def load_config(
     lenient: bool = False,
     extra: Sequence[Property] = (),
     as_go_ycsb: bool = False,
+    _tolerates: Callable[[str], bool] | None = None,
 ) -> Config:
     """Build the configuration of a command from property files, overrides and flags.
 
@@ -324,7 +327,7 @@ def load_config(
         *_settings_from_flags(set_flags),
     ]
     paths = [user_file, *(path for path, _ in _resolve_property_files(files))]
-    config = _build_config(raw, warnings, lenient=lenient, extra=extra)
+    config = _build_config(raw, warnings, lenient=lenient, extra=extra, tolerates=_tolerates)
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
     for host in hosts.values():
         config = host.apply_client_defaults(config, is_url=bool(in_url))
@@ -533,7 +536,12 @@ def _expand_variables(item: _RawSetting, last_by_name: Mapping[str, _RawSetting]
 
 
 def _build_config(
-    raw: Sequence[_RawSetting], warnings: list[str], *, lenient: bool, extra: Sequence[Property]
+    raw: Sequence[_RawSetting],
+    warnings: list[str],
+    *,
+    lenient: bool,
+    extra: Sequence[Property],
+    tolerates: Callable[[str], bool] | None,
 ) -> Config:
     """Build a ``Config`` by parsing the last assignment of each property. Warnings are appended to ``warnings``."""
     table = _merge_driver_properties(extra)
@@ -551,6 +559,8 @@ def _build_config(
         entry = find_property(printable(name), in_lower_case)
         if entry is None:
             unknown[item.name] = item.text
+            if tolerates is not None and tolerates(name):
+                continue
             if name.partition(".")[0] in foreign:
                 reason = "it is for another database"
                 warnings.append(no_effect_warning(printable(item.name), reason, where=item.origin))
@@ -624,9 +634,7 @@ def _report_unknown_property(
     error = PropertyError(name, f"unknown property{hint}", item.origin)
     if not lenient:
         raise error
-    warning = PropertyWarning(error)
-    warning.property_names = (name,)
-    return warning
+    return str(error)
 
 
 def _parse_setting(entry: Property, item: _RawSetting, warnings: list[str]) -> Setting:
@@ -670,7 +678,7 @@ def _merge_driver_properties(extra: Sequence[Property]) -> dict[str, Property]:
         known = table.get(entry.name)
         grown = known is not None and known.extensible and set(known.choices) <= set(entry.choices)
         if known is not None and known != entry and not grown:
-            raise DriverError(f"a driver declares the property {entry.name}, which exists already")
+            raise DriverError(f"a driver or a workload declares the property {entry.name}, which exists already")
         table[entry.name] = entry
     return table
 

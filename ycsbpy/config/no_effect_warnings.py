@@ -6,17 +6,10 @@ with different settings, uses them to avoid recommending a value that cannot hav
 
 from __future__ import annotations
 
-__all__ = ["NoEffectWarning", "PropertyWarning", "no_effect_warning"]
+__all__ = ["NoEffectWarning", "no_effect_warning"]
 
 
-class PropertyWarning(str):
-    """A warning message. ``property_names`` has the properties that the warning is about."""
-
-    __slots__ = ("property_names",)
-    property_names: tuple[str, ...]
-
-
-class NoEffectWarning(PropertyWarning):
+class NoEffectWarning(str):
     """A warning message about settings that have no effect. ``reasons`` maps each setting's name to the reason."""
 
     __slots__ = ("reasons",)
@@ -28,6 +21,5 @@ def no_effect_warning(names: str | list[str], reason: str, text: str = "", *, wh
     names = [names] if isinstance(names, str) else names
     origin = f"{where}: " if where else ""
     warning = NoEffectWarning(text or f"{origin}{', '.join(names)}: has no effect: {reason}")
-    warning.property_names = tuple(names)
     warning.reasons = dict.fromkeys(names, reason)
     return warning

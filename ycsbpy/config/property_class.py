@@ -1,6 +1,6 @@
 """The class ``Property``, which defines a configuration property: its name, type, default and description.
 
-All properties are listed in the module ``properties``. Drivers declare their own properties with the same class.
+All properties are listed in the module ``properties``. Drivers and workloads declare their own with this class.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ import enum
 import re
 from dataclasses import dataclass, field
 
-from ycsbpy.config.values import Bounds, Kind, Value, parse_value
+from ycsbpy.config.values import Bounds, Kind, Value, format_value, parse_value
 from ycsbpy.deprecated import resolve_deprecated_driver_name
 
 __all__ = ["Property", "Refusal", "Role", "Section", "Tool"]
@@ -44,7 +44,8 @@ class Role(enum.Enum):
     """What a property changes. This decides whether a manifest stores it, and whether its values can be ranked.
 
     Each of ycsbpy's own properties that affects results declares a role. A driver's properties have none, and are
-    treated like ``CLIENT``, because they cannot change which records and operations are generated.
+    treated like ``CLIENT``, because they cannot change which records and operations are generated. Those of a
+    ``Workload`` class get the role ``RECORDS``, because they may change anything.
     """
 
     KEYS = "shapes the keys"
@@ -113,6 +114,10 @@ class Property:
     def __post_init__(self) -> None:
         if not _PROPERTY_NAME_PATTERN.fullmatch(self.name):
             raise ValueError(f'"{self.name}" cannot be the name of a property')
+        if not isinstance(self.kind, Kind):
+            raise ValueError(f"{self.name}: its kind must be one such as Kind.INT or Kind.TEXT, not {self.kind!r}")
+        if self.default is not None and not isinstance(self.default, str):  # such as 7000 instead of "7000"
+            object.__setattr__(self, "default", format_value(self.default))
         if self.kind is Kind.CHOICE and not self.choices:
             raise ValueError(f"{self.name}: a choice needs choices")
         if self.default is not None:

@@ -1,22 +1,38 @@
-"""Imports the modules that users name as ``module:Class``, and says where in a user's file an exception arose."""
+"""Imports and instantiates the classes that users name as ``module:Class``, and locates the mistakes in their files."""
 
 from __future__ import annotations
 
+import inspect
 import sys
+import threading
 import traceback
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.config.origins import Origin, is_setting_source_one_of
 from ycsbpy.config.values import printable
-from ycsbpy.errors import YcsbpyError
+from ycsbpy.errors import UsageError, YcsbpyError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from types import ModuleType
 
-__all__ = ["format_error_with_location", "import_path_for"]
+__all__ = [
+    "IS_SAMPLING_PROCESS",
+    "call_from_config",
+    "format_error_with_location",
+    "hint_if_shadowed",
+    "import_path_for",
+    "location_of",
+]
+
+PluginT = TypeVar("PluginT")
+
+IS_SAMPLING_PROCESS = threading.Event()
+"""Set in the throwaway process that samples a workload's fields. If it imports a module that loads or drops a table at
+its top level, that must not happen a second time."""
 
 
 @contextmanager
@@ -35,6 +51,42 @@ def import_path_for(origin: str) -> Iterator[None]:
             sys.path.remove(folder)
 
 
+def hint_if_shadowed(module: ModuleType) -> str:
+    """Return advice if Python has imported an installed module instead of the user's file of the same name."""
+    own = Path.cwd() / f"{module.__name__}.py"
+    if not own.is_file() or own.resolve() == Path(getattr(module, "__file__", None) or "").resolve():
+        return ""
+    return f"; Python has found an installed module named {module.__name__} first, so rename your {own.name}"
+
+
+def call_from_config(plugin: type[Any], base: type[PluginT], **arguments: object) -> PluginT:
+    """Create a driver or a workload. Raises ``UsageError`` if its ``from_config`` is declared wrongly."""
+    declared = inspect.getattr_static(plugin, "from_config")
+    usage = f"write @classmethod above def from_config(cls, {', '.join(arguments)})"
+    if inspect.isfunction(function := getattr(declared, "__func__", declared)):
+        signature = inspect.signature(plugin.from_config, follow_wrapped=False)
+        if inspect.iscoroutinefunction(function):
+            raise UsageError(f"{location_of(function)}: from_config only reads settings, so it is not async; {usage}")
+        if function is declared and next(iter(signature.parameters), "") in ("cls", "self"):
+            raise UsageError(f"{location_of(function)}: from_config is not a class method; {usage}")
+        try:
+            signature.bind(*arguments.values())
+        except TypeError:
+            raise UsageError(f"{location_of(function)}: from_config has the wrong arguments; {usage}") from None
+    created = plugin.from_config(*arguments.values())
+    if not isinstance(created, base):
+        raise UsageError(f"{location_of(function)}: from_config must return a {plugin.__name__}, not {created!r:.40}")
+    return created
+
+
+def location_of(definition: Any) -> str:
+    """Return where a class or a function is defined, such as ``carts.py:12``; or its name, if it has no file."""
+    try:
+        return f"{Path(inspect.getfile(definition)).name}:{inspect.getsourcelines(definition)[1]}"
+    except (OSError, TypeError):
+        return str(getattr(definition, "__qualname__", type(definition).__name__))
+
+
 def format_error_with_location(error: BaseException, file: str, message: str = "") -> str:
     """Format an exception on one line, prefixed with its innermost location in ``file``. ``message`` replaces the
     exception's text."""
@@ -42,4 +94,15 @@ def format_error_with_location(error: BaseException, file: str, message: str = "
     where = Path(file).name + (f":{lines[-1]}" if lines else "")
     text = " ".join(make_record_text_printable(message or str(error)).split())
     kind = "" if message or (text and isinstance(error, YcsbpyError | AssertionError)) else type(error).__name__
+    if _imports_itself(error, file):
+        kind, text = "", f"this file imports itself instead of the library {Path(file).stem}; rename the file"
     return printable(": ".join(filter(None, (where, kind, text))), 400)
+
+
+def _imports_itself(error: BaseException, file: str) -> bool:
+    """Whether an exception shows that a file has the name of the library that it imports."""
+    if isinstance(error, AttributeError) and inspect.ismodule(error.obj):
+        return vars(error.obj).get("__file__") == file and any(one is error.obj for one in vars(error.obj).values())
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    is_raised_in_file = bool(frames) and frames[-1].f_code.co_filename == file
+    return isinstance(error, ImportError) and is_raised_in_file and error.path == file

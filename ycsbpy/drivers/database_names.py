@@ -6,14 +6,32 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING, TypeAlias
+
 from ycsbpy.config.config import Placed
 from ycsbpy.config.database_url import DatabaseUrl, is_url, scheme_of
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.origins import Origin
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
+from ycsbpy.drivers.user_drivers import name_of_class
 from ycsbpy.errors import UsageError
 
-__all__ = ["parse_database_name_or_url", "unknown_database_hint"]
+if TYPE_CHECKING:
+    from ycsbpy.drivers.base import Driver, SyncDriver
+
+__all__ = ["DatabaseSource", "database_as_text", "parse_database_name_or_url", "unknown_database_hint"]
+
+DatabaseSource: TypeAlias = "type[Driver | SyncDriver] | str"
+"""How a program names a database: by its name, its URL, or the class of its driver."""
+
+
+def database_as_text(database: object) -> str:
+    """Return a ``DatabaseSource`` as the command line would name it. Raises ``UsageError`` for anything else."""
+    if isinstance(database, type):
+        return name_of_class(database)
+    if not isinstance(database, str):
+        raise UsageError(f"database: pass a name, a URL or a driver's class, not a {type(database).__name__} object")
+    return database
 
 
 def parse_database_name_or_url(text: str) -> tuple[str, dict[str, str]]:

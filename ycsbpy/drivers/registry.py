@@ -15,11 +15,12 @@ import importlib.metadata
 import inspect
 import re
 import sys
+from collections.abc import Iterable
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.config import PROPERTY_TABLE, Placed, TikvSettings
+from ycsbpy.config import PROPERTY_TABLE, Placed, Property, TikvSettings
 from ycsbpy.config.go_ycsb import GO_YCSB_ONLY_DATABASES
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_hints import UnsupportedDriverProperty
@@ -41,7 +42,7 @@ from ycsbpy.garbage import restore_gc_for_user_code
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ycsbpy.config import Config, Property
+    from ycsbpy.config import Config
 
 __all__ = [
     "DATABASE_TIKV",
@@ -221,10 +222,10 @@ def _choose_tikv_driver(tikv: TikvSettings) -> SelectedDriver:
             continue
         refusals = driver.refusals(tikv)
         if not refusals:
-            return SelectedDriver(name, driver, "; ".join(skip_reasons), tikv)
+            return SelectedDriver(name, driver, "; ".join(dict.fromkeys(skip_reasons)), tikv)
         refused = True
         skip_reasons += [f"{prop}: {why}" for prop, why in refusals.items()]
-    message = f"no TiKV driver can be used: {'; '.join(skip_reasons)}"
+    message = f"no TiKV driver can be used: {'; '.join(dict.fromkeys(skip_reasons))}"
     raise NotSupportedError(message) if refused else DriverError(message)
 
 
@@ -278,4 +279,7 @@ def _checked_driver_class(label: str, loaded: object, error_type: type[Exception
         raise error_type(f"{label} does not define {', '.join(missing)}")
     if issubclass(loaded, SyncDriver) and inspect.iscoroutinefunction(loaded.read):
         raise error_type(f"{label} has coroutines, so it must subclass Driver instead of SyncDriver")
+    declared: object = loaded.properties
+    if not isinstance(declared, Iterable) or not all(isinstance(entry, Property) for entry in declared):
+        raise error_type(f"{label} must declare its properties as a list of Property objects")
     return loaded

@@ -4,18 +4,28 @@ from __future__ import annotations
 
 import importlib
 import re
+import sys
 import traceback
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.user_code import format_error_with_location, import_path_for
+from ycsbpy.config.user_code import format_error_with_location, hint_if_shadowed, import_path_for
 from ycsbpy.errors import DriverError, UsageError, YcsbpyError, did_you_mean
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["import_class", "is_class_name", "locate_mistake", "mistakes_as_driver_errors"]
+__all__ = [
+    "import_class",
+    "is_class_name",
+    "locate_mistake",
+    "mistakes_as_driver_errors",
+    "name_of_class",
+    "unimportable_classes",
+]
 
+unimportable_classes: dict[str, type] = {}
+"""The driver classes that the program has passed and that no import would find, by their ``name_of_class``."""
 _imported_files: set[str] = set()
 
 
@@ -24,9 +34,23 @@ def is_class_name(name: str) -> bool:
     return re.fullmatch(r"\w[\w.-]*(?<!\.py):[^\W\d]\w*", name) is not None
 
 
+def name_of_class(driver_class: type) -> str:
+    """Return the ``module:Class`` by which jobs and reports refer to a class that the program has passed."""
+    class_name = re.sub(r"\W+", "_", driver_class.__qualname__.replace("<locals>", ""))
+    module_name = re.sub(r"[^\w.]+", "_", driver_class.__module__)
+    name = f"{module_name}:{class_name}"
+    if getattr(sys.modules.get(module_name), class_name, None) is driver_class:
+        unimportable_classes.pop(name, None)
+    else:  # such as a class that a function defines
+        unimportable_classes[name] = driver_class
+    return name
+
+
 def import_class(name: str, origin: str) -> object:
     """Import ``module:Class``, or raise ``UsageError``. Messages omit the class, because the text may have been meant
     as ``user:password``."""
+    if name in unimportable_classes:
+        return unimportable_classes[name]
     module_name, _, class_name = name.partition(":")
     try:
         with import_path_for(origin):
@@ -41,7 +65,8 @@ def import_class(name: str, origin: str) -> object:
         raise UsageError(f"{error}; {rule}") from error
     _imported_files.add(file := getattr(module, "__file__", None) or module_name)
     if not hasattr(module, class_name):
-        raise UsageError(f"{file} has no such class{did_you_mean(class_name, vars(module))}")
+        hint = hint_if_shadowed(module) or did_you_mean(class_name, vars(module))
+        raise UsageError(f"{file} has no such class{hint}")
     return getattr(module, class_name)
 
 

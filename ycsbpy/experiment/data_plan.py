@@ -29,6 +29,7 @@ from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.wording import format_count
+from ycsbpy.workload.registry import workload_property_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -315,6 +316,7 @@ def _table_location_settings(case: SweepCase) -> list[object]:
     return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.settings_that_identify_table]
 
 
-def _dataset_settings(config: Config) -> tuple[Manifest, object, object]:
+def _dataset_settings(config: Config) -> tuple[Manifest, *tuple[object, ...]]:
     """Return all settings that determine which records a load writes."""
-    return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM_PROPERTY)
+    own = [config.value(name) for name in workload_property_names(config)]
+    return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM_PROPERTY), *own

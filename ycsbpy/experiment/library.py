@@ -12,27 +12,30 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config import Placed
 from ycsbpy.config.config import to_property_text
 from ycsbpy.config.masking import sanitize_for_output
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
+from ycsbpy.drivers.database_names import database_as_text
+from ycsbpy.drivers.registry import DATABASE_TIKV
 from ycsbpy.experiment.execute import run_sweep
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan, parse_vary_option
+from ycsbpy.jobs.command_config import list_workload_sources, read_command_config
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.scenario.definition import Scenario
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
     from datetime import timedelta
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.database_names import DatabaseSource
     from ycsbpy.experiment.plan import PreRunHook
     from ycsbpy.report.sweep_result import SweepResult
+    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.workload.base import Workload
 
 __all__ = ["sweep"]
 
 
 def sweep(
-    files: str | Path | Scenario | Sequence[str | Path | Scenario] = (),
+    files: str | Path | Scenario | type[Workload] | Sequence[str | Path | Scenario | type[Workload]] = (),
     *,
     vary: Mapping[str, Iterable[object]] | None = None,
     suite: bool = False,
@@ -46,7 +49,8 @@ def sweep(
     before_timeout: float = 600.0,
     reload: str = "changed",
     workers: str | int | None = None,
-    database: str = DATABASE_TIKV,
+    database: DatabaseSource = DATABASE_TIKV,
+    workload: str | Scenario | type[Workload] | None = None,
     properties: Mapping[str, object] | None = None,
     quiet: bool = False,
     **more: Any,
@@ -56,6 +60,8 @@ def sweep(
     For example, ``vary={"threadcount": [8, 32]}`` compares 8 clients with 32. The arguments are those of ``run`` and
     the flags of ``ycsbpy sweep``, with these differences:
 
+    - Each run makes its own driver and workload, so pass their classes or names instead of objects. ``vary`` takes
+      classes too.
     - ``before``, the setup command for each run, can also be a function. It receives the run's ``vary`` values as
       strings.
     - Reports are kept only if ``out`` names a folder. The same call then resumes an interrupted sweep.
@@ -65,23 +71,27 @@ def sweep(
     do not raise; they are in the result's ``problems``.
     """
     values = {**(properties or {}), **more}
+    if isinstance(workload, str):  # a value of the property
+        values["workload"] = workload
+        workload = None
     time = {} if duration is None else {"maxexecutiontime": Placed(to_property_text(duration), "duration")}
 
-    def configure(varied: str, names: Sequence[Any], flags: Mapping[str, str]) -> Config:
-        extra = driver_properties(varied, str({**values, **flags}.get("tikv.driver")))
-        return load_config_with_scenario(names, flags={**time, **flags}, arguments=values, extra=extra)
+    def configure(
+        varied: str, sources: Sequence[Any], flags: Mapping[str, str], tolerates: Callable[[str], bool]
+    ) -> Config:
+        return read_command_config(varied, sources, flags={**time, **flags}, arguments=values, tolerates=tolerates)
 
     def notify(line: str) -> None:
         if not quiet:
             sys.stderr.write(f"{sanitize_for_output(line)}\n")
 
-    given = [files] if isinstance(files, str | Path | Scenario) else files
+    default_database = database_as_text(database)
     fleet = None if workers is None else str(workers)
     plan = SweepPlan.build(
-        [file if isinstance(file, Scenario) else str(file) for file in given],
+        list_workload_sources(files, workload),
         [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()],
         configure,
-        SweepOptions(database, repeat, capacity, minutes, max_rate, before, before_timeout, reload, fleet),
+        SweepOptions(default_database, repeat, capacity, minutes, max_rate, before, before_timeout, reload, fleet),
         suite=suite,
     )
     stop = StopSignal()

@@ -16,12 +16,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.commands.find_capacity import make_capacity_search_executor, max_rate_search_from_config
 from ycsbpy.config import Config, Placed
-from ycsbpy.config.builtin_workloads import find_builtin_workload
+from ycsbpy.config.builtin_workloads import find_builtin_workload, is_scenario_script
 from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
-from ycsbpy.config.no_effect_warnings import PropertyWarning
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.database_names import parse_database_name_or_url
+from ycsbpy.drivers.database_names import database_as_text, parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.launcher import make_launcher
@@ -42,9 +41,11 @@ from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.manifest import properties_that_define_dataset
 from ycsbpy.wording import format_count, format_seconds
+from ycsbpy.workload.base import Workload
+from ycsbpy.workload.registry import workload_names
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
+    from collections.abc import Iterable, Iterator
 
 __all__ = [
     "RELOAD_MODES",
@@ -58,8 +59,9 @@ __all__ = [
 ]
 
 PreRunHook = str | Callable[[dict[str, str]], object]
-ConfigFactory = Callable[[str, Sequence[Any], Mapping[str, str]], Config]
-"""A function that builds a configuration from a database name, workload files and overriding values."""
+ConfigFactory = Callable[[str, Sequence[Any], Mapping[str, str], Callable[[str], bool]], Config]
+"""A function that builds a configuration from a database name, workload files, overriding values, and a test for the
+unknown properties that it must tolerate."""
 
 RELOAD_MODES = ("changed", "always", "never")
 _YCSB_WORKLOADS_IN_RUN_ORDER = ("a", "b", "c", "f", "d", "e")
@@ -326,19 +328,20 @@ class SweepPlan:
     ) -> SweepPlan:
         """Plan a benchmark for every combination of the settings in ``vary``. Raises ``UsageError`` for an invalid
         combination."""
+        for file in files:
+            _reject_workload_object(file)
         variables = _validate_varied_settings(
             [*[(WORKLOAD_SETTING_NAME, _YCSB_WORKLOADS_IN_RUN_ORDER)] * suite, *vary], options
         )
         if WORKLOAD_SETTING_NAME in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
-        combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
-        databases = [
-            parse_database_name_or_url(_format_setting_value(value))[0]
-            for value in variables.get(_DATABASE_SETTING_NAME, ())
-        ]
-        driver_property_names = {entry.name for name in databases for entry in driver_properties(name)}
+        combinations = [dict(zip(variables, values, strict=True)) for values in product(*variables.values())]
+        declared: set[str] = set()  # a property is unknown only if the driver and the workload of no variant have it
+        for values in combinations:
+            config = _configure_variant(values, files, configure, options, lambda _: True)[1]
+            declared.update(name.lower() for name in config.properties)
         cases = _make_redacted_labels_unique(
-            [_build_sweep_case(values, files, configure, options, driver_property_names) for values in combinations]
+            [_build_sweep_case(values, files, configure, options, declared) for values in combinations]
         )
         by_settings: dict[str, SweepCase] = {}
         for case in cases:
@@ -459,6 +462,7 @@ def _validate_varied_settings(
             raise UsageError(f"--vary {printable(name)}: only the command of --before gets this value; name one")
         variables[name] = values
         for value in values:
+            _reject_workload_object(value)
             register_secrets(name, _format_setting_value(value))
     count = math.prod(map(len, variables.values()))
     if not variables and options.repeat == 1:
@@ -469,18 +473,20 @@ def _validate_varied_settings(
     return variables
 
 
-def _build_sweep_case(
+def _reject_workload_object(source: object) -> None:
+    """Raise ``UsageError`` for a ``Workload`` object, which would carry its state from run to run."""
+    if isinstance(source, Workload):
+        raise UsageError(f"a sweep makes a new workload for each run; pass the class {type(source).__name__} instead")
+
+
+def _configure_variant(
     values: Mapping[str, Any],
     files: Sequence[Any],
     configure: ConfigFactory,
     options: SweepOptions,
-    driver_property_names: Collection[str],
-) -> SweepCase:
-    """Build and validate the sweep variant for one combination of varied values.
-
-    ``driver_property_names`` are exempt from the "unknown property" warning. For example, in a sweep over MySQL and
-    PostgreSQL, the MySQL variant must not warn about ``pg.*`` properties.
-    """
+    tolerates: Callable[[str], bool],
+) -> tuple[str, Config]:
+    """Return the database's name and the configuration for one combination of varied values."""
     texts = {name: _format_setting_value(value) for name, value in values.items()}
     flags: dict[str, str] = {
         name: Placed(text, Origin.VARY_FLAG)
@@ -490,20 +496,26 @@ def _build_sweep_case(
     if WORKLOAD_SETTING_NAME in values and (file := _resolve_workload_name(values[WORKLOAD_SETTING_NAME])) is not None:
         files = [file, *files]
         del flags[WORKLOAD_SETTING_NAME]
+    if _FILE_SETTING_NAME in texts:
+        files = [*files, Placed(texts[_FILE_SETTING_NAME], "--vary file")]
     database, in_url = parse_database_name_or_url(texts.get(_DATABASE_SETTING_NAME, options.database))
-    flags = {**in_url, **flags}
-    config = configure(
-        database,
-        [*files, Placed(texts[_FILE_SETTING_NAME], "--vary file")] if _FILE_SETTING_NAME in texts else files,
-        flags,
-    )
-    for_other_drivers = config.unknown.keys() & driver_property_names
-    warnings = (
-        warning
-        for warning in config.warnings
-        if not isinstance(warning, PropertyWarning) or for_other_drivers.isdisjoint(warning.property_names)
-    )
-    config = replace(config, warnings=tuple(warnings))
+    return database, configure(database, files, {**in_url, **flags}, tolerates)
+
+
+def _build_sweep_case(
+    values: Mapping[str, Any],
+    files: Sequence[Any],
+    configure: ConfigFactory,
+    options: SweepOptions,
+    declared_properties: set[str],
+) -> SweepCase:
+    """Build and validate the sweep variant for one combination of varied values.
+
+    The variant ignores the ``declared_properties`` of the others. For example, in a sweep over MySQL and PostgreSQL,
+    the MySQL variant must not warn about ``pg.*`` properties.
+    """
+    database, config = _configure_variant(values, files, configure, options, lambda name: name in declared_properties)
+    texts = {name: _format_setting_value(value) for name, value in values.items()}
     secret = config.secret_names()
     shown = {name: MASK if name in secret else printable(masked(name, text)) for name, text in texts.items()}
     try:
@@ -567,22 +579,25 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     return job
 
 
-def _resolve_workload_name(value: object) -> Scenario | str | None:
+def _resolve_workload_name(value: object) -> Scenario | type[Workload] | str | None:
     """Convert a value of ``--vary workload=…`` to the workload file or scenario that it names.
 
-    Return ``None`` if the value names a workload class instead: ``core`` or ``module:Class``.
+    Return ``None`` if the value names a workload class instead: ``core``, a plugin or ``module:Class``.
     """
-    if isinstance(value, Scenario):
+    if isinstance(value, Scenario) or (isinstance(value, type) and issubclass(value, Workload)):
         return value
     text = str(value)
     if not os.path.isfile(text):  # noqa: PTH113  it raises nothing
-        if text == "core" or ":" in text:
-            return None
         text = f"workload{text.lower()}" if text.lower() in _YCSB_WORKLOADS_IN_RUN_ORDER else text
+        is_built_in = find_builtin_workload(text) is not None or is_scenario_script(text)
+        if ":" in text or (not is_built_in and text in workload_names()):
+            return None
     return Placed(text, "--vary workload")
 
 
 def _format_setting_value(value: object) -> str:
     if isinstance(value, list | tuple):
         return ",".join(map(str, value))
+    if isinstance(value, type):
+        return value.__name__ if issubclass(value, Workload) else database_as_text(value)
     return value.name if isinstance(value, Scenario) else str(value).lower() if isinstance(value, bool) else str(value)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
+from ycsbpy.drivers.user_drivers import unimportable_classes
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.execute import most_severe_error, run_job_async
 from ycsbpy.jobs.job import Job
@@ -239,6 +240,7 @@ def _pack_job(job: Job) -> bytes:
                 config,
                 workload,
                 classes,
+                {text: unimportable_classes[text] for text in named if text in unimportable_classes},
                 job.needs_existing_data,
                 job.skipped_records,
                 is_search,

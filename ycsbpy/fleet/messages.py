@@ -63,6 +63,8 @@ class JobSpec:
     """The user's workload object, or ``None`` if the workload is built from the configuration."""
     classes_from_user_script: Mapping[str, object]
     """The classes from the user's main script that the configuration refers to as ``__main__:NAME``."""
+    unimportable_classes: Mapping[str, type]
+    """The other driver classes that the configuration refers to, and that a worker cannot import."""
     needs_existing_data: bool
     skipped_records: MissingRecordRanges
     is_capacity_search: bool

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy import errors
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.origins import Origin
+from ycsbpy.drivers.user_drivers import unimportable_classes
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.packed_histograms import pack_series
@@ -186,6 +187,7 @@ def _unpack_job(assignment: messages.AssignShard) -> messages.JobSpec:
     except Exception as error:
         raise UsageError(f"workers: they cannot import the workload: {_to_picklable_error(error)}") from error
     vars(sys.modules["__main__"]).update(spec.classes_from_user_script)
+    unimportable_classes.update(spec.unimportable_classes)
     config = spec.config
     for name, entry in config.properties.items():
         if isinstance(value := config.value(name), str) and config.was_set(name):

@@ -13,8 +13,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.config import Setting
+from ycsbpy.config.user_code import call_from_config
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.base import Driver, SyncDriver
+from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import SelectedDriver, choose_driver
 from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
 
     from ycsbpy.config import Config, TikvSettings
-    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import JobToValidate, ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
@@ -89,7 +89,7 @@ class DatabaseUnderTest:
 
     def _new_driver(self, config: Config) -> Driver | SyncDriver:
         with mistakes_as_driver_errors():
-            driver = self.choice.driver_class.from_config(config)
+            driver = call_from_config(self.choice.driver_class, DriverBase, config=config)
         assert isinstance(driver, Driver | SyncDriver)  # the registry has checked the class
         return driver
 

@@ -6,12 +6,13 @@ import asyncio
 import threading
 from concurrent.futures import Future
 from contextlib import asynccontextmanager
+from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
 from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
-from ycsbpy.runner.blocking import run_in_thread_until_done
+from ycsbpy.runner.blocking import call_lifecycle_method
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -31,10 +32,7 @@ async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify 
         set_wait_notifier(driver, notify)
     try:
         with mistakes_as_driver_errors():
-            if isinstance(driver, SyncDriver):
-                await run_in_thread_until_done(driver.open)
-            else:
-                await driver.open()
+            await call_lifecycle_method(driver.open, may_block=isinstance(driver, SyncDriver))
             yield
     finally:
         warn = warn or (lambda line: notify(f"warning: {line}"))
@@ -57,9 +55,10 @@ async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[
 
 async def _close_driver(driver: Driver | SyncDriver, warn: Notify) -> None:
     """Close a driver. If that hangs or fails, only warn, so that the results are not lost."""
-    closing = (
-        _run_on_daemon_thread(driver.close) if isinstance(driver, SyncDriver) else asyncio.ensure_future(driver.close())
-    )
+    if isinstance(driver, SyncDriver) and not iscoroutinefunction(driver.close):
+        closing = _run_on_daemon_thread(driver.close)
+    else:
+        closing = asyncio.ensure_future(call_lifecycle_method(driver.close, may_block=False))
     await asyncio.wait([closing], timeout=CLOSE_TIMEOUT_S)
     if closing.cancel():
         warn(f"driver {driver.name}: close() did not return within {CLOSE_TIMEOUT_S:g} s")

@@ -25,8 +25,8 @@ from ycsbpy.runner.run_problems import without_advice_to_add_clients
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
-from ycsbpy.workload.own_fields import with_fields_of_workload
-from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
+from ycsbpy.workload.own_fields import advice_to_declare_fields, with_columns_of_workload
+from ycsbpy.workload.registry import ConfigWithWorkload, make_workload, workload_property_names
 from ycsbpy.workload.table_override import warnings_if_table_option_ignored
 
 if TYPE_CHECKING:
@@ -154,7 +154,8 @@ class Job:
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_object = workload is not None
         workload = make_workload(config, seed) if workload is None else adapt_legacy_workload_plugin(workload)
-        names = workload.operation_names(Phase.LOAD if command == "load" else Phase.RUN)
+        phase = Phase.LOAD if command == "load" else Phase.RUN
+        names = workload.operation_names(phase)
         if not names:
             lacks = "operation to run; in a scenario, write @NAME.operation above a function, with a weight above 0"
             if command == "load":
@@ -163,6 +164,8 @@ class Job:
         if command == "run":  # a load may share its file with a run
             slos = resolve_slo_operations(slos, names)
         outputs = OutputSettings.from_config(config)
+        if driver is None:
+            config = with_columns_of_workload(config, workload, database, phase, None if is_object else seed)
         workload_warnings = (*workload.warnings, *warnings_if_table_option_ignored(workload, config))
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload_warnings, *outputs.warnings))
         return cls(
@@ -205,11 +208,10 @@ class Job:
 
     @property
     def database_config(self) -> Config:
-        """The configuration for the driver and its checks, with the table and the fields that the workload uses."""
-        config = with_fields_of_workload(self.config, self.workload, self.database, is_load=self.command == "load")
-        if self.workload.table == config.text("table"):
-            return config
-        return config.with_value("table", self.workload.table, type(self.workload).__name__)
+        """The configuration for the driver and its checks, with the table that the workload uses."""
+        if self.workload.table == self.config.text("table"):
+            return self.config
+        return self.config.with_value("table", self.workload.table, type(self.workload).__name__)
 
     @property
     def drops_table(self) -> bool:
@@ -285,7 +287,10 @@ class Job:
             context["workload_class"] = type(self.workload).__name__
         if isinstance(self.config, ConfigWithWorkload):
             context |= self.config.list_load_and_unused_params()
-        warnings = tuple(warnings)
+        elif own := workload_property_names(self.config):
+            context["load_parameters"] = own
+        phases = tuple(phases)
+        warnings = (*warnings, *advice_to_declare_fields(self.config, phases))
         for warning in (*self.warnings, *warnings):
             if isinstance(warning, NoEffectWarning):
                 context.setdefault("unused_settings", {}).update(warning.reasons)
@@ -301,7 +306,7 @@ class Job:
             everything=self.config.everything(),
             cluster=cluster or {},
             driver=driver or {},
-            phases=tuple(phases),
+            phases=phases,
             warnings=warnings,
             problems=tuple(problems),
             events=tuple(events),
@@ -311,8 +316,8 @@ class Job:
         if not document.is_embedded:
             return document
         # The throughput of embedded stores is not worth raising, but a missed target rate still needs its true reason.
-        phases = (one if one.target else without_advice_to_add_clients(one, reason="") for one in document.phases)
-        return replace(document, phases=tuple(phases))
+        phases = tuple(one if one.target else without_advice_to_add_clients(one, reason="") for one in phases)
+        return replace(document, phases=phases)
 
 
 def _ensure_thread_for_each_shard(config: Config, shards: int) -> Config:

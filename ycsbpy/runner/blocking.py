@@ -4,14 +4,25 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from inspect import isawaitable, iscoroutinefunction
 from typing import TYPE_CHECKING, TypeVar
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["run_in_thread_until_done"]
+__all__ = ["call_lifecycle_method", "run_in_thread_until_done"]
 
 ResultT = TypeVar("ResultT")
+
+
+async def call_lifecycle_method(call: Callable[[], object], *, may_block: bool) -> None:
+    """Call a driver's method such as ``open``, whether it was written with ``def`` or ``async def``."""
+    if may_block and not iscoroutinefunction(call):
+        result = await run_in_thread_until_done(call)
+    else:
+        result = call()
+    if isawaitable(result):
+        await result
 
 
 async def run_in_thread_until_done(call: Callable[[], ResultT], cancel: Callable[[], object] = lambda: None) -> ResultT:

@@ -5,14 +5,13 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
-from inspect import isawaitable
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.measure.statement_progress import report_elapsed_time
-from ycsbpy.runner.blocking import run_in_thread_until_done
+from ycsbpy.runner.blocking import call_lifecycle_method
 from ycsbpy.runner.engine_choice import check_python_fallback_allowed, why_native_engine_cannot_run
 from ycsbpy.wording import format_count
 
@@ -147,7 +146,4 @@ async def _try_connect_native_engine(
 
 
 async def _notify_driver_of_client_count(driver: Any, count: int) -> None:
-    expect = partial(driver.expect_clients, count)
-    result = await run_in_thread_until_done(expect) if isinstance(driver, SyncDriver) else expect()
-    if isawaitable(result):
-        await result
+    await call_lifecycle_method(partial(driver.expect_clients, count), may_block=isinstance(driver, SyncDriver))

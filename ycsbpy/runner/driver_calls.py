@@ -136,4 +136,6 @@ def result_from_exception(kind: int, error: BaseException) -> Result:
     """
     outcome = Outcome.FAILED if kind in _READ_KINDS else Outcome.UNKNOWN
     detail = locate_mistake(error) or str(error)
+    if isinstance(error, TypeError) and "Result" in detail and "await" in detail:
+        detail = "the methods of a Driver are coroutines; write async def, or subclass SyncDriver"
     return Result(outcome, error=error_name_for_exception(type(error).__name__), detail=detail)

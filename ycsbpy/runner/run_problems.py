@@ -34,7 +34,7 @@ from ycsbpy.measure.script_errors import (
 )
 from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
-from ycsbpy.ops import OpKind, Phase, is_error_from_python_exception
+from ycsbpy.ops import READING_KINDS, OpKind, Phase, is_error_from_python_exception
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import (
     diagnose_too_few_clients,
@@ -88,6 +88,7 @@ PROBLEM_KINDS_FROM_FINAL_RESULTS = (
     ProblemKind.LOAD_INCOMPLETE,
     ProblemKind.RECORDS_NOT_FOUND,
     ProblemKind.NOTHING_FOUND,
+    ProblemKind.NOTHING_WRITTEN,
     ProblemKind.ROWS_NOT_FOUND,
     ProblemKind.OPERATIONS_FAILED,
     ProblemKind.OUTCOME_UNKNOWN,
@@ -106,6 +107,7 @@ _NOT_FOUND_HINT_BY_OPERATION = {
     "UPDATE": "; -p blindupdates=true writes without a load",
 }
 _ADVICE_BY_ERROR = {"ttl_not_enabled": " (TTLs need a cluster with storage.enable-ttl = true)"}
+_KINDS_THAT_STORE_NOTHING = READING_KINDS | {OpKind.DELETE.name, OpKind.BATCH_DELETE.name}
 _INSERT_KIND_NAMES = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
 _MISSED_TARGET_REASON_BY_PROBLEM: dict[str, str] = {
@@ -146,6 +148,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
         missing_records_problem(plan, summary.by_kind),
         *_restart_and_eviction_problems(summary),
         _detect_always_empty_reads(summary) or rows_not_found(summary.calls),
+        _detect_load_without_writes(plan, summary),
         failed_operations_problem(plan, _op_counts_without_lost_workers(summary), summary.errors, summary.calls),
         stall,
         missed,
@@ -236,6 +239,17 @@ def _detect_always_empty_reads(summary: Summary) -> Problem | None:
     if any(reads_rows(succeeded[name]) for name in names):
         what = "no query returned a row, so the run measured only empty results; --dry-run shows the values"
     return make_problem(ProblemKind.NOTHING_FOUND, f"in {', '.join(names)}, {what}")
+
+
+def _detect_load_without_writes(plan: PhasePlan, summary: Summary) -> Problem | None:
+    """Return a warning if a load only read, deleted, or changed records that do not exist."""
+    kinds = {kind: outcomes for kind, outcomes in summary.by_kind.items() if outcomes.done}
+    has_written = any(outcomes.ok for kind, outcomes in kinds.items() if kind not in _KINDS_THAT_STORE_NOTHING)
+    has_failures = summary.accounting.failed or summary.accounting.unknown
+    if plan.phase != Phase.LOAD or not kinds or has_written or has_failures:
+        return None
+    text = f"the load sent only {' and '.join(kinds)}; draw must return inserts if phase == ycsbpy.Phase.LOAD"
+    return make_problem(ProblemKind.NOTHING_WRITTEN, text)
 
 
 def failed_operations_problem(

@@ -74,19 +74,37 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
             client.abandon_call(shared)
 
     with phase.stop.listening(lambda: end(phase.stop.reason, at_once=phase.stop.forced)), shared.delays:
-        for thread in threads:
-            thread.start()
+        _start_threads(threads, shared)
         try:
             await done
         except asyncio.CancelledError:
             end(INTERRUPT, at_once=True)
             raise
     if (error := shared.first_error) is not None:
-        if not isinstance(error, Exception):  # such as SystemExit, or the outcomes of pytest
+        if not isinstance(error, Exception) or isinstance(error, _ThreadLimitError):  # such as SystemExit
             raise error
         raise RunError(f"a client thread failed: {type(error).__name__}: {error}") from error
     ended_ns = max(client.ended_ns for client in clients)
     return FinalClientStats(ended_ns, client_bottleneck_detector=shared.delays)
+
+
+def _start_threads(threads: list[threading.Thread], shared: _ClientThreadCoordinator) -> None:
+    """Start the clients' threads. If the system refuses one, end the phase with an error."""
+    for started, thread in enumerate(threads):
+        try:
+            thread.start()
+        except RuntimeError:
+            error = _ThreadLimitError(
+                f"each client of a blocking driver needs a thread, but the system has started only {started:,} of "
+                f"{len(threads):,}; lower --threads, or raise the limits on processes and memory (ulimit -u, -v)"
+            )
+            for _ in threads[started:]:
+                shared.on_thread_exit(error)
+            return
+
+
+class _ThreadLimitError(RunError):
+    """The system has refused to start a client's thread."""
 
 
 class _CallAbandonedError(Exception):

@@ -40,7 +40,7 @@ from ycsbpy.scenario.workers_property import (
     workers_setting,
 )
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkloadClass
+from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkloadClass, properties_of_workload
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -217,7 +217,8 @@ def load_config_with_scenario(
     source = ScenarioSourceFile.read(named[0]) if isinstance(named[0], str) else named[0]
     scenario = _load_definition(source)
     if isinstance(scenario, type):
-        extra = [*extra, _checksum_property(source.checksum if isinstance(source, ScenarioSourceFile) else None)]
+        checksum = _checksum_property(source.checksum if isinstance(source, ScenarioSourceFile) else None)
+        extra = [*extra, checksum, *properties_of_workload(scenario)]
         return _with_workload_class(load_config(others, *more, extra=extra, **options), scenario, source)
     assert not isinstance(source, type)
     extra = [*extra, *_scenario_properties(scenario, _checksum_of(source))]

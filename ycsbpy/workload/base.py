@@ -28,11 +28,35 @@ if TYPE_CHECKING:
     from ycsbpy.workload.explain import WorkloadEstimates
     from ycsbpy.workload.key_order import PerKeySequencer
 
-__all__ = ["Workload"]
+__all__ = ["Fields", "Workload"]
+
+
+class Fields:
+    """Declares the fields that a ``Workload`` writes, which become the columns of an SQL table.
+
+    Assign it to the workload's attribute ``fields``, as in ``fields = Fields("owner", "items", length=200)``.
+    ``length`` is that of the longest value; you can leave it out if ``fieldlength`` is enough. A workload that only
+    reads declares ``Fields()``.
+    """
+
+    def __init__(self, *names: str, length: int = 0) -> None:
+        if not all(isinstance(name, str) and name for name in names) or len(set(names)) < len(names):
+            raise TypeError(f'Fields takes distinct names, as in Fields("owner", "items"), not {names!r:.80}')
+        if not isinstance(length, int) or length < 0:
+            raise TypeError(f"the length of Fields must be a whole number from 0, not {length!r:.40}")
+        self.names = names
+        self.length = length
 
 
 class Workload(ABC):
-    """Generates the operations of a benchmark. Each thread needs its own instance; see ``for_thread``."""
+    """Generates the operations of a benchmark. Each thread needs its own instance; see ``for_thread``.
+
+    A subclass may also have these two attributes. If one has any other content, ycsbpy leaves it alone.
+
+    - ``fields``: a ``Fields`` object. Without it, ycsbpy finds the columns of an SQL table by calling ``draw`` in a
+      throwaway process.
+    - ``properties``: a list of ``Property`` objects, as in a driver. ``from_config`` can read their values.
+    """
 
     table: str = "usertable"
     warnings: tuple[str, ...] = ()

@@ -2,97 +2,103 @@
 
 from __future__ import annotations
 
-import dis
 import inspect
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from copy import deepcopy
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.workload_columns import WorkloadColumns
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.server_names import SERVER_DRIVERS
 from ycsbpy.ops import Phase
+from ycsbpy.workload.base import Fields
+from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ycsbpy.config import Config
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.workload.base import Workload
 
-__all__ = ["with_fields_of_workload"]
+__all__ = ["advice_to_declare_fields", "has_columns", "with_columns_of_workload"]
 
-_SAMPLED_OPERATIONS = 1000
-
-
-def with_fields_of_workload(config: Config, workload: Workload, database: str, *, is_load: bool) -> Config:
-    """Return a driver's configuration, with the names and the length of the workload's fields if it needs columns."""
-    workload = getattr(workload.draw, "__self__", workload)  # the user's object, if this is a proxy
-    if type(workload).__module__.startswith("ycsbpy.") or not _has_columns(database):
-        return config
-    names, length = set(field_names(config)), config.integer("fieldlength")
-    lengths = _sample_field_lengths(workload, names, length)
-    if not lengths.keys() <= names:
-        config = replace(config, _own_field_names=tuple(lengths))
-    longest = max(lengths.values(), default=0)
-    if longest > length or (2 * longest > length and not config.was_set("fieldlength")):
-        # A load leaves room for values that are longer than those in the sample.
-        length = 1 << (2 * longest).bit_length() if is_load else max(length, longest)
-        config = config.with_value("fieldlength", str(length), type(workload).__name__)
-    return config
+_COLUMN_ERRORS = {
+    "undefined_column",
+    "string_data_right_truncation",
+    "bad_field_error",
+    "data_too_long",
+    "sqlite_error",
+}
+"""The errors for a missing or a short column, on PostgreSQL, MySQL and SQLite."""
+_ADVICE_TO_DECLARE_FIELDS = (
+    "the table's columns come from a sample of the workload, which may have missed a field or a long value; declare "
+    'them in the class, as in fields = ycsbpy.Fields("owner", "items", length=200), and load with -p dropdata=true'
+)
 
 
-def _has_columns(database: str) -> bool:
+def has_columns(database: str) -> bool:
+    """Return whether a database stores each field in a column."""
     if database == "sqlite":
         return True
     return database in SERVER_DRIVERS and "sql" in capabilities_of(driver_class(database)).supported_query_apis
 
 
-def _sample_field_lengths(workload: Workload, usual_names: set[str], usual_length: int) -> dict[str, int]:
-    """Return the greatest length of each field in the first operations; empty for a workload with YCSB's fields."""
-    lengths: dict[str, int] = {}
-    if _has_shared_counter(workload):
-        return lengths
-    for phase in (Phase.LOAD, Phase.RUN):
-        # It may have fewer operations, and the job reports its bugs.
-        with _class_attributes_restored(type(workload)), suppress(Exception):
-            locks = {id(value): value for value in vars(workload).values() if hasattr(value, "acquire")}
-            copy = deepcopy(workload, locks)  # locks cannot be copied, so they are shared
-            for number in range(_SAMPLED_OPERATIONS):
-                for name, value in (copy.draw(phase, number).values or {}).items():
-                    lengths[str(name)] = max(lengths.get(name, 0), len(value) if isinstance(value, bytes) else 0)
-                if lengths and lengths.keys() <= usual_names and max(lengths.values()) <= usual_length:
-                    return {}
-    return lengths
+def with_columns_of_workload(
+    config: Config, workload: Workload, database: str, phase: Phase, seed: int | None
+) -> Config:
+    """Return the configuration with the columns that a user's workload needs for a phase, if the database has columns.
+
+    ``seed`` is the one with which the workload was made from ``config``; ``None`` if the program has passed an object.
+    """
+    is_ours = str(getattr(workload.draw, "__module__", "")).startswith("ycsbpy.")
+    if is_ours or config._columns is not None or not has_columns(database):  # noqa: SLF001  a worker gets its parent's
+        return config
+    own = getattr(workload.draw, "__self__", workload)  # the user's object, if this is a proxy
+    declared = inspect.getattr_static(own, "fields", None)  # an older class may have a property of this name
+    if inspect.ismemberdescriptor(declared):  # it has __slots__
+        declared = getattr(own, "fields", None)
+    if isinstance(declared, Fields):
+        return replace(config, _columns=_declared_columns(declared, phase))
+
+    from ycsbpy.workload.field_sample import sample_fields
+
+    phases = [each for each in (Phase.LOAD, Phase.RUN) if workload.operation_names(each)]
+    sample = sample_fields(own, phases, None if seed is None else partial(make_workload, config, seed))
+    has_own_names = not sample.characters.keys() <= set(field_names(config))
+    columns = WorkloadColumns(
+        names=tuple(sample.characters) if has_own_names else (),
+        length=_length_with_headroom(sample.longest_bytes, config),
+        needed_lengths={name: lengths.get(phase.name, 0) for name, lengths in sample.characters.items()},
+        reads_other_columns=phase == Phase.RUN,
+    )
+    return replace(config, _columns=columns)
 
 
-@contextmanager
-def _class_attributes_restored(cls: type) -> Iterator[None]:
-    """Undo assignments such as ``MyWorkload.count += 1``, which a copy shares with the original."""
-    saved = [(base, name, value) for base in cls.__mro__ for name, value in vars(base).items()]
-    try:
-        yield
-    finally:
-        for base, name, value in saved:
-            if vars(base).get(name) is not value:
-                setattr(base, name, value)
+def _declared_columns(fields: Fields, phase: Phase) -> WorkloadColumns:
+    return WorkloadColumns(
+        names=fields.names,
+        length=fields.length,
+        needed_lengths=dict.fromkeys(fields.names, fields.length),
+        reads_other_columns=phase == Phase.RUN and not fields.names,
+        is_declared=True,
+    )
 
 
-def _has_shared_counter(workload: Workload) -> bool:
-    """Whether the workload's code uses a counter outside its object, which even a copy would advance."""
-    methods = inspect.getmembers_static(workload, inspect.isfunction)
-    shared = [*vars(type(workload)).values(), *(method for _, method in methods)]
-    visited = set()
-    while shared:
-        if isinstance(value := shared.pop(), Iterator):
-            return True
-        if inspect.isfunction(value) and value not in visited and not str(value.__module__).startswith("ycsbpy."):
-            visited.add(value)
-            for instruction in dis.get_instructions(value):
-                is_nonlocal = instruction.opname == "STORE_DEREF" and instruction.argval in value.__code__.co_freevars
-                if is_nonlocal or instruction.opname == "STORE_GLOBAL":
-                    return True
-            with suppress(ValueError):  # a variable of the closure has no value yet
-                outer = inspect.getclosurevars(value)
-                shared += (*outer.globals.values(), *outer.nonlocals.values())
-    return False
+def _length_with_headroom(longest: int, config: Config) -> int:
+    """Return a column length that leaves room for longer values than those in the sample; 0 if ``fieldlength`` does."""
+    needed = longest if config.was_set("fieldlength") else 2 * longest
+    if needed <= config.integer("fieldlength"):
+        return 0
+    return 1 << (2 * longest).bit_length()
+
+
+def advice_to_declare_fields(config: Config, phases: Iterable[Summary]) -> list[str]:
+    """Return a warning if operations have failed for lack of a column, and the columns came from a sample."""
+    columns = config._columns  # noqa: SLF001  ours
+    errors = {error.error for phase in phases for error in phase.errors}
+    if columns is None or columns.is_declared or errors.isdisjoint(_COLUMN_ERRORS):
+        return []
+    return [_ADVICE_TO_DECLARE_FIELDS]

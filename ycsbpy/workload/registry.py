@@ -10,13 +10,15 @@ from __future__ import annotations
 
 import traceback
 from abc import ABC, abstractmethod
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from importlib import import_module
 from importlib.metadata import entry_points
+from inspect import getattr_static
 from typing import TYPE_CHECKING
 
-from ycsbpy.config import Config
-from ycsbpy.config.user_code import format_error_with_location, import_path_for
+from ycsbpy.config import PROPERTY_TABLE, Config, Placed, Property
+from ycsbpy.config.property_class import Role
+from ycsbpy.config.user_code import format_error_with_location, hint_if_shadowed, import_path_for
 from ycsbpy.errors import UsageError, YcsbpyError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Workload
@@ -35,7 +37,10 @@ __all__ = [
     "ConfigWithWorkload",
     "ConfigWithWorkloadClass",
     "make_workload",
+    "properties_of_named_workload",
+    "properties_of_workload",
     "workload_names",
+    "workload_property_names",
 ]
 
 CORE_WORKLOAD_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
@@ -97,6 +102,27 @@ def workload_names() -> list[str]:
     return ["core", BANK_TRANSFER_WORKLOAD_NAME, *sorted(point.name for point in entry_points(group=ENTRY_POINT_GROUP))]
 
 
+def properties_of_workload(workload_class: type[Workload]) -> list[Property]:
+    """Return the properties that a class declares. An attribute ``properties`` with other content is its own matter."""
+    declared = getattr_static(workload_class, "properties", ())
+    if not isinstance(declared, list | tuple) or not all(isinstance(entry, Property) for entry in declared):
+        return []
+    return [replace(entry, _role=Role.RECORDS) for entry in declared if entry != PROPERTY_TABLE.get(entry.name)]
+
+
+def properties_of_named_workload(name: str | None) -> list[Property]:
+    """Return the properties of the class that a ``Placed`` value of ``workload`` names. Raises ``UsageError``."""
+    if not isinstance(name, Placed) or name in ("", BANK_TRANSFER_WORKLOAD_NAME, *CORE_WORKLOAD_NAMES):
+        return []
+    return properties_of_workload(_import_workload_class(name, name.place))
+
+
+def workload_property_names(config: Config) -> list[str]:
+    """Return the properties of a ``Workload`` class that may change its records and operations."""
+    declared = (entry for name, entry in config.properties.items() if name not in PROPERTY_TABLE)
+    return [entry.name for entry in declared if entry._role is Role.RECORDS and entry.affects_result]  # noqa: SLF001  ours
+
+
 def make_workload(config: Config, seed: int) -> Workload:
     """Create the workload that the configuration names. Raises ``UsageError`` if it does not exist or cannot be
     imported."""
@@ -128,23 +154,26 @@ def _import_workload_class(name: str, origin: str) -> type[Workload]:
         raise UsageError(f"{origin}: workload: a scenario is not a property; write ycsbpy run {name}")
     restore_gc_for_user_code()
     workload: object
+    hint = ""
     try:
         if ":" in name:
-            module, _, attribute = name.partition(":")
+            module_name, _, attribute = name.partition(":")
             with import_path_for(origin):
-                workload = getattr(import_module(module), attribute)
+                module = import_module(module_name)
+            hint = hint_if_shadowed(module)
+            workload = getattr(module, attribute)
         else:
             points = [point for point in entry_points(group=ENTRY_POINT_GROUP) if point.name == name]
             if not points:
                 raise UsageError(f'{origin}: workload: there is no "{name}"{did_you_mean(name, workload_names())}')
             workload = points[0].load()
     except (ImportError, AttributeError) as error:
-        raise UsageError(f"{origin}: workload: {name} could not be imported: {error}") from error
+        raise UsageError(f"{origin}: workload: {name} could not be imported: {error}{hint}") from error
     except YcsbpyError:
         raise
     except Exception as error:  # a bug in the user's module
         files = (frame.filename for frame in traceback.extract_tb(error.__traceback__) if frame.name == "<module>")
         raise UsageError(format_error_with_location(error, next(files, name))) from error
     if not (isinstance(workload, type) and issubclass(workload, Workload)):
-        raise UsageError(f"{origin}: workload: {name} is not a subclass of ycsbpy.Workload")
+        raise UsageError(f"{origin}: workload: {name} is not a subclass of ycsbpy.Workload{hint}")
     return workload

@@ -13,6 +13,7 @@ from inspect import getattr_static
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.config import Rank, Setting
+from ycsbpy.config.user_code import call_from_config
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.workload.base import Workload
@@ -52,7 +53,7 @@ def instantiate_workload(workload_class: type[Workload], config: Config, seed: i
 
     A class that reads the ``table`` setting itself, for example to add a suffix, keeps the name that it computed.
     """
-    workload = workload_class.from_config(config, seed)
+    workload = call_from_config(workload_class, Workload, config=config, seed=seed)
     table = _effective_table(workload.table, config)
     if table != workload.table and not _reads_table_name_from_config(workload_class, workload.table, config, seed):
         _set_table_name(workload, table)

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import inspect
 from contextlib import contextmanager
-from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.user_code import format_error_with_location
+from ycsbpy.config.user_code import format_error_with_location, location_of
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.workload.base import Workload
 
@@ -22,25 +21,18 @@ class WorkloadCodeError(RunError):
     """A method of a user's workload has raised the exception in ``__cause__``."""
 
 
-def _location_of(definition: object) -> str:
-    try:
-        return f"{Path(inspect.getfile(definition)).name}:{inspect.getsourcelines(definition)[1]}"  # type: ignore[arg-type]
-    except (OSError, TypeError):  # it has no source file
-        return "workload"
-
-
 def check_draw_method(workload_class: type[Workload]) -> None:
     """Raise ``UsageError`` unless the class has a ``draw`` that ycsbpy can call."""
     draw, usage = inspect.getattr_static(workload_class, "draw"), "write def draw(self, phase, number)"
     if draw is Workload.draw:
-        raise UsageError(f"{_location_of(workload_class)}: {workload_class.__name__} has no draw; {usage}")
+        raise UsageError(f"{location_of(workload_class)}: {workload_class.__name__} has no draw; {usage}")
     if inspect.iscoroutinefunction(draw):
-        raise UsageError(f"{_location_of(draw)}: draw only describes an operation, so it is not async; {usage}")
+        raise UsageError(f"{location_of(draw)}: draw only describes an operation, so it is not async; {usage}")
     if inspect.isfunction(draw):
         try:
             inspect.signature(draw, follow_wrapped=False).bind("self", "phase", "number")
         except TypeError:
-            raise UsageError(f"{_location_of(draw)}: draw has the wrong arguments; {usage}") from None
+            raise UsageError(f"{location_of(draw)}: draw has the wrong arguments; {usage}") from None
 
 
 def _is_in_user_workload(frame: FrameType) -> bool:
@@ -68,6 +60,6 @@ def locate_workload_errors(workload: Workload | None = None) -> Iterator[None]:
         if is_custom and isinstance(error, AttributeError) and error.name == "kind":  # what clients read first
             assert workload is not None
             raise RunError(
-                f"{_location_of(workload.draw)}: draw must return an Operation, not {error.obj!r:.40}"
+                f"{location_of(workload.draw)}: draw must return an Operation, not {error.obj!r:.40}"
             ) from None
         raise

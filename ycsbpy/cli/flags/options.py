@@ -104,28 +104,18 @@ class BenchArguments:
     """Whether the program was started through a link named ``go-ycsb``."""
     force_human_readable: bool = False
 
-    def config(self) -> Config:
+    def config(self, tolerates: Callable[[str], bool] | None = None) -> Config:
         """Read the property files, apply ``-p`` and the flags, and return the configuration. Raises ``UsageError``."""
-        from ycsbpy.config import load_config, written_value
-        from ycsbpy.config.builtin_workloads import is_scenario_script
-        from ycsbpy.drivers.registry import driver_properties
+        from ycsbpy.jobs.command_config import read_command_config
 
-        files, given = self.property_files, (self.properties, self.flags)
-        plain = [file for file in files if not is_scenario_script(file)]
-        extra = driver_properties(
-            self.database, written_value("tikv.driver", plain, *given, user_file=self.user_defaults_file)
-        )
-        read: Callable[..., Config] = load_config
-        if len(plain) < len(files):
-            from ycsbpy.scenario.config import load_config_with_scenario
-
-            read = load_config_with_scenario
-        return read(
-            files,
-            *given,
+        return read_command_config(
+            self.database,
+            self.property_files,
+            self.properties,
+            self.flags,
             user_file=self.user_defaults_file,
+            tolerates=tolerates,
             lenient=self.allow_unknown_properties,
-            extra=extra,
             as_go_ycsb=self.go_ycsb_compatibility_mode,
         )
 

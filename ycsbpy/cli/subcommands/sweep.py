@@ -35,7 +35,7 @@ from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy.cli.flags.options import BenchArguments
     from ycsbpy.config import Config
@@ -131,9 +131,11 @@ def sweep(
     ycsbpy sweep --suite --threads 32 --duration 30s
     """
 
-    def configure(database: str, files: Sequence[str], flags: Mapping[str, str]) -> Config:
+    def configure(
+        database: str, files: Sequence[str], flags: Mapping[str, str], tolerates: Callable[[str], bool]
+    ) -> Config:
         flags = {**arguments.flags, **flags}
-        return replace(arguments, database=database, property_files=tuple(files), flags=flags).config()
+        return replace(arguments, database=database, property_files=tuple(files), flags=flags).config(tolerates)
 
     shared = SweepOptions(arguments.database, **options)
     plan = SweepPlan.build(arguments.property_files, map(parse_vary_option, vary), configure, shared, suite=suite)

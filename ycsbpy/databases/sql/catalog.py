@@ -21,6 +21,7 @@ from ycsbpy.ops import Result
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
+    from ycsbpy.config.workload_columns import WorkloadColumns
     from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
@@ -53,6 +54,7 @@ class SqlTableAdmin(Catalog):
         clients: Pool[SqlConnection],
         statements: YcsbSqlBuilder,
         length: int,
+        workload_columns: WorkloadColumns | None = None,
     ) -> None:
         """Set up table management. ``length`` is the field size in bytes for new tables.
 
@@ -65,6 +67,7 @@ class SqlTableAdmin(Catalog):
         self._clients = clients
         self._statements = statements
         self._value_length = length
+        self._workload_columns = workload_columns
         self._names: dict[str, TableName] = {}
         self._recreate_reasons: dict[str, str] = {}
         """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only
@@ -216,8 +219,21 @@ class SqlTableAdmin(Catalog):
         """Fetch and cache a table's definition (columns, key and options). The SQL for YCSB operations is then
         generated from the new definition."""
         layout = await self._fetch_layout(await self._resolve_name_cached(table))
+        if self._workload_columns is not None and self._workload_columns.reads_other_columns:
+            self._use_columns_of_table(layout, self._workload_columns)
         self._statements.set_layout(table, layout)
         return layout
+
+    def _use_columns_of_table(self, layout: TableLayout, workload: WorkloadColumns) -> None:
+        """Make a table's text columns the fields of a record, unless the workload and the table both have YCSB's."""
+        fold = self._dialect.fold_column_case
+        has_all_fields = layout.columns.keys() >= set(map(fold, self._statements.fields))
+        if KEY_COLUMN.lower() not in layout.columns or (has_all_fields and not workload.names):
+            return
+        known = {fold(name) for name in (KEY_COLUMN, *workload.needed_lengths)}
+        others = [name for name, column in layout.columns.items() if column.holds_text and name == fold(name)]
+        if fields := [*workload.needed_lengths, *(name for name in others if name not in known)]:
+            self._statements.set_fields(fields)
 
     def cached_table_definition(self, table: str) -> TableLayout:
         """Return a table's definition (columns, key and options), as cached by the last
@@ -290,16 +306,11 @@ class SqlTableAdmin(Catalog):
                 return f"has no column {printable(name)}"
             if not column.holds_text or (name == KEY_COLUMN and column.type.startswith("binary")):
                 return f"has the type {printable(column.type)} for {printable(name)}, which needs VARCHAR"
-            if (
-                writes
-                and name != KEY_COLUMN
-                and column.max_length is not None
-                and column.max_length < self._value_length
-            ):
-                return (
-                    f"holds {column.max_length:,} bytes in {printable(name)}, "
-                    f"but values have up to {self._value_length:,}"
-                )
+            needed = self._value_length
+            if self._workload_columns is not None:
+                needed = self._workload_columns.needed_lengths.get(name, 0)
+            if writes and name != KEY_COLUMN and column.max_length is not None and column.max_length < needed:
+                return f"holds {column.max_length:,} bytes in {printable(name)}, but values have up to {needed:,}"
         return ""
 
     async def _resolve_name_cached(self, table: str) -> TableName:

@@ -99,7 +99,13 @@ class SqlDriver(Driver):
         """A dedicated connection for the catalog, so that metadata queries and clients do not block each other."""
         self._value_length = max_value_length(config)
         self._catalog = SqlTableAdmin(
-            dialect, self._calls, self._admin_pool, self._pool, self.statements, self._value_length
+            dialect,
+            self._calls,
+            self._admin_pool,
+            self._pool,
+            self.statements,
+            self._value_length,
+            config._columns,  # noqa: SLF001  ours
         )
         self._table = config.text("table")
         self._scenario_table_names: Sequence[str] = ()

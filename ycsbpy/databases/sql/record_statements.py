@@ -31,8 +31,7 @@ class YcsbSqlBuilder:
     """
 
     def __init__(self, dialect: Dialect, fields: Sequence[str]) -> None:
-        self.fields: FieldNames = tuple(fields)
-        self._position = {name: position for position, name in enumerate(fields)}
+        self.set_fields(fields)
         self._dialect = dialect
         self._layouts: dict[str, TableLayout] = {}
         cached = lru_cache(maxsize=4096)
@@ -46,6 +45,11 @@ class YcsbSqlBuilder:
             cached(self._build_update_sql),
             cached(self._build_delete_sql),
         )
+
+    def set_fields(self, fields: Sequence[str]) -> None:
+        """Set the fields of a record. Call it before any statement is cached, or before ``set_layout``."""
+        self.fields: FieldNames = tuple(fields)
+        self._position = {name: position for position, name in enumerate(fields)}
 
     def layout(self, table: str) -> TableLayout:
         return self._layouts.get(table) or TableLayout(TableName(table))

@@ -10,6 +10,7 @@ from shared_servers import on
 
 import ycsbpy
 from ycsbpy.cli.app import app
+from ycsbpy.errors import UsageError
 
 pytestmark = pytest.mark.long
 EXAMPLE = Path(__file__).parents[4] / "examples/own_workload.py"
@@ -41,3 +42,72 @@ def test_interval_lines_have_qps(server, table, tmp_path, workers):
     lines = re.findall(r"(\d+) ops/s.* (\d+) QPS", result.stderr.replace(",", ""))
     assert lines
     assert sum(int(qps) for _, qps in lines) == pytest.approx(3 * sum(int(tps) for tps, _ in lines), rel=0.25)
+
+
+class Accents(ycsbpy.Workload):
+    def draw(self, phase, number):
+        return ycsbpy.Operation(number, ycsbpy.OpKind.INSERT, f"k{number}", values={"field0": "é" * 80})
+
+
+@on(MariaDB, PostgreSQL)
+def test_values_that_fit_an_existing_table_are_written(server, table):
+    where = {"database": server.database, "properties": server.properties, "table": table, "recordcount": 5}
+    ycsbpy.load("workloada", **where)
+    assert ycsbpy.load(Accents, **where).accounting.ok == 5
+    assert ycsbpy.run(Accents, operationcount=5, **where).accounting.ok == 5
+    ycsbpy.load("workloada", fieldlength=79, dropdata=True, **where)
+    with pytest.raises(UsageError, match="values have up to 80"):
+        ycsbpy.run(Accents, operationcount=5, **where)
+
+
+class Reads(ycsbpy.Workload):
+    def draw(self, phase, number):
+        return ycsbpy.Operation(number, ycsbpy.OpKind.READ, b"session%012d" % 0)
+
+
+class ReadsAndUpdates(Reads):
+    def draw(self, phase, number):
+        if number % 2:
+            return ycsbpy.Operation(number, ycsbpy.OpKind.UPDATE, b"session%012d" % 0, values={"cart": "new"})
+        return super().draw(phase, number)
+
+
+@on(MariaDB, PostgreSQL)
+@pytest.mark.parametrize("base", [Reads, ReadsAndUpdates])
+def test_a_class_reads_all_columns_of_a_table_that_another_has_loaded(server, table, base):
+    class Checked(base):
+        seen = set()  # noqa: RUF012
+
+        def completed(self, phase, operation, result):
+            self.seen.update(result.row or ())
+
+    where = {"database": server.database, "properties": server.properties, "table": table, "recordcount": 5}
+    ycsbpy.load(EXAMPLE, **where)
+    for workload, engine in ((base, "native"), (Checked, "python")):
+        assert ycsbpy.run(workload, operationcount=6, engine=engine, **where).accounting.ok == 6
+    assert Checked.seen == {"user", "cart"}
+
+
+@on(MariaDB, PostgreSQL)
+def test_declared_fields_become_the_columns(server, table):
+    class Declared(Accents):
+        fields = ycsbpy.Fields("field0", "note", length=90)
+
+    where = {"database": server.database, "properties": server.properties, "table": table, "recordcount": 5}
+    assert ycsbpy.load(Declared, fieldlength=1, workers=2, **where).accounting.ok == 5
+    columns = f"SELECT sum(character_maximum_length) FROM information_schema.columns WHERE table_name = '{table}'"
+    assert server.sql(columns).strip() == str(64 + 2 * 90)
+    assert ycsbpy.drop(Declared, **where).is_whole
+
+
+@on(MariaDB, PostgreSQL)
+@pytest.mark.parametrize("late", [{"rare": "v"}, {"usual": "v" * 999}], ids=["field", "length"])
+def test_what_the_sample_has_missed_leads_to_the_declaration(server, table, late):
+    class Late(ycsbpy.Workload):
+        def draw(self, phase, number):
+            values = late if number == 1000 else {"usual": "v"}
+            return ycsbpy.Operation(number, ycsbpy.OpKind.INSERT, f"k{number}", values=values)
+
+    where = {"database": server.database, "properties": server.properties, "table": table}
+    summary = ycsbpy.load(Late, recordcount=1001, threads=8, **where)
+    assert (summary.accounting.failed, "ycsbpy.Fields(" in str(summary.problems)) == (1, True)
