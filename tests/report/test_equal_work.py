@@ -53,7 +53,7 @@ def sweep_of(old, new):
         ({"reads": 50, "updates": 50}, {"reads": 58, "updates": 42, "failed": 3}, "passed"),
         ({"failed": 500_000, "speed": 900}, {}, "inconclusive"),
         ({}, {"reads": 510_000}, "passed"),
-        ({}, {"reads": 600_000}, "failed"),
+        ({}, {"reads": 600_000}, "inconclusive"),
         ({"updates": 2000}, {"updates": 2000, "failed": 2000}, "failed"),
         ({"updates": 2000, "failed": 2000}, {"updates": 2000}, "inconclusive"),
         ({}, {"empty": 400_000}, "inconclusive"),

@@ -7,13 +7,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields
-from typing import Any
+from dataclasses import dataclass, fields
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.statement_names import to_legacy_statement_name
 from ycsbpy.measure.windows import added
+from ycsbpy.measure.work_counters import WorkCounter, make_counter_field
+from ycsbpy.statistics.ratios import Ratio
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.count_types import Accounting
 
 __all__ = [
     "BEGINNINGS",
@@ -72,6 +77,64 @@ class _StatsByFullOrLegacySqlText(dict[str, StatementCounts]):
         return self[name] if name in self else default  # noqa: SIM401  this is get
 
 
+def _per_operation(amount: int, counts: CallCounts, ended: Accounting) -> Ratio:
+    abandoned = ended.failed + ended.unknown + counts.repeated_transactions + counts.lost_swaps
+    return Ratio(amount, ended.ok + ended.not_found, abandoned)
+
+
+def _empty_reads(counts: CallCounts, ended: Accounting) -> Ratio:
+    """Return the share of the reads that found nothing. A query is one read, however many rows it returns."""
+    reads = counts.keys_found + counts.keys_absent
+    if "db.get_many" not in counts.key_calls:  # there, each key is a read
+        sent = sum(each.count for each in timed_calls(counts).values())
+        reads = min(reads, max(sent, counts.calls, ended.done, counts.keys_absent))
+    return Ratio(counts.keys_absent, reads)
+
+
+def _missing_rows(counts: CallCounts, _ended: Accounting) -> Ratio:
+    missing = counts.events.get(_MISSING_ROWS_EVENT, 0)
+    return Ratio(missing, max(missing, counts.calls))
+
+
+def _expected_errors(counts: CallCounts, ended: Accounting) -> Ratio:
+    errors = sum(counts.expected.values())
+    return Ratio(errors, max(errors, ended.done))
+
+
+def _successful_swaps(counts: CallCounts, ended: Accounting) -> Ratio:
+    return _per_operation(counts.swaps - counts.lost_swaps, counts, ended) if counts.swaps else Ratio()
+
+
+# The same work may take one call or many, and may read a row before it changes it. Servers encode values differently.
+_WITHOUT_CALLS = WorkCounter(
+    "of the operations made no call", lambda counts, ended: Ratio(max(0, ended.done - counts.calls), ended.done), 0.1
+)
+_ROWS = WorkCounter(
+    "rows returned per operation",
+    lambda counts, ended: _per_operation(counts.keys_found, counts, ended),
+    tolerance=1,
+    factor=1.5,
+)
+_BYTES_READ = WorkCounter(
+    "bytes read per operation",
+    lambda counts, ended: _per_operation(counts.bytes_read, counts, ended),
+    tolerance=256,
+    factor=3,
+)
+_BYTES_WRITTEN = WorkCounter(
+    "bytes written per operation",
+    lambda counts, ended: _per_operation(counts.bytes_written, counts, ended),
+    tolerance=1,
+    factor=3,
+)
+_SWAPS = WorkCounter("successful compare-and-swaps per operation", _successful_swaps, tolerance=0.1, factor=1.5)
+_EMPTY_READS = WorkCounter("of the reads found nothing", _empty_reads, tolerance=0.15)  # a hot key may expire
+_MISSING_ROWS = WorkCounter("of the statements found no row", _missing_rows, tolerance=0.02, since=(0, 7))
+_EXPECTED_ERRORS = WorkCounter(
+    "of the operations met an expected error or a rollback", _expected_errors, tolerance=0.02, since=(0, 5)
+)
+
+
 @dataclass(frozen=True, slots=True)
 class CallCounts:
     """Statistics of the database calls made by one operation of a scenario, summed over all its executions.
@@ -93,22 +156,22 @@ class CallCounts:
     Failed executions are included.
     """
 
-    calls: int = 0
-    keys_found: int = 0
-    keys_absent: int = 0
-    bytes_read: int = 0
-    bytes_written: int = 0
-    transactions: int = 0
-    repeated_transactions: int = 0
-    swaps: int = 0
-    lost_swaps: int = 0
-    own_ns: int = 0
-    paused_ns: int = 0
-    events: Mapping[str, int] = field(default_factory=dict)
-    statements: Mapping[str, StatementCounts] = field(default_factory=dict)
-    key_calls: Mapping[str, StatementCounts] = field(default_factory=dict)
-    own_in_transactions_ns: int = 0
-    expected: Mapping[str, int] = field(default_factory=dict)
+    calls: int = make_counter_field(work=_WITHOUT_CALLS)
+    keys_found: int = make_counter_field(work=_ROWS)
+    keys_absent: int = make_counter_field(work=_EMPTY_READS)
+    bytes_read: int = make_counter_field(work=_BYTES_READ)
+    bytes_written: int = make_counter_field(work=_BYTES_WRITTEN)
+    transactions: int = make_counter_field(work=False)
+    repeated_transactions: int = make_counter_field(work=False)
+    swaps: int = make_counter_field(work=_SWAPS)
+    lost_swaps: int = make_counter_field(work=_SWAPS)
+    own_ns: int = make_counter_field(work=False)
+    paused_ns: int = make_counter_field(work=False)
+    events: Mapping[str, int] = make_counter_field(work=_MISSING_ROWS, default_factory=dict)
+    statements: Mapping[str, StatementCounts] = make_counter_field(work=False, default_factory=dict)
+    key_calls: Mapping[str, StatementCounts] = make_counter_field(work=False, default_factory=dict)
+    own_in_transactions_ns: int = make_counter_field(work=False)
+    expected: Mapping[str, int] = make_counter_field(work=_EXPECTED_ERRORS, default_factory=dict)
 
     def __post_init__(self) -> None:
         if any(name != to_legacy_statement_name(name) for name in self.statements):

@@ -6,13 +6,22 @@ from dataclasses import dataclass, field, fields
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.windows import added
+from ycsbpy.measure.work_counters import WorkCounter, make_counter_field
+from ycsbpy.statistics.ratios import Ratio
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ycsbpy._native.recording import LatencyCounts
 
-__all__ = ["Accounting", "Attempts", "ClientLoad", "ErrorCount", "LoadGenerator", "Series", "merge_errors"]
+__all__ = ["FAILURES", "Accounting", "Attempts", "ClientLoad", "ErrorCount", "LoadGenerator", "Series", "merge_errors"]
+
+FAILURES = WorkCounter(
+    "of the operations failed", lambda ended, _: Ratio(ended.failed + ended.unknown, ended.done), tolerance=0.01
+)
+_NOT_FOUND = WorkCounter(
+    "of the operations found no record", lambda ended, _: Ratio(ended.not_found, ended.done), tolerance=0.02
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,13 +35,13 @@ class Accounting:
     These six counts add up to ``planned``, even if the phase was interrupted.
     """
 
-    planned: int = 0
-    ok: int = 0
-    not_found: int = 0
-    failed: int = 0
-    unknown: int = 0
-    dropped: int = 0
-    not_started: int = 0
+    planned: int = make_counter_field(work=False)
+    ok: int = make_counter_field(work=False)
+    not_found: int = make_counter_field(work=_NOT_FOUND)
+    failed: int = make_counter_field(work=FAILURES)
+    unknown: int = make_counter_field(work=FAILURES)
+    dropped: int = make_counter_field(work=False)
+    not_started: int = make_counter_field(work=False)
 
     @property
     def done(self) -> int:

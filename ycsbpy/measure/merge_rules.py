@@ -8,6 +8,7 @@ from dataclasses import field, fields, is_dataclass, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.measure.windows import added
+from ycsbpy.measure.work_counters import WORK_KEY
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -25,12 +26,13 @@ __all__ = [
 _DataclassT = TypeVar("_DataclassT")
 
 
-def make_mergeable_field(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
+def make_mergeable_field(rule: Callable[[Any, Any], Any], *, work: bool | None = None, **options: Any) -> Any:
     """Declare a dataclass field that ``merge_fields`` combines by calling ``rule(left, right)``.
 
-    ``options`` are passed to ``dataclasses.field``.
+    A field of ``PhaseCounts`` must also say whether it describes ``work`` (see ``work_counters.py``). ``options`` are
+    passed to ``dataclasses.field``.
     """
-    return field(metadata={"rule": rule}, **options)
+    return field(metadata={"rule": rule, WORK_KEY: work}, **options)
 
 
 def make_summed_field(**options: Any) -> Any:
@@ -38,23 +40,23 @@ def make_summed_field(**options: Any) -> Any:
     return make_mergeable_field(operator.add, **options)
 
 
-def make_summed_dict_field() -> Any:
+def make_summed_dict_field(**options: Any) -> Any:
     """Declare a mapping field whose values are added key by key when two workers' results are merged."""
-    return make_mergeable_field(lambda left, right: added((left, right)), default_factory=dict)
+    return make_mergeable_field(lambda left, right: added((left, right)), default_factory=dict, **options)
 
 
-def make_first_nonempty_field(default: object) -> Any:
+def make_first_nonempty_field(default: object, **options: Any) -> Any:
     """Declare a dataclass field that keeps the first non-empty value when two workers' results are merged."""
-    return make_mergeable_field(lambda left, right: left or right, default=default)
+    return make_mergeable_field(lambda left, right: left or right, default=default, **options)
 
 
-def make_optional_mergeable_field(rule: Callable[[Any, Any], Any]) -> Any:
+def make_optional_mergeable_field(rule: Callable[[Any, Any], Any], **options: Any) -> Any:
     """Declare an optional dataclass field that becomes ``rule(left, right)`` when two workers' results are merged.
 
     If either worker's value is ``None``, so is the merged value.
     """
     return make_mergeable_field(
-        lambda left, right: None if left is None or right is None else rule(left, right), default=None
+        lambda left, right: None if left is None or right is None else rule(left, right), default=None, **options
     )
 
 

@@ -1,7 +1,8 @@
 """The raw counters of a benchmark phase, from which ``summary_from_counts`` builds a ``Summary``.
 
 The runner publishes the counters once a second in ``PhaseProgress``. If a run is killed or a worker is lost, a summary
-can therefore still be built from the last update. Each field declares how to merge the values of two load generators.
+can therefore still be built from the last update. Each field declares how to merge the values of two load generators,
+and whether it describes work (see ``work_counters.py``).
 """
 
 # ruff: noqa: RUF009  these calls make fields
@@ -75,44 +76,46 @@ class PhaseCounts:
     """
 
     # From the plan: see ``PhasePlan.build_summary``.
-    phase: str = make_first_nonempty_field("")
-    clients: int = make_summed_field(default=0)
-    target: float | None = make_optional_mergeable_field(operator.add)
-    targets: _RatePoints = make_mergeable_field(_sum_target_rate_schedules, default=())
-    batch: int = make_mergeable_field(max, default=1)
+    phase: str = make_first_nonempty_field("", work=False)
+    clients: int = make_summed_field(default=0, work=False)
+    target: float | None = make_optional_mergeable_field(operator.add, work=False)
+    targets: _RatePoints = make_mergeable_field(_sum_target_rate_schedules, default=(), work=False)
+    batch: int = make_mergeable_field(max, default=1, work=False)
     # Counted while the phase runs.
-    begun: int = make_summed_field(default=0)
+    begun: int = make_summed_field(default=0, work=False)
     """The number of operations started so far, including those in flight."""
-    started_wall_ns: int = make_mergeable_field(min, default=0)
-    elapsed_ns: int = make_mergeable_field(max, default=0)
-    cpu_ns: int = make_summed_field(default=0)
-    accounting: Accounting = make_summed_field(default=Accounting())
+    started_wall_ns: int = make_mergeable_field(min, default=0, work=False)
+    elapsed_ns: int = make_mergeable_field(max, default=0, work=False)
+    cpu_ns: int = make_summed_field(default=0, work=False)
+    accounting: Accounting = make_summed_field(default=Accounting(), work=True)
     by_kind: Mapping[str, Accounting] = make_mergeable_field(
-        lambda *both: dict(sorted(added(both).items())), default_factory=dict
+        lambda *both: dict(sorted(added(both).items())), default_factory=dict, work=True
     )
-    errors: tuple[ErrorCount, ...] = make_mergeable_field(merge_errors, default=())
-    integrity_violations: int = make_summed_field(default=0)
-    integrity_example: str = make_first_nonempty_field("")
-    attempts: Attempts | None = make_optional_mergeable_field(operator.add)
-    times: _TimesByKind = make_mergeable_field(_sum_request_stage_times, default_factory=dict)
-    calls: Mapping[str, CallCounts] = make_summed_dict_field()
-    records_by_kind: Mapping[str, int] = make_summed_dict_field()
-    engine: str = make_mergeable_field(_merge_engine_names, default="")
-    why_python: str = make_first_nonempty_field("")
-    sql_scenario: str = make_first_nonempty_field("")
-    tpmc_operation: str = make_first_nonempty_field("")
+    errors: tuple[ErrorCount, ...] = make_mergeable_field(merge_errors, default=(), work=False)
+    integrity_violations: int = make_summed_field(default=0, work=False)
+    integrity_example: str = make_first_nonempty_field("", work=False)
+    attempts: Attempts | None = make_optional_mergeable_field(operator.add, work=False)
+    times: _TimesByKind = make_mergeable_field(_sum_request_stage_times, default_factory=dict, work=False)
+    calls: Mapping[str, CallCounts] = make_summed_dict_field(work=True)
+    records_by_kind: Mapping[str, int] = make_summed_dict_field(work=False)
+    engine: str = make_mergeable_field(_merge_engine_names, default="", work=False)
+    why_python: str = make_first_nonempty_field("", work=False)
+    sql_scenario: str = make_first_nonempty_field("", work=False)
+    tpmc_operation: str = make_first_nonempty_field("", work=False)
     # Too large for ``PhaseProgress``. A ``HistogramSink`` receives them once a second.
-    series: Mapping[str, Series] = make_summed_dict_field()
-    inner: Mapping[str, Series] = make_summed_dict_field()
-    windows: Sequence[Window] = make_mergeable_field(merged_windows, default=())
+    series: Mapping[str, Series] = make_summed_dict_field(work=False)
+    inner: Mapping[str, Series] = make_summed_dict_field(work=False)
+    windows: Sequence[Window] = make_mergeable_field(merged_windows, default=(), work=False)
     # Known when the phase has ended.
-    stopped_by: str = make_first_nonempty_field("")
-    scheduled_ns: int = make_mergeable_field(max, default=0)
-    short_batch: int = make_summed_field(default=0)
-    client_load: ClientLoad | None = make_optional_mergeable_field(ClientLoad.merged)
-    stores: Mapping[int, str] = make_mergeable_field(operator.or_, default_factory=dict)
-    load_generators: tuple[LoadGenerator, ...] = make_summed_field(default=())
-    problems: tuple[Problem, ...] = make_mergeable_field(lambda left, right: worst_first((*left, *right)), default=())
+    stopped_by: str = make_first_nonempty_field("", work=False)
+    scheduled_ns: int = make_mergeable_field(max, default=0, work=False)
+    short_batch: int = make_summed_field(default=0, work=False)
+    client_load: ClientLoad | None = make_optional_mergeable_field(ClientLoad.merged, work=False)
+    stores: Mapping[int, str] = make_mergeable_field(operator.or_, default_factory=dict, work=False)
+    load_generators: tuple[LoadGenerator, ...] = make_summed_field(default=(), work=False)
+    problems: tuple[Problem, ...] = make_mergeable_field(
+        lambda left, right: worst_first((*left, *right)), default=(), work=False
+    )
 
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
         """Merge the counts of two load generators that ran at the same time."""

@@ -2,53 +2,80 @@
 
 from __future__ import annotations
 
-import math
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Literal, NamedTuple
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from ycsbpy.config.properties import names_with_role
 from ycsbpy.config.property_class import Role
-from ycsbpy.measure.call_counts import CallCounts, missing_share
+from ycsbpy.measure.count_types import FAILURES, Accounting
+from ycsbpy.measure.phase_counts import PhaseCounts
+from ycsbpy.measure.series_names import split_series_name
+from ycsbpy.measure.windows import added
+from ycsbpy.measure.work_counters import declared_work
+from ycsbpy.ops import TOTAL
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings, list_params_affecting_workload
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
+from ycsbpy.statistics.ratios import (
+    Ratio,
+    pooled_ratio,
+    unequal_amounts,
+    unequal_mix,
+    unequal_shortfalls,
+    variance_of_blocks,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
 
+    from ycsbpy.measure.windows import Window
+    from ycsbpy.measure.work_counters import WorkCounter
     from ycsbpy.report.named_document import NamedReport
 
 __all__ = ["Work", "WorkDifference", "find_work_difference"]
 
 _DATA_PROPERTIES = {"workload", *names_with_role(Role.KEYS, Role.RECORDS, Role.LOAD)}
-_TOLERANCE, _MISS_TOLERANCE = 0.01, 0.02
-"""By how much two shares may differ: those of failures or of a kind of operation, and those of missing rows."""
-_EMPTY_READ_TOLERANCE = 0.1
-"""The same for a scenario's reads without a result. It is wide, because they may depend on speed, as in a cache."""
-_MIN_Z_SCORE = 4
+_MIX_TOLERANCE = 0.01
+_RECORDS_LEFT_TOLERANCE = 0.02
+_KIND_TOLERANCE = 0.4
+"""By how much a share may differ in one kind of operation, if it does not differ in all kinds together."""
+_RARE_KIND_SHARE = 0.1
+"""The amounts of a kind of operation that is rarer than this may differ by twice the usual factor."""
+
+_Share = Ratio  # in the pickles of version 0.9.0
 
 
-class _Share(NamedTuple):
-    part: float = 0
-    whole: int = 0
-    """0 if the share is unknown."""
+class _Check(NamedTuple):
+    """The comparison of a ``WorkCounter`` for one kind of operation, or for ``TOTAL``."""
+
+    text: str
+    tolerance: float
+    factor: float
+    kind: str
+
+    @classmethod
+    def of(cls, counter: WorkCounter, kind: str) -> _Check:
+        return cls(counter.text, counter.tolerance, counter.factor, kind)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Work:
-    """The work of one run: the settings that define it, and what was measured."""
+    """The work of one run: the settings that define it, and what was measured.
+
+    - ``mix``: each kind's share of the operations.
+    - ``ratios``: the values of the counters that describe work.
+    """
 
     settings: Mapping[str, str] = field(default_factory=dict)
     scenario_checksum: str = ""
     batch_size: int = 1
-    completed: Mapping[str, int] = field(default_factory=dict)
-    """The operations that did not fail, by kind."""
-    failures: _Share = field(default_factory=_Share)
-    misses: _Share = field(default_factory=_Share)
-    empty_reads: _Share = field(default_factory=_Share)
-    records_left: _Share = field(default_factory=_Share)
+    mix: Mapping[str, Ratio] = field(default_factory=dict)
+    ratios: Mapping[_Check, Ratio] = field(default_factory=dict)
+    records_left: Ratio = field(default_factory=Ratio)
 
     @classmethod
     def from_report(cls, named: NamedReport) -> Work:
@@ -64,24 +91,93 @@ class Work:
         if not named.has_metrics:
             return cls(settings)
         run = named.measured_phase
-        ended, calls = run.accounting, sum(run.calls.values(), CallCounts())
+        blocks = [_count_outcomes(window) for window in named.downsampled_time_series]
+        mix = _shares_of_kinds(run.by_kind)
         return cls(
             settings,
             scenario_checksum=named.settings.get(CHECKSUM_PROPERTY, ""),
             batch_size=run.batch,
-            completed={kind: each.ok + each.not_found for kind, each in run.by_kind.items()},
-            failures=_Share(ended.failed + ended.unknown, ended.done),
-            misses=_Share(max(ended.not_found, missing_share(run.calls) * ended.done), ended.done),
-            empty_reads=_Share(calls.keys_absent, calls.keys_absent + calls.keys_found),
-            records_left=_Share(*document.environment.get("records_left", ())[:2]),
+            mix=_with_block_variance(mix, [_shares_of_kinds(dict.fromkeys(mix, Accounting()) | one) for one in blocks]),
+            ratios=_with_block_variance(_measure_run(named), [_measure_kinds(one, one) for one in blocks]),
+            records_left=Ratio(*document.environment.get("records_left", ())[:2]),
         )
 
-    def share_of(self, kind: str) -> _Share:
-        return _Share(self.completed.get(kind, 0), sum(self.completed.values()))
+    def __setstate__(self, state: dict[str, Any] | list[Any]) -> None:
+        if isinstance(state, list):
+            state = vars(_from_legacy_pickle(*state))
+        vars(self).update(state)
+
+
+def _from_legacy_pickle(
+    settings: Mapping[str, str], checksum: str, batch_size: int, completed: Mapping[str, int], *shares: Ratio
+) -> Work:
+    """Convert the fields of version 0.9.0."""
+    *undone, records_left = shares
+    checks = (
+        _Check.of(FAILURES, TOTAL),
+        _Check("of the rows were not found", 0.02, 0, TOTAL),
+        _Check("of the keys were not found", 0.1, 0, TOTAL),
+    )
+    mix = {kind: Ratio(count, sum(completed.values())) for kind, count in completed.items()}
+    return Work(settings, checksum, batch_size, mix, dict(zip(checks, undone, strict=True)), records_left)
+
+
+def _measure_run(named: NamedReport) -> dict[_Check, Ratio]:
+    """Evaluate all counters of a run that describe work, and that its release of ycsbpy had."""
+    run = named.measured_phase
+    version = str(named.document.environment.get("versions", {}).get("ycsbpy", ""))
+    release = tuple(map(int, re.findall(r"\d{1,9}", version)))
+    ended = {TOTAL: run.accounting, **run.by_kind}
+    for kind, records in run.records_by_kind.items():  # the size of a load's batches is no part of its work
+        ended[kind] = replace(ended.get(kind, Accounting()), ok=records)
+    ratios: dict[_Check, Ratio] = {}
+    for name in declared_work(PhaseCounts):
+        counts = getattr(run, name)
+        by_kind = counts if isinstance(counts, Mapping) else {TOTAL: counts}
+        ratios = _measure_kinds(by_kind, ended, release) | ratios
+    return ratios
+
+
+def _measure_kinds(
+    by_kind: Mapping[str, Any], ended: Mapping[str, Accounting], release: tuple[int, ...] = ()
+) -> dict[_Check, Ratio]:
+    """Evaluate the counters of each kind of operation. Shares are also summed over all kinds."""
+    ratios: dict[_Check, Ratio] = {}
+    for kind, counts in by_kind.items():
+        for counter in dict.fromkeys(declared_work(counts).values()):
+            if release and release < counter.since:
+                continue
+            ratio = counter.ratio(counts, ended.get(kind, Accounting()))
+            if not counter.factor:
+                total = ratios.get(_Check.of(counter, TOTAL), Ratio())
+                ratios[_Check.of(counter, TOTAL)] = Ratio(total.part + ratio.part, total.whole + ratio.whole)
+            ratios[_Check.of(counter, kind)] = ratio
+    return ratios
+
+
+def _count_outcomes(window: Window) -> dict[str, Accounting]:
+    """Count the operations of a block by kind and outcome, from series such as ``READ`` and ``READ-FAILED``."""
+    counts = []
+    for name, series in window.series.items():
+        kind, outcome = split_series_name(name)
+        counts.append({kind: Accounting(**{outcome.lower() or "ok": series.count})})
+    return added(counts)
+
+
+def _shares_of_kinds(by_kind: Mapping[str, Accounting]) -> dict[str, Ratio]:
+    total = sum(ended.done for ended in by_kind.values())
+    return {kind: Ratio(ended.done, total) for kind, ended in by_kind.items()}
+
+
+def _with_block_variance(ratios: Mapping[Any, Ratio], blocks: Sequence[Mapping[Any, Ratio]]) -> dict[Any, Ratio]:
+    return {
+        key: ratio._replace(block_variance=variance_of_blocks([block[key] for block in blocks if key in block]))
+        for key, ratio in ratios.items()
+    }
 
 
 class WorkDifference(NamedTuple):
-    """Why two sides cannot be ranked, and which of them did not do the work that it was given, if any."""
+    """Why two sides cannot be ranked, and which of them had more failures, if that is the reason."""
 
     reason: str
     at_fault: Literal["old", "new", ""] = ""
@@ -92,24 +188,44 @@ class WorkDifference(NamedTuple):
 
 def find_work_difference(old: Sequence[Work], new: Sequence[Work]) -> WorkDifference | None:
     """Return the most serious difference between the work of two sides. Its text gives the figure of ``new`` first."""
-
-    def unequal(share_of: Callable[[Work], _Share], tolerance: float) -> tuple[float, float] | None:
-        return _unequal_shares([share_of(run) for run in new], [share_of(run) for run in old], tolerance)
-
     runs = [*old, *new]
-    if shares := unequal(lambda run: run.failures, _TOLERANCE):
-        return WorkDifference(_describe(shares, "of the operations failed"), "new" if shares[0] > shares[1] else "old")
+    measured = list(_compare_counters(old, new))
+    if failures := [difference for difference in measured if difference.at_fault]:
+        return failures[0]
     if names := differing_settings([run.settings for run in runs]):
         return WorkDifference(f"unequal {format_truncated_list(names)}")
     if changed_statement_warnings([{CHECKSUM_PROPERTY: run.scenario_checksum} for run in runs]):
         return WorkDifference("the runs sent different statements")
-    if shares := unequal(lambda run: run.records_left, _MISS_TOLERANCE):
-        return WorkDifference(_describe(shares, "of the loaded rows were left"))
-    if shares := unequal(lambda run: run.misses, _MISS_TOLERANCE) or unequal(
-        lambda run: run.empty_reads, _EMPTY_READ_TOLERANCE
-    ):
-        return WorkDifference(_describe(shares, "of the rows were not found"))
-    return _find_mix_difference(old, new)
+    before, after = ([run.records_left for run in side if run.records_left.whole > 0] for side in (old, new))
+    if before and after and unequal_mix(before, after, _RECORDS_LEFT_TOLERANCE):
+        return WorkDifference(_describe_shares(before, after, "of the loaded rows were left"))
+    return measured[0] if measured else _find_mix_difference(old, new)
+
+
+def _compare_counters(old: Sequence[Work], new: Sequence[Work]) -> Iterator[WorkDifference]:
+    """Yield a difference for each counter that has one. Shares come first, because they explain the amounts."""
+    runs = [*old, *new]
+    checks = dict.fromkeys(check for run in runs for check in run.ratios)
+    for check in sorted(checks, key=lambda check: (check.factor, check.kind != TOTAL)):
+        before, after = (_known_ratios(side, check) for side in (old, new))
+        if not before or not after:
+            continue
+        where = "" if check.kind == TOTAL else f" in {check.kind}"
+        if check.factor:
+            is_rare = pooled_ratio([run.mix.get(check.kind, Ratio()) for run in runs]) < _RARE_KIND_SHARE
+            if unequal_amounts(before, after, check.tolerance, check.factor * (2 if is_rare else 1)):
+                values = f"{pooled_ratio(after):,.1f} against {pooled_ratio(before):,.1f}"
+                yield WorkDifference(f"{values} {check.text}{where}")
+        elif unequal_shortfalls(before, after, check.tolerance if check.kind == TOTAL else _KIND_TOLERANCE):
+            reason = _describe_shares(before, after, check.text + where)
+            if check.text == FAILURES.text:
+                yield WorkDifference(reason, "new" if pooled_ratio(after) > pooled_ratio(before) else "old")
+            else:
+                yield WorkDifference(reason)
+
+
+def _known_ratios(side: Sequence[Work], check: _Check) -> list[Ratio]:
+    return [run.ratios[check] for run in side if check in run.ratios and run.ratios[check].whole > 0]
 
 
 def _find_mix_difference(old: Sequence[Work], new: Sequence[Work]) -> WorkDifference | None:
@@ -117,26 +233,18 @@ def _find_mix_difference(old: Sequence[Work], new: Sequence[Work]) -> WorkDiffer
     runs = [*old, *new]
     if len({run.batch_size for run in runs}) > 1:  # then the kinds have other names and units
         return None
-    for kind in sorted({kind for run in runs for kind in run.completed}):
-        after, before = ([run.share_of(kind) for run in side] for side in (new, old))
-        is_on_both = all(any(share.part for share in side) for side in (after, before))
-        if shares := _unequal_shares(after, before, _TOLERANCE if is_on_both else 0):
-            return WorkDifference(
-                _describe(shares, f"of the successful operations were {kind}"), "new" if shares[1] else ""
-            )
+    for kind in sorted({kind for run in runs for kind in run.mix}):
+        before, after = (_shares_of_kind(side, kind) for side in (old, new))
+        is_on_both = pooled_ratio(before) and pooled_ratio(after)
+        if before and after and unequal_mix(before, after, _MIX_TOLERANCE if is_on_both else 0):
+            return WorkDifference(_describe_shares(before, after, f"of the operations were {kind}"))
     return None
 
 
-def _describe(shares: tuple[float, float], what: str) -> str:
-    return f"{shares[0]:.1%} against {shares[1]:.1%} {what}"
+def _shares_of_kind(side: Sequence[Work], kind: str) -> list[Ratio]:
+    totals = (max((share.whole for share in run.mix.values()), default=0) for run in side)
+    return [run.mix.get(kind, Ratio(0, total)) for run, total in zip(side, totals, strict=True) if total > 0]
 
 
-def _unequal_shares(first: Sequence[_Share], second: Sequence[_Share], tolerance: float) -> tuple[float, float] | None:
-    """Return the shares of two sides if they differ by more than the tolerance, and by more than chance explains."""
-    a, b = (_Share(sum(each.part for each in side), sum(each.whole for each in side)) for side in (first, second))
-    if min(a.whole, b.whole) <= 0:
-        return None
-    pooled = (a.part + b.part) / (a.whole + b.whole)
-    error = math.sqrt(abs(pooled * (1 - pooled)) * (1 / a.whole + 1 / b.whole))
-    shares = a.part / a.whole, b.part / b.whole
-    return shares if abs(shares[0] - shares[1]) > max(tolerance, _MIN_Z_SCORE * error) else None
+def _describe_shares(before: Sequence[Ratio], after: Sequence[Ratio], what: str) -> str:
+    return f"{pooled_ratio(after):.1%} against {pooled_ratio(before):.1%} {what}"

@@ -62,7 +62,7 @@ def pick_winners(variants: Sequence[SweepVariant]) -> Iterator[WinnerDecision]:
     """Pick the fastest configuration for each workload and data size.
 
     Configurations are ranked by throughput, or by p99 latency if all have the same target rate. Those with a failed run
-    are excluded.
+    are excluded, and so are those in which more operations failed than in another.
     """
     measured = [variant for variant in variants if variant.points and not variant.failures]
     contests = group_by_workload_and_size(measured)
@@ -82,7 +82,33 @@ def pick_winners(variants: Sequence[SweepVariant]) -> Iterator[WinnerDecision]:
         metric = throughput_metric_name(candidates) if ranking_metric(candidates) == THROUGHPUT_METRIC_KEY else "p99"
         # A winner must not contradict the table of servers.
         level = min(level, bonferroni_significance_level(variants, metric))
-        yield _pick_fastest_variant(candidates, workload_settings, metric, level, comparer_of(metric))
+        reasons = _explain_excess_failures(candidates)
+        sound = [each for each in candidates if each.name not in reasons]
+        if len(sound) > 1:
+            decision = _pick_fastest_variant(sound, workload_settings, metric, level, comparer_of(metric))
+        else:
+            decision = _judge_only_sound_variant(sound[0], candidates, workload_settings, metric)
+        left_out = (f"{name} is left out of the ranking: {reason}" for name, reason in reasons.items())
+        yield decision._replace(notes=(*left_out, *decision.notes))
+
+
+def _explain_excess_failures(candidates: Sequence[SweepVariant]) -> dict[str, str]:
+    """Find the variants in which clearly more operations failed than in the one with the fewest failures.
+
+    Return the figures for each, by its name.
+    """
+    soundest = min(candidates, key=_failed_share)
+    reasons = {}
+    for variant in candidates:
+        difference = compare_work(soundest, variant)
+        if difference is not None and difference.at_fault == "new":
+            reasons[variant.name] = difference.reason
+    return reasons
+
+
+def _failed_share(variant: SweepVariant) -> float:
+    operations = sum(get_run_environment(point).operation_count for point in variant.points)
+    return sum(point.errors for point in variant.points) / max(1, operations)
 
 
 def ranking_metric(variants: Sequence[SweepVariant]) -> str:
@@ -103,14 +129,9 @@ def _pick_fastest_variant(
     level: float,
     comparer: VariantComparer,
 ) -> WinnerDecision:
-    def name(variant: SweepVariant) -> str:
-        return variant_name({name: value for name, value in variant.values.items() if name not in workload_settings})
-
-    title = subject = _metric_title(metric)
-    if workload_settings:
-        subject += " for " + variant_name(workload_settings).replace("workload=workload", "workload").replace(
-            "workload=", "workload "
-        )
+    name = partial(_short_name, workload_settings)
+    title = _metric_title(metric)
+    subject = _describe_contest(metric, workload_settings)
     by_rate = metric != "p99"
     bound = "a lower bound" if by_rate else "an upper bound"
     first, *others = sorted(candidates, key=lambda variant: variant.figures[metric].value, reverse=by_rate)
@@ -148,6 +169,33 @@ def _pick_fastest_variant(
     if may_come_from_load(others[0], first, changes[0]):
         lead, notes = f"{lead}*", (SINGLE_LOAD_NOTE, *notes)
     return WinnerDecision(first, f"Best {subject}: {best}", lead, notes)
+
+
+def _judge_only_sound_variant(
+    sound: SweepVariant, candidates: Sequence[SweepVariant], workload_settings: Mapping[str, str], metric: str
+) -> WinnerDecision:
+    """Let a variant win if it is also ahead of those that are left out. A table of servers says "different work"."""
+    name = _short_name(workload_settings, sound)
+    subject = _describe_contest(metric, workload_settings)
+    pick = min if metric == "p99" else max
+    leader = pick(candidates, key=lambda each: each.figures[metric].value)
+    if leader is sound and not pair_with_baseline_server(candidates):
+        return WinnerDecision(sound, f"Best {subject}: {name}", "the only variant that remains")
+    return WinnerDecision(None, f"No best {subject}: only {name} remains")
+
+
+def _short_name(workload_settings: Mapping[str, str], variant: SweepVariant) -> str:
+    return variant_name({name: value for name, value in variant.values.items() if name not in workload_settings})
+
+
+def _describe_contest(metric: str, workload_settings: Mapping[str, str]) -> str:
+    """Name what is ranked, such as ``throughput for workloada``."""
+    if not workload_settings:
+        return _metric_title(metric)
+    workload = (
+        variant_name(workload_settings).replace("workload=workload", "workload").replace("workload=", "workload ")
+    )
+    return f"{_metric_title(metric)} for {workload}"
 
 
 def _metric_title(metric: str) -> str:
