@@ -151,6 +151,10 @@ class LazyGroup(click.Group):
                 ctx.fail(f'unknown flag "{word}"; did you mean "-{word}"?')
         if "--prop" in flags and {"-p", "--prop"} & set(rest) and not ctx.resilient_parsing:
             _reject_space_separated_password(rest)
+        if command and not ctx.resilient_parsing:
+            from ycsbpy.cli.flags.repeated_flags import warn_of_repeated_outputs
+
+            warn_of_repeated_outputs(ctx, command, rest)
         ctx.meta[SHORT_HELP_CONTEXT_KEY] = "-h" in rest
         return name, command, rest
 

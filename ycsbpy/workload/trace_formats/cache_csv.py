@@ -77,7 +77,7 @@ def detect_csv_format(line: str) -> CacheCsvFormat | None:
     for separator in ",;\t|":
         cells = _split_cells(line, separator)
         tokens = [cell.strip().lower() for cell in cells]
-        if {"key", "op", "size"} <= set(_canonical_column_names(cells)):
+        if {"key", "op"} <= set(_canonical_column_names(cells)):
             return CacheCsvFormat("CSV with a header", cells, separator, has_header=True)
         if len(cells) >= len(_TWITTER_COLUMNS) and tokens[-2] in _KIND_BY_COMMAND:
             return CacheCsvFormat("Twitter's CSV", _TWITTER_COLUMNS, separator)
@@ -99,13 +99,14 @@ class CacheCsvFormat(LineFormat):
         indexes = {name: index for index, name in enumerate(_canonical_column_names(columns))}
         self._key, self._op = indexes["key"], indexes["op"]
         self._time = self._column_parser(indexes.get("optime"), self._parse_seconds)
-        self._size = self._column_parser(indexes.get("size"), partial(_parse_int, maximum=MAX_ROW_BYTES))
+        self._size = self._column_parser(indexes.get("size"), self._parse_size)
         self._key_size = self._column_parser(indexes.get("keysize"), partial(_parse_int, maximum=MAX_KEY_BYTES))
         self._ttl = self._column_parser(indexes.get("ttl"), partial(_parse_int, maximum=MAX_TTL))
         self._count = self._column_parser(
             indexes.get("opcount"), partial(_parse_int, maximum=_MAX_REQUESTS_PER_CSV_ROW, default=1)
         )
         self._has_times = "optime" in indexes
+        self._has_sizes = "size" in indexes
         self._first_write_without_size = 0
         """The line of the first write whose size is empty; 0 if there is none."""
 
@@ -139,7 +140,9 @@ class CacheCsvFormat(LineFormat):
         names = zip(self._columns, _canonical_column_names(self._columns), strict=True)
         unknown = [column for column, name in names if name not in _KNOWN_COLUMNS]
         lines = [f"unknown columns are ignored: {format_name_list(unknown)}"] if unknown else []
-        if self._first_write_without_size:
+        if self._first_write_without_size and not self._has_sizes:
+            lines.append('there is no column "size", so each write stores fieldcount fields of fieldlength bytes')
+        elif self._first_write_without_size:
             lines.append(f"writes with an empty size store 0 bytes (from line {self._first_write_without_size})")
         return lines
 
@@ -149,6 +152,9 @@ class CacheCsvFormat(LineFormat):
         if index is None:
             return _MemoizingColumnParser(-1, partial(parse, ""))
         return _MemoizingColumnParser(index, partial(parse, self._columns[index]))
+
+    def _parse_size(self, column: str, cell: str) -> int | None:
+        return _parse_int(column, cell, MAX_ROW_BYTES) if self._has_sizes else None
 
     def _parse_seconds(self, column: str, cell: str) -> float | None:
         if not self._has_times:

@@ -29,7 +29,7 @@ _MAX_LINES_BEFORE_HEADER = 100
 _UNKNOWN_FORMAT_MESSAGE = (
     'not a trace; expected lines like {"kind": "read", "key": "a"}, '
     "Twitter's CSV (time,key,key size,value size,client,operation,TTL), "
-    "CacheLib's CSV with the columns key, op and size, or YCSB's READ TABLE KEY [ … ]"
+    "CSV whose header has the columns key and op, or YCSB's READ TABLE KEY [ … ]"
 )
 
 
