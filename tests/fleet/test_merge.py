@@ -28,6 +28,7 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.server_info import RegionCounts
 from ycsbpy.measure.summary import Accounting, Series, Summary
 from ycsbpy.report.document import Document, from_json, to_json, write_document
+from ycsbpy.report.formatting.details import format_report_footer
 from ycsbpy.runner.run_problems import is_client_bound
 
 VALUES: dict[str, Any] = {
@@ -61,7 +62,8 @@ def test_independent_runs_are_merged_by_the_wall_clock() -> None:
     one, other = documents(2).values()
     early = lasting_four_seconds(one, 0)
     late = lasting_four_seconds(other, 3, problems=(make_problem(ProblemKind.OBJECTIVE_MISSED, "slow", 5),))
-    merged = merge_concurrent_reports({"late": late, "early": early})
+    merged = merge_concurrent_reports({"late": replace(late, seed=11), "early": replace(early, seed=22)})
+    assert dict(format_report_footer(merged))["Seed"].endswith("11 (late), 22 (early)")
     assert [window.glance().count for window in merged.phases[0].windows] == [50, 50, 50, 100, 50, 50, 50]
     assert (merged.phases[0].seconds, merged.exit_code, merged.headlines[0].text) == (7, 5, "late: slow")
     assert merged.phases[0].target == pytest.approx(100_000 * 4 / 7)

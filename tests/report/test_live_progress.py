@@ -45,7 +45,7 @@ def test_the_target_and_missed_objectives_are_shown() -> None:
     assert seen.window is not None
     figures = TimeSpanMetrics(seen.window.series, 400.0, 500.0)
     seen = replace(seen, target=500.0, objectives=tuple(objective.judge(figures) for objective in objectives))
-    assert "4,000 of 500 ops/s" in format_progress(replace(seen, batch=10))
+    assert "4,000 of 500 records/s" in format_progress(replace(seen, batch=10))
     assert " 400 of 500 ops/s   p99 1.2 ms   1 error   ✗ READ.p99 < 1ms   0:06 left" in format_progress(seen)
 
 

@@ -312,9 +312,22 @@ def test_servers_that_are_alike_are_not_named() -> None:
     setups = (
         DatabaseSetup(True, 1, 1, {"fsync": "on"}),
         DatabaseSetup(True, 1, 0, {"appendfsync": "always"}),
-        DatabaseSetup(None, 1),
     )
     assert not swept(*(on_server(1, f"db{at}", "any", setup) for at, setup in enumerate(setups))).problems
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "server", "warns"),
+    [
+        (DatabaseSetup(True, 1), None, "any", True),
+        (DatabaseSetup(True, 1), DatabaseSetup(None, 1), "any", True),
+        (None, None, "another", True),
+        (None, None, "any", False),
+    ],
+)
+def test_unknown_durability_is_named(first, second, server, warns) -> None:
+    found = swept(on_server(1, "a", "any", first), on_server(1, "b", server, second))
+    assert [problem.kind for problem in found.problems] == ["unequal_writes"] * warns
 
 
 def test_a_busy_machine_is_named_before_the_figures() -> None:

@@ -174,6 +174,7 @@ class CombinedProgress:
             total_inner=added((last.total_inner, read_modify_write_series)),
             window_inner=added((last.window_inner, read_modify_write_series)),
             target=mean_target_rate(plan.target_rate_curve, last.start_ns, end_ns),
+            batch=plan.batch_size,
         )
         if interval.seconds >= plan.report_interval_s * 0.95:
             sizes = mean_batch_sizes(

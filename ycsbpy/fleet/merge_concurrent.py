@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import align_time_series, with_load_generator_info
+from ycsbpy.measure.overview import in_records
 from ycsbpy.measure.summary import summary_from_counts, to_raw_phase_counts
 from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 
@@ -55,7 +56,16 @@ def merge_concurrent_reports(documents: Mapping[str, Document]) -> Document:
         problems += [replace(one, text=f"{name}: {one.text}") for one in document.headlines]
     clients = {"threadcount": str(merged.clients)}
     first = replace(first, config={**first.config, **clients}, everything={**first.everything, **clients})
+    first = replace(first, environment={**first.environment, "merged_seeds": _list_seeds(documents)})
     return replace_document_fields(first, phases=(merged,), warnings=tuple(notes), problems=tuple(problems), proofs=())
+
+
+def _list_seeds(documents: Mapping[str, Document]) -> list[str]:
+    """Return each run's seed and the name of its report. A report may itself be merged from several."""
+    seeds = []
+    for name, document in documents.items():
+        seeds += document.environment.get("merged_seeds", [f"{document.seed} ({name})"])
+    return seeds
 
 
 def _measured_phases(documents: Mapping[str, Document]) -> dict[str, Summary]:
@@ -85,14 +95,18 @@ def _describe_overlap(parts: Collection[Summary]) -> str:
     if seconds <= 0:
         raise UsageError(f"these reports are not shards, and one ended {-seconds:,.1f} s before another began")
     operations = 0.0
+    unit = "ops"
     for part in parts:
+        unit = part.glance().unit
         for window in part.windows:
             inside_ns = min(window.end_ns, end_ns - part.started_wall_ns)
             inside_ns -= max(window.start_ns, begin_ns - part.started_wall_ns)
-            if inside_ns > 0 and (series := window.get()) is not None:
-                operations += series.count * inside_ns / (window.end_ns - window.start_ns)
+            if inside_ns > 0 and window.get() is not None:
+                count = in_records(window.glance(block_sizes=part.block_sizes), part.batch).count
+                operations += count * inside_ns / (window.end_ns - window.start_ns)
     begin = datetime.fromtimestamp(begin_ns / NS_PER_SECOND, UTC)
     return (
-        f"the reports overlap for {seconds:,.1f} s from {begin:%H:%M:%S} UTC, at {operations / seconds:,.0f} ops/s; "
+        f"the reports overlap for {seconds:,.1f} s from {begin:%H:%M:%S} UTC, "
+        f"at {operations / seconds:,.0f} {unit}/s; "
         "the other metrics cover the time from the first start to the last end"
     )

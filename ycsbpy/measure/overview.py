@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.series_names import operation_name_of
@@ -12,7 +12,15 @@ from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Glance", "HeadlineMetric", "ResultColumn", "downsample_max", "format_headline_metrics", "result_columns"]
+__all__ = [
+    "Glance",
+    "HeadlineMetric",
+    "ResultColumn",
+    "downsample_max",
+    "format_headline_metrics",
+    "in_records",
+    "result_columns",
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,9 +45,9 @@ class Glance:
     not_found: int
     p99_over_time_ns: tuple[int | None, ...] = ()
     unit: str = "ops"
-    """The unit of ``count`` and ``rate``: ``ops``, or ``records`` for a load that writes in batches.
+    """The unit of ``count`` and ``rate``: ``ops``, or ``records`` if the operations are batches.
 
-    Latencies and error counts of such a load still refer to whole batches.
+    Latencies and error counts then still refer to whole batches.
     """
     mean_ns: int = 0
     p95_ns: int = 0
@@ -66,7 +74,7 @@ class Glance:
         kinds = {key: operation_name_of(key) for key in ended if key != TOTAL}
         ended = {key: ended[key] for key, kind in kinds.items() if name in (TOTAL, kind)}
         sizes = block_sizes or {}
-        count = round(sum(number * sizes.get(key, 1) for key, number in ended.items() if "-" not in key))
+        count = round(sum(number * sizes.get(key, 1) for key, number in ended.items() if key == kinds[key]))
         failed = sum(number for key, number in ended.items() if key.endswith(("-FAILED", "-UNKNOWN")))
         missing = sum(number for key, number in ended.items() if key.endswith("-NOT_FOUND"))
         p50, p95, p99, p999 = (percentiles_ns.get(rank, 0) for rank in (50.0, 95.0, 99.0, 99.9))
@@ -88,6 +96,13 @@ class Glance:
     def line(self, at_s: float) -> str:
         """Format the metrics as a log line that begins with the elapsed time."""
         return f"{format_elapsed_hms(at_s):>7}  {self.text('   ', aligned=True)}"
+
+
+def in_records(glance: Glance, batch_size: float) -> Glance:
+    """Convert the count and rate of batches to records. Nothing changes without batches, or if they are in records."""
+    if batch_size <= 1 or glance.unit == "records":
+        return glance
+    return replace(glance, count=round(glance.count * batch_size), rate=glance.rate * batch_size, unit="records")
 
 
 class HeadlineMetric(NamedTuple):

@@ -25,7 +25,7 @@ from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports 
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.impacts import Impact, period_rows
 from ycsbpy.measure.load_steps import mean_batch_sizes
-from ycsbpy.measure.overview import Glance, downsample_max
+from ycsbpy.measure.overview import Glance, downsample_max, in_records
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.series_names import denotes_successful_operations
@@ -186,6 +186,8 @@ class Interval:
     """For each step of a data load, the mean number of records per batch in this interval."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
     """The number of records that each data-loading function has written since the phase began."""
+    batch: int = 1
+    """The number of records per operation."""
 
     @property
     def seconds(self) -> float:
@@ -198,7 +200,8 @@ class Interval:
         """
         series = self.window.get(TOTAL)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
-        return _compute_overview_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
+        glance = _compute_overview_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
+        return in_records(glance, self.batch)
 
 
 class _WithReport:
@@ -468,7 +471,12 @@ class Summary(_WithReport):
         name = self._match_case(name)
         series = self.series.get(name)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
-        return _compute_overview_metrics(name, self.seconds, stats, self.series, self.block_sizes)
+        glance = _compute_overview_metrics(name, self.seconds, stats, self.series, self.block_sizes)
+        return in_records(glance, self._mean_batch_size)
+
+    @property
+    def _mean_batch_size(self) -> float:
+        return self.records / self.accounting.ok if self.accounting.ok else self.batch
 
     def glances(self, *, service: bool = False, over_time: bool = False) -> list[Glance]:
         """Return the throughput, latencies and error counts of each operation type, sorted by name.
@@ -488,7 +496,7 @@ class Summary(_WithReport):
         """Return the metrics as a ``pandas.DataFrame``, with a row per operation type and outcome.
 
         With ``over_time``, these rows are given for each second of the run. With ``periods``, there is instead a row
-        for each period of each of the ``impacts``.
+        for each period of each of the ``impacts``. ``count`` and ``rate`` count a batch as one operation.
         """
         if periods:
             return notebook.to_data_frame(period_rows(self.impacts), None)
@@ -499,7 +507,10 @@ class Summary(_WithReport):
 
     def plot(self) -> Any:
         """Return a ``matplotlib`` figure of throughput and latency over time."""
-        return notebook.plot([point for point in self._time_series_rows() if point["operation"] == TOTAL])
+        points = [point for point in self._time_series_rows() if point["operation"] == TOTAL]
+        for point, window in zip(points, without_short_end(self.windows), strict=True):
+            point["rate"] = in_records(window.glance(block_sizes=self.block_sizes), self.batch).rate
+        return notebook.plot(points, "records" if self.glance().unit == "records" else "operations")
 
     def save(self, path: str | Path) -> None:
         """Save the complete result of ``load`` or ``run``: as HTML if the name ends with ``.html``, otherwise as JSON.

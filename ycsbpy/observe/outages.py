@@ -114,7 +114,7 @@ def _with_finding(summary: Summary) -> Summary:
         return summary
     costs_ns, outer = list[float](), 0
     for number, (_, before, during) in enumerate(causes):
-        costs_ns.append((during.mean_ns - before.mean_ns) * during.rate / summary.batch * during.seconds / whole.count)
+        costs_ns.append((during.mean_ns - before.mean_ns) * during.rate * during.seconds / whole.count)
         if during.start_s >= until_s:
             outer, until_s = number, during.end_s
         else:  # an operation is not blamed for an outage within it

@@ -27,6 +27,7 @@ from ycsbpy.report.comparison.work import Work, WorkDifference, find_work_differ
 from ycsbpy.report.formatting.caveats import (
     ClientImplementation,
     ClientSize,
+    describe_batches,
     describe_min_detectable_regression,
     format_truncated_list,
     is_limited_by_client,
@@ -37,7 +38,7 @@ from ycsbpy.report.formatting.caveats import (
 from ycsbpy.report.formatting.durability import (
     differing_server_settings,
     durability_mismatch_warning,
-    get_server_settings,
+    find_database_setup,
     has_writes,
 )
 from ycsbpy.report.legacy import warn_about_legacy_redis_writes
@@ -91,7 +92,7 @@ class Comparison:
 
     - ``failed``: the worst problem of each new run that failed.
     - ``behind``: a problem for each new run that missed its target rate, although the old runs reached it, and one
-      if the new runs did not do their work, for example because more of their operations failed.
+      if more of their operations failed.
     """
 
     old: tuple[str, ...]
@@ -171,6 +172,7 @@ def compare_run_reports(
             describe_min_detectable_regression([row.change for row in overall if row.name == "p95"], repetitions, "p95")
         )
     notes += [*_advice_for_inconclusive(old, new, rows, conditions), too_few_runs_warning(repetitions)]
+    notes.append(describe_batches(each.measured_phase.batch for each in runs))
     comparison = Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),
@@ -431,9 +433,9 @@ def _setting_differences(runs: Sequence[NamedReport]) -> Iterator[str]:
 
 
 def _server_differences(runs: Sequence[NamedReport]) -> Iterator[str]:
-    if unequal := durability_mismatch_warning(
-        (each.name, get_server_settings(each.measured_phase)) for each in runs if has_writes(each.measured_phase)
-    ):
+    writing = [each for each in runs if has_writes(each.measured_phase)]
+    setups = [(each.name, find_database_setup(each.document)) for each in writing]
+    if unequal := durability_mismatch_warning(setups, databases=len({each.document.database for each in writing})):
         yield unequal
     diagnoses = [each.measured_phase.diagnosis for each in runs]  # TiKV's settings are compared separately
     for name, values in differing_server_settings(

@@ -26,6 +26,7 @@ from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, descr
 from ycsbpy.report.document import read_document
 from ycsbpy.report.formatting.call_counts import compute_hit_ratio_and_data_rates, format_hit_ratio_and_data_rates
 from ycsbpy.report.formatting.caveats import (
+    describe_batches,
     describe_min_detectable_regression,
     format_truncated_list,
     native_vs_python_client_warning,
@@ -36,6 +37,7 @@ from ycsbpy.report.formatting.durability import (
     differing_server_settings,
     durability_mismatch_warning,
 )
+from ycsbpy.report.formatting.spreadsheet import escape_spreadsheet_text
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.report.named_document import NamedReport, differing_settings
 from ycsbpy.report.sweep.comparability import (
@@ -59,6 +61,7 @@ from ycsbpy.report.sweep.variants import (
     SweepVariant,
     format_metric,
     get_run_environment,
+    rate_unit,
 )
 from ycsbpy.report.sweep.winner import (
     SINGLE_LOAD_NOTE,
@@ -83,8 +86,6 @@ __all__ = [
 ]
 
 _NUMBER_PATTERN = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
-_SPREADSHEET_UNSAFE_PATTERN = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
-"""Matches text that a spreadsheet would misread as a formula, a date or a different number."""
 _URL_PATTERN = re.compile(r".*?://(.*@)?(?P<place>(?P<address>(?P<host>\[.*?\]|[^:/?]*)[^/?]*)/?(?P<path>.*))")
 _TREND_BASELINE_RUNS = 10
 """When reports track one configuration over time, the latest run is compared with up to this many earlier runs."""
@@ -167,6 +168,8 @@ class SweepResult:
             notes.append(detectable)
         if runs and (assumed := too_few_runs_warning(min(runs))):
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
+        if batches := describe_batches(get_run_environment(point).work.batch_size for point in self.points):
+            notes.append(batches)
         return notes
 
     @cached_property
@@ -195,7 +198,7 @@ class SweepResult:
     def table(self) -> list[list[str]]:
         """Return the result table as rows of text, starting with the header."""
         measured = [point for point in self.points if point.figures]
-        rate = "capacity" if measured and all(point.capacity for point in measured) else "ops/s"
+        rate = "capacity" if measured and all(point.capacity for point in measured) else f"{rate_unit(self.rows)}/s"
         names = "run (UTC)" if self.is_trend else ", ".join(self.variants[0].values)
         return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_variant_table_row, self.rows)]
 
@@ -297,9 +300,9 @@ class SweepResult:
             text = "the server ran on the client's machine, which had no core left, so it can do better"
             yield make_problem(ProblemKind.BUSY_MACHINE, f"{names}: {text}")
         infos = [(row.name, get_run_environment(point)) for row in self.rows for point in row.points]
-        if unequal := durability_mismatch_warning(
-            (name, each.server_settings) for name, each in infos if each.has_writes
-        ):
+        setups = [(name, each.server_settings) for name, each in infos if each.has_writes]
+        databases = {point.subject.database for point in self.points if point.subject and point.figures}
+        if unequal := durability_mismatch_warning(setups, databases=len(databases)):
             yield make_problem(ProblemKind.UNEQUAL_WRITES, unequal)
         if settings := differing_server_settings([each.server_settings for _, each in infos]):
             listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
@@ -550,7 +553,4 @@ def _server_comparison_columns(changes: Sequence[ServerComparison]) -> dict[str,
 
 
 def _escape_spreadsheet_cell(cell: object) -> object:
-    if not isinstance(cell, str):
-        return cell
-    text = re.sub(r";(?=\s*[=+\-@])", ",", printable(cell, 1000))  # some spreadsheets divide rows at semicolons
-    return f"'{text}" if _SPREADSHEET_UNSAFE_PATTERN.fullmatch(text) else text
+    return escape_spreadsheet_text(cell) if isinstance(cell, str) else cell

@@ -295,7 +295,7 @@ class _BenchmarkPhaseExecutor:
         interval, records = self._collector.close_interval(), self._record_counts_by_load_function()
         sizes = mean_batch_sizes(self._interval_records.count_newly_loaded_records(records), interval.window)
         target = mean_target_rate(self._plan.target_rate_curve, interval.start_ns, interval.end_ns)
-        return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
+        return replace(interval, target=target, block_sizes=sizes, records_by_kind=records, batch=self._plan.batch_size)
 
     def _finish_measurement_window(self, now: int) -> None:
         """Close the current measurement window and report progress. Warns about stalls, errors, or too few clients to

@@ -158,8 +158,7 @@ class ResultPrinter(ABC):
 
     def _format_interval(self, interval: Interval) -> str:
         glance = interval.glance(service=self._job.settings.shown_latency is Latency.OP)
-        batch = self._job.settings.batch  # the lines count calls
-        target = "" if interval.target is None else f"   target {format_rate(interval.target / batch)}"
+        target = "" if interval.target is None else f"   target {format_rate(interval.target)}"
         qps = ""
         if self._queries is not None and interval.seconds:
             qps = f"   {(self._queries - self._queries_before_interval) / interval.seconds:,.0f} QPS"

@@ -12,8 +12,9 @@ from queue import SimpleQueue
 from ycsbpy.config import Config, Kind, Property, Tool
 from ycsbpy.errors import ClusterError
 
-__all__ = ["PROPERTIES", "ConnectionPool"]
+__all__ = ["PROPERTIES", "SYNCHRONOUS", "ConnectionPool"]
 
+SYNCHRONOUS = "normal"  # as in go-ycsb
 _BUSY_TIMEOUT_S = 5  # as in go-ycsb
 _NO_RETRIES = f"SQLite itself waits up to {_BUSY_TIMEOUT_S} s for a lock"
 _property = partial(Property, tools=(Tool.GO,))
@@ -78,7 +79,7 @@ class ConnectionPool:
             raise ClusterError(f"sqlite.db: cannot open {self.file}: {error}") from error
 
     def _configure(self, connection: sqlite3.Connection) -> None:
-        connection.execute("PRAGMA synchronous = NORMAL")  # as in go-ycsb
+        connection.execute(f"PRAGMA synchronous = {SYNCHRONOUS}")
         [(pages,)] = connection.execute("PRAGMA page_count")
         assignment = f" = {self.journal_mode or 'wal'}" if self.journal_mode or not pages else ""
         [(self.journal_mode,)] = connection.execute("PRAGMA journal_mode" + assignment)

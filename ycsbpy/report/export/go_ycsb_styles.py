@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import Latency
+from ycsbpy.measure.series_names import split_series_name
 from ycsbpy.measure.summary import INTENDED, LatencyStats
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL, OpKind, Outcome
@@ -99,7 +100,7 @@ def go_ycsb_name(name: str) -> str:
 
     ``READ_ABSENT``, a deliberate read of a key that does not exist, becomes ``READ``.
     """
-    kind, _, outcome = name.partition("-")
+    kind, outcome = split_series_name(name)
     kind = OpKind.READ.name if kind == "READ_ABSENT" else kind
     return kind + _GO_YCSB_OUTCOME_SUFFIXES[Outcome[outcome]] if outcome else kind
 

@@ -14,6 +14,7 @@ Compressing a histogram takes about a millisecond, so a separate thread does thi
 
 from __future__ import annotations
 
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
@@ -101,7 +102,8 @@ class CombinedHdrLog(_HdrLogWriter):
         self._file.write(_format_header("all operations, by tag", started_wall_ns, self._unit))
 
     def _write_line(self, name: str, line: str) -> None:
-        self._file.write(f"Tag={name},{line}\n")
+        tag = re.sub(r'[\s,;"]', "_", name)  # the format has no quotes
+        self._file.write(f"Tag={tag},{line}\n")
         self._file.flush()
 
     def close(self) -> None:

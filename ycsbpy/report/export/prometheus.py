@@ -14,7 +14,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.measure.load_steps import mean_planned_batch_size
 from ycsbpy.measure.objectives import TimeSpanMetrics, count_responses
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.series_names import denotes_successful_operations
+from ycsbpy.measure.series_names import denotes_successful_operations, split_series_name
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
 from ycsbpy.version import __version__
@@ -121,7 +121,7 @@ class PrometheusMetrics(NullObserver):
             "ycsbpy_operations", "Operations that have ended.", labels=["phase", "operation", "outcome"]
         )
         for name, series in self._series.items():
-            operation, _, outcome = name.partition("-")
+            operation, outcome = split_series_name(name)
             family.add_metric([phase, operation, outcome.lower() or "ok"], series.count)
         return family
 

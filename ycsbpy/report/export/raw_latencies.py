@@ -19,6 +19,7 @@ from ycsbpy.measure.summary import series_name
 from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
 from ycsbpy.report.export.go_ycsb_styles import go_ycsb_name
 from ycsbpy.report.files import open_for_writing
+from ycsbpy.report.formatting.spreadsheet import format_csv_text
 from ycsbpy.report.storage.writing_thread import WritingThread
 
 if TYPE_CHECKING:
@@ -81,7 +82,8 @@ def _operation_labels(kinds: Sequence[str], *, as_go_ycsb: bool) -> list[list[tu
     Each entry has the operation's label, the outcome's label, and whether the operation counts towards ``TOTAL``.
     """
     name = _go_ycsb_csv_row_labels if as_go_ycsb else _default_csv_row_labels
-    return [[name(kind, outcome) for outcome in Outcome] for kind in kinds]
+    labels = ([name(kind, outcome) for outcome in Outcome] for kind in kinds)
+    return [[(format_csv_text(title), ended, in_total) for title, ended, in_total in row] for row in labels]
 
 
 def _default_csv_row_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:

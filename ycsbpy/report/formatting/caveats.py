@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 __all__ = [
     "ClientImplementation",
     "ClientSize",
+    "describe_batches",
     "describe_min_detectable_regression",
     "format_truncated_list",
     "is_limited_by_client",
@@ -105,6 +106,13 @@ def is_limited_by_client(named: NamedReport) -> bool:
         return True
     loads = [run.client_load, *(generator.load for generator in run.load_generators)]
     return not is_too_short_to_diagnose(run) and any(load is not None and load.is_limit for load in loads)
+
+
+def describe_batches(batch_sizes: Iterable[int]) -> str:
+    """Return a note on the units of compared runs, if the operations of any of them are batches."""
+    if max(batch_sizes, default=1) == 1:
+        return ""
+    return "rates count records, but each latency is that of a whole batch"
 
 
 def too_few_runs_warning(runs: int) -> str:

@@ -18,6 +18,7 @@ from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.durability import (
     describe_durability,
     describe_table_layout,
+    find_database_setup,
     get_server_settings,
     has_writes,
 )
@@ -47,8 +48,8 @@ def phase_details(
 ) -> list[tuple[str, str]]:
     """Return the (title, sentence) pairs shown below a result table, such as operation counts, errors and CPU usage."""
     lines = [("Operations", _format_operation_counts(summary))]
-    if summary.records_by_kind:
-        lines.insert(0, ("Records", _format_loaded_records(summary)))
+    if summary.records_by_kind or summary.batch > 1:
+        lines.insert(0, ("Records", _format_records(summary)))
     repeats_table = below_table and len(summary.by_kind) == 1 and not compute_tps_qps_tpmc(summary)
     if not repeats_table and (overall := format_overall_metrics(summary, show)):
         lines.insert(0, ("Overall", overall))
@@ -92,7 +93,7 @@ def _describe_load_generators(summary: Summary) -> list[tuple[str, str]]:
         return [("Shard", one.text) for one in generators]
     hosts, rates = {one.host for one in generators}, [one.throughput for one in generators]
     text = f"{len(generators)} on {generators[0].host if len(hosts) == 1 else format_count(len(hosts), 'host')}"
-    text += f": {min(rates):,.0f} to {max(rates):,.0f} ops/s each"
+    text += f": {min(rates):,.0f} to {max(rates):,.0f} {summary.glance().unit}/s each"
     text += f", {sum(one.cpu for one in generators):.2f} CPUs in all"
     if limited := [one for one in generators if one.load is not None and one.load.is_limit]:
         text += f"; the CPU limited {len(limited)} of them"
@@ -124,9 +125,22 @@ def describe_benchmark_setup(document: Document) -> list[tuple[str, str]]:
         *describe_measured_server(document),
         ("Session", document.driver.get("session", "")),
         ("Calls", document.driver.get("remark", "")),
-        ("Seed", f"--seed {document.seed} repeats these operations"),
+        ("Writes", _describe_durability_of_driver(document)),
+        ("Seed", _describe_seeds(document)),
     ]
     return [(title, text) for title, text in pairs if text]
+
+
+def _describe_durability_of_driver(document: Document) -> str:
+    if not any(has_writes(phase) and get_server_settings(phase) is None for phase in document.phases):
+        return ""
+    return describe_durability(find_database_setup(document))
+
+
+def _describe_seeds(document: Document) -> str:
+    if seeds := document.environment.get("merged_seeds"):
+        return f"each run had its own: {', '.join(map(str, seeds))}"
+    return f"--seed {document.seed} repeats these operations"
 
 
 def describe_measured_server(document: Document) -> list[tuple[str, str]]:
@@ -162,10 +176,12 @@ def stop_reason(summary: Summary) -> str:
     return reworded.get(summary.stopped_by, summary.stopped_by)
 
 
-def _format_loaded_records(summary: Summary) -> str:
-    """Format the number of records loaded, as in ``300 loaded: 100 by load_users, 200 by load_orders``."""
+def _format_records(summary: Summary) -> str:
+    """Format the number of records in batches, as in ``300 loaded: 100 by load_users, 200 by load_orders``."""
+    if summary.phase != "load":
+        return f"{summary.records:,} in successful batches"
     text = f"{summary.records:,} loaded"
-    if len(summary.records_by_kind) == 1:
+    if len(summary.records_by_kind) <= 1:
         return text
     return f"{text}: " + ", ".join(f"{records:,} by {name}" for name, records in summary.records_by_kind.items())
 

@@ -5,14 +5,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.report.formatting.caveats import format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ycsbpy.measure.server_info import DatabaseSetup
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.document import Document
 
 __all__ = [
     "describe_durability",
@@ -20,6 +21,7 @@ __all__ = [
     "describe_write_acknowledgement",
     "differing_server_settings",
     "durability_mismatch_warning",
+    "find_database_setup",
     "format_settings",
     "get_server_settings",
     "has_writes",
@@ -31,6 +33,15 @@ _DISK_SYNC_DESCRIPTIONS = {True: "after a sync", False: "before a sync"}
 def get_server_settings(summary: Summary) -> DatabaseSetup | None:
     """Return the server's durability and performance settings during a phase, if they were recorded."""
     return summary.diagnosis.setup if summary.diagnosis else None
+
+
+def find_database_setup(document: Document) -> DatabaseSetup | None:
+    """Return the settings during a report's last phase. SQLite has no server to ask, so its driver describes them."""
+    driver = document.driver
+    if "commit_syncs" in driver:
+        settings = {name: driver[name] for name in ("journal_mode", "synchronous") if name in driver}
+        return DatabaseSetup(syncs=driver["commit_syncs"] == "true", copies=1, write_settings=settings)
+    return get_server_settings(document.phases[-1]) if document.phases else None
 
 
 def has_writes(summary: Summary) -> bool:
@@ -76,8 +87,11 @@ def format_settings(settings: Mapping[str, str]) -> str:
     return sanitize_for_output(", ".join(f"{name}={value}" for name, value in settings.items()))
 
 
-def durability_mismatch_warning(runs: Iterable[tuple[str, DatabaseSetup | None]]) -> str:
-    """Return a warning if the named runs are known to differ in write durability; otherwise empty."""
+def durability_mismatch_warning(runs: Iterable[tuple[str, DatabaseSetup | None]], *, databases: int = 1) -> str:
+    """Return a warning if the named runs differ in write durability, or may differ; otherwise empty.
+
+    They may differ if it is known for only some runs, or for none although they used several ``databases``.
+    """
     names: dict[str, list[str]] = {}
     known, unknown = [], []
     for name, setup in runs:
@@ -86,10 +100,13 @@ def durability_mismatch_warning(runs: Iterable[tuple[str, DatabaseSetup | None]]
             known.append(setup)
         else:
             unknown.append(name)
-    syncs, copies = {each.syncs for each in known} - {None}, {each.copies for each in known} - {0}
+    syncs, copies = {each.syncs for each in known}, {each.copies for each in known}
     leaders = {_only_leader_syncs_to_disk(each) for each in known if each.syncs and each.copies > 1}
-    if len(syncs) < 2 and len(copies) < 2 and len(leaders) < 2:
+    may_differ = unknown and (known or databases > 1)
+    if len(syncs) < 2 and len(copies) < 2 and len(leaders) < 2 and not may_differ:
         return ""
+    if not known:
+        return f"it is not known when a write is acknowledged ({format_truncated_list(unknown)})"
     parts = [f"{text} ({format_truncated_list(names[text])})" for text in sorted(names)]
     if unknown:
         parts.append(f"it is not known when ({format_truncated_list(unknown)})")

@@ -35,7 +35,7 @@ def format_impacts(summary: Summary) -> list[str]:
     hidden, lines = outages[_MAX_OUTAGES_SHOWN:], []
     for impact in summary.impacts:
         if impact not in hidden:
-            rows = build_period_table(impact)
+            rows = build_period_table(impact, summary.glance().unit)
             details = describe_impact(impact, has_fixed_rate=summary.target is not None)
             lines += wrap_text(f"  {format_impact_title(impact, summary.started_wall_ns)}")
             lines += format_text_table(rows, numeric_columns=range(1, len(rows[0])))
@@ -51,9 +51,9 @@ def format_impact_title(impact: Impact, origin_wall_ns: int) -> str:
     return f"{_HEADINGS.get(impact.kind, impact.kind)} at {format_elapsed_hms(at_s)}: {impact.title}"
 
 
-def build_period_table(impact: Impact) -> list[list[str]]:
+def build_period_table(impact: Impact, unit: str = "ops") -> list[list[str]]:
     """Return a header and a row for each metric. Each period has a column, and one for its change from before."""
-    columns = [["", "length", *_ROWS.values(), "errors"]]
+    columns = [["", "length", *(title.replace("ops", unit) for title in _ROWS.values()), "errors"]]
     for name, period in impact.periods.items():
         values = (_format_metric(period, metric) for metric in _ROWS)
         columns.append([name, format_elapsed_hms(round(period.seconds)), *values, f"{period.errors:,}"])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.measure.overview import in_records
 from ycsbpy.measure.stage_metrics import compute_metrics_per_rate_stage
 from ycsbpy.report.formatting.text_table import format_text_table
 from ycsbpy.wording import format_elapsed_hms, format_rate
@@ -19,10 +20,10 @@ def build_rate_stage_table(summary: Summary, *, service: bool = False) -> list[l
     stages = compute_metrics_per_rate_stage(summary.targets, summary.windows, summary.batch, service=service)
     if not stages:
         return []
-    rows = [["Stage", "until", "mean target", "ops/s", "p50", "p99", "errors", "not found"]]
+    rows = [["Stage", "until", "mean target", f"{summary.glance().unit}/s", "p50", "p99", "errors", "not found"]]
     for stage in stages:
-        total = stage.total
-        rates = format_rate(stage.target), format_rate(total.rate)
+        total = in_records(stage.total, summary.batch)
+        rates = format_rate(stage.target * summary.batch), format_rate(total.rate)
         metrics = total.time(total.p50_ns), total.time(total.p99_ns), f"{total.failed:,}", f"{total.not_found:,}"
         rows.append([str(stage.number), format_elapsed_hms(round(stage.end_s)), *rates, *metrics])
     if any(stage.total.not_found for stage in stages):

@@ -19,14 +19,14 @@ def render_impacts(summary: Summary) -> str:
     """Render a section for each operation and outage of a phase."""
     return "\n".join(
         f"<h2>{escape(format_impact_title(impact, summary.started_wall_ns))}</h2>\n"
-        + render_impact(impact, has_fixed_rate=summary.target is not None)
+        + render_impact(impact, has_fixed_rate=summary.target is not None, unit=summary.glance().unit)
         for impact in summary.impacts
     )
 
 
-def render_impact(impact: Impact, *, has_fixed_rate: bool = False) -> str:
+def render_impact(impact: Impact, *, has_fixed_rate: bool = False, unit: str = "ops") -> str:
     """Render the table of periods, and the details below it."""
-    head, *rows = build_period_table(impact)
+    head, *rows = build_period_table(impact, unit)
     pairs = describe_impact(impact, has_fixed_rate=has_fixed_rate)
     details = "".join(f"<dt>{title}</dt><dd>{escape(text)}</dd>" for title, text in pairs)
     return f"{render_table(head, rows, css_class='periods')}\n<dl>{details}</dl>"

@@ -111,7 +111,7 @@ const AXES = {
     position: (rate) => rate,
     ticks: (from, to, about) => roundSteps(from, to, about).filter((tick) => tick >= from && tick <= to),
     tick: short,
-    text: (rate) => `${grouped(rate)} ops/s`,
+    text: (rate) => `${grouped(rate)} per second`,
   },
   date: {
     position: (seconds) => seconds,

@@ -28,6 +28,7 @@ from ycsbpy.report.sweep.variants import (
     WORKLOAD_SETTING_NAME,
     SweepVariant,
     get_run_environment,
+    rate_unit,
     variant_name,
 )
 from ycsbpy.report.sweep.winner import ranking_metric
@@ -172,7 +173,8 @@ def _render_metric_vs_setting_charts(variants: Sequence[SweepVariant]) -> list[s
     }
     charts: list[str] = []
     for name in dict.fromkeys([ranking_metric(variants), *_METRIC_TITLES]):
-        panel, title = _build_metric_panel(series, name, bars=has_bars), f"{_METRIC_TITLES[name]} against {axis}"
+        panel = _build_metric_panel(series, name, bars=has_bars)
+        title = f"{panel.title} against {axis}"
         notes = [] if charts else [_CONFIDENCE_INTERVALS_CAPTION]
         if not charts and any(variant.failures and variant.figures for variant in variants):
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
@@ -243,7 +245,9 @@ def _build_metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = F
         return ChartPanel(name, lines, unit="us", log_scale=not bars, show_point_markers=True, bars=bars)
     rates = [rate for line in lines for _, rate in line.points if rate]
     is_wide = not bars and len(lines) > 1 and bool(rates) and max(rates) > _MAX_TO_MIN_RATIO_FOR_LOG_AXIS * min(rates)
-    return ChartPanel(_METRIC_TITLES[name], lines, log_scale=is_wide, show_point_markers=True, bars=bars)
+    unit = rate_unit([variant for dots in series.values() for _, variant in dots])
+    title = "Records per second" if unit == "records" else _METRIC_TITLES[name]
+    return ChartPanel(title, lines, log_scale=is_wide, show_point_markers=True, bars=bars)
 
 
 def _build_chart_lines(series: _ChartPointsByLine, name: str) -> list[ChartLine]:

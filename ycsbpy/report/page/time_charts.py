@@ -6,6 +6,7 @@ from functools import reduce
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.overview import in_records
 from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.windows import Window, without_short_end
 from ycsbpy.report.chart import ChartLine, ChartPanel, EventMarker, HighlightedXRange, ReferenceLine, render_chart
@@ -83,8 +84,7 @@ def _midpoint_s(window: Window) -> float:
 
 def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> ChartPanel:
     sizes = summary.block_sizes
-    batch = 1 if sizes else summary.batch
-    points = [(_midpoint_s(window), batch * window.glance(block_sizes=sizes).rate) for window in windows]
+    points = [(_midpoint_s(one), in_records(one.glance(block_sizes=sizes), summary.batch).rate) for one in windows]
     lines = [ChartLine("successful", points, "rate", legend_value=summary.throughput)]
     levels = []
     if summary.targets:
@@ -92,15 +92,14 @@ def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> ChartPanel
         lines.append(ChartLine("target", targets, "target dashed", legend_value=summary.target))
     elif summary.target is not None:
         levels.append(ReferenceLine(summary.target, "target"))
-    return ChartPanel(
-        "Records per second" if sizes else "Operations per second", lines, fill_below_line=True, reference_lines=levels
-    )
+    title = "Records per second" if summary.glance().unit == "records" else "Operations per second"
+    return ChartPanel(title, lines, fill_below_line=True, reference_lines=levels)
 
 
 def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> ChartPanel:
     glance = summary.glance(kind)
     totals = {"p50": glance.p50_ns, "p99": glance.p99_ns}
-    if glance.count >= _MIN_OPERATIONS_FOR_P999 * len(windows):
+    if kind in summary.series and summary.series[kind].count >= _MIN_OPERATIONS_FOR_P999 * len(windows):
         totals["p99.9"] = glance.p999_ns
     counts = [(_midpoint_s(window), series.latencies() if (series := window.get(kind)) else None) for window in windows]
     lines = [

@@ -14,7 +14,7 @@ from ycsbpy.report.formatting.caveats import ClientImplementation, ClientSize, i
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_measured_server
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
-from ycsbpy.report.formatting.durability import get_server_settings, has_writes
+from ycsbpy.report.formatting.durability import find_database_setup, has_writes
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ class RunEnvironment:
             operation_count=run.accounting.done,
             client_size=ClientSize.from_summary(run),
             bottleneck_command=find_bottleneck_command(run),
-            server_settings=get_server_settings(run),
+            server_settings=find_database_setup(document),
             has_writes=has_writes(run),
             incomplete_diagnosis_reason=describe_missing_diagnosis_data(run),
             unused_settings=unused_settings(document),

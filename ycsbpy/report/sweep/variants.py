@@ -38,6 +38,7 @@ __all__ = [
     "format_metric",
     "get_run_environment",
     "group_runs_by_settings",
+    "rate_unit",
     "variant_name",
 ]
 
@@ -214,6 +215,12 @@ class SweepVariant:
     def estimates(self, name: str) -> list[MetricWithUncertainty]:
         """Return the named metric of each run that has it."""
         return [point.figures[name] for point in self.points if name in point.figures]
+
+
+def rate_unit(variants: Sequence[SweepVariant]) -> str:
+    """Return what the rates of these variants count: ``records`` if any of them has batches, and otherwise ``ops``."""
+    sizes = (get_run_environment(point).work.batch_size for variant in variants for point in variant.points)
+    return "records" if max(sizes, default=1) > 1 else "ops"
 
 
 def format_metric(name: str, value: float) -> str:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.load_steps import batch_count_to_record_count
+from ycsbpy.measure.overview import in_records
 from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
 
 if TYPE_CHECKING:
@@ -114,11 +115,9 @@ def format_progress(progress: PhaseProgress) -> str:
     fraction = _fraction_done(progress)
     parts = [f"{progress.ended:,} done" if fraction is None else f"{fraction:4.0%}"]
     if progress.window is not None:
-        sizes = progress.block_sizes
-        now = progress.window.glance(block_sizes=sizes)
-        rate = now.rate if sizes else now.rate * progress.batch
+        now = in_records(progress.window.glance(block_sizes=progress.block_sizes), progress.batch)
         target = f" of {progress.target:,.0f}" if progress.target is not None else ""
-        parts += [f"{rate:,.0f}{target} {now.unit}/s", f"p99 {now.time(now.p99_ns)}"]
+        parts += [f"{now.rate:,.0f}{target} {now.unit}/s", f"p99 {now.time(now.p99_ns)}"]
         if now.not_found:
             parts.append(f"{now.not_found:,} not found")
     parts.append(format_count(progress.errors, "error"))

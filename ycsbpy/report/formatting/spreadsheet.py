@@ -1,0 +1,26 @@
+"""Keeps users' text, such as the name of an operation, from being evaluated when a spreadsheet opens a CSV file."""
+
+from __future__ import annotations
+
+import re
+
+from ycsbpy.config.values import printable
+
+__all__ = ["escape_spreadsheet_text", "format_csv_text"]
+
+_UNSAFE_PATTERN = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
+"""Matches text that a spreadsheet would misread as a formula, a date or a different number."""
+
+
+def escape_spreadsheet_text(text: str) -> str:
+    """Return a text as one line, prefixed with an apostrophe if a spreadsheet would evaluate it."""
+    text = re.sub(r";(?=\s*[=+\-@])", ",", printable(text, 1000))  # some spreadsheets divide rows at semicolons
+    return f"'{text}" if _UNSAFE_PATTERN.fullmatch(text) else text
+
+
+def format_csv_text(text: str) -> str:
+    """Return a text as one cell of a CSV line. It is quoted only if necessary."""
+    text = escape_spreadsheet_text(text)
+    if re.search('[,;"]', text):
+        return '"' + text.replace('"', '""') + '"'
+    return text
