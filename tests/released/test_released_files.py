@@ -3,6 +3,7 @@
 import dataclasses
 import json
 import pickle
+from itertools import product
 
 import pytest
 from click.testing import CliRunner
@@ -58,18 +59,48 @@ def read_every_field(value):
             read_every_field(part)
 
 
-@pytest.mark.parametrize("release", RELEASES[RELEASES.index("dd26457a") :])
-@pytest.mark.parametrize("name", ["summary", "tikv", "tpcc", "capacity"])
+@pytest.mark.parametrize(
+    ("release", "name"),
+    [
+        *product(RELEASES[RELEASES.index("dd26457a") :], ["summary", "tikv", "tpcc", "capacity"]),
+        *product(RELEASES[RELEASES.index("9e89d579") :], ["during"]),
+    ],
+)
 def test_a_pickled_result_loses_nothing(release, name, tmp_path):
     """A new field must come last, with a default, in a module that ends with ``install_deprecated_aliases``."""
     report, copy = unpacked(release, "pickles", tmp_path) / f"{name}.json", tmp_path / "copy.json"
     result = pickle.loads(report.with_suffix(".pickle").read_bytes())
     read_every_field(result)
-    if name == "summary":
+    if name in ("summary", "during"):
         assert "UPDATE" in result._repr_html_()
         result = dataclasses.replace(read_document(str(report)), phases=(result,))
     write_document(pickle.loads(pickle.dumps(result)), str(copy))
     assert_within(json.loads(report.read_text()), json.loads(copy.read_text()))
+
+
+def test_the_periods_of_a_report_are_shown(tmp_path):
+    report, copy = unpacked("9e89d579", "pickles", tmp_path) / "during.json", tmp_path / "copy.json"
+    document = read_document(str(report))
+    write_document(document, str(copy))
+    assert_within(json.loads(report.read_text()), json.loads(copy.read_text()))
+    [impact] = document.phases[0].impacts
+    assert impact.during.changes
+    command("report", report)
+    assert "add_stores" in (tmp_path / "during.html").read_text()
+    assert "READ" in command("compare", report, copy)
+
+
+def test_the_tables_of_a_sqlite_file(tmp_path):
+    file = ("sqlite", "-p", f"sqlite.db={unpacked('9e89d579', 'sqlite', tmp_path)}/bench.db")
+    assert "begins at record 10" in command("load", *file, "--table", "half", "--resume")
+    baseline = ("-P", "workloada", "-p", "operationcount=90", "--baseline", tmp_path / "sqlite.json")
+    assert "READ.p99" in command("run", *file, "--table", "plain", *baseline)
+    for table in ("plain", "go", "half"):
+        assert "20 of 20 records are there" in command("verify", "data", *file, "--table", table)
+        assert "and its manifest" in command("drop", *file, "--table", table, "--yes")
+    carts = (*file, "-P", tmp_path / "carts.py")
+    assert "all successful" in command("run", *carts, "-p", "recordcount=20", "-p", "operationcount=20")
+    assert "dropped the table carts" in command("drop", *carts, "--yes")
 
 
 def test_seconds_of_schema_1_have_their_figures_and_no_others():

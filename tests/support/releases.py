@@ -18,6 +18,7 @@ RELEASES = (
     "c8ebf5db",
     "dd26457a",
     "81683839",
+    "9e89d579",
 )
 """The oldest first."""
 

@@ -299,7 +299,7 @@ def test_a_table_of_the_user_that_0_6_has_listed_stays(restored, files_0_6, monk
 
 @on_sql
 @pytest.mark.parametrize(("model", "verdict"), [("oltp", "all 40 rows"), ("tpcb", "20 payments"), ("tpcc", "hold")])
-@pytest.mark.parametrize("release", ["dd26457a", "81683839"])
+@pytest.mark.parametrize("release", ["dd26457a", "81683839", "9e89d579"])
 @pytest.mark.each_value_once
 def test_a_model_since_0_7(restored, tmp_path, release, model, verdict):
     database = restored(model, unpacked(release, "servers", tmp_path))
@@ -315,7 +315,8 @@ def test_a_model_since_0_7(restored, tmp_path, release, model, verdict):
     ("release", "name"),
     [("dd26457a", name) for name in ("oltp-half", "oltp-gap", "oltp-unindexed", "tpcb-half")]
     + [("dd26457a", name) for name in ("tpcc-stock", "tpcc-orders", "tpcc-unindexed")]
-    + [("81683839", name) for name in ("oltp-stripes", "oltp-workers", "tpcc-stripes", "tpcb-ranges")],
+    + [("81683839", name) for name in ("oltp-stripes", "oltp-workers", "tpcc-stripes", "tpcb-ranges")]
+    + [("9e89d579", name) for name in ("oltp-sent", "tpcc-sent")],
 )
 @pytest.mark.each_value_once
 def test_a_killed_load_gets_the_rows_that_the_release_would_write(restored, tmp_path, release, name):
@@ -365,6 +366,24 @@ def test_a_table_that_0_7_has_noted_as_kept_stays(restored, files_0_7):
     assert "job_copy, which before_run" in command(database.address, f"drop -P {files_0_7 / 'audit.py'} --yes")
     assert database.tables() == {"job_copy"}
     assert database.sql("SELECT COUNT(*) FROM job_copy") == "10"
+
+
+@on_sql
+@pytest.mark.in_ci_with(kind=[PostgreSQL])
+def test_only_the_note_sent_shows_that_an_index_is_of_the_killed_load(restored, tmp_path):
+    database = restored("oltp-sent", unpacked("9e89d579", "servers", tmp_path))
+    database.sql("DELETE FROM ycsbpy_notes WHERE name = 'sent'")
+    assert "oltp_rows_k" in command(database.address, "load -P oltp --resume", 1)
+
+
+@on_sql
+@pytest.mark.in_ci_with(kind=[MariaDB])
+def test_a_table_with_the_columns_of_a_workload(restored, tmp_path):
+    database, carts = restored("carts", unpacked("9e89d579", "servers", tmp_path)), f"-P {tmp_path}/carts.py"
+    assert "all successful" in command(database.address, f"run {carts} -p recordcount=20 -p operationcount=20")
+    assert database.sql("SELECT owner FROM carts WHERE items = 'book5'") == "user15"
+    command(database.address, f"drop {carts} --yes")
+    assert not database.tables()
 
 
 @on_sql
