@@ -13,7 +13,7 @@ from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 if TYPE_CHECKING:
     from types import FrameType
 
-__all__ = ["MAX_CALL_SITE_SAMPLES", "record_call_site"]
+__all__ = ["MAX_CALL_SITE_SAMPLES", "record_call_site", "user_frame"]
 
 MAX_CALL_SITE_SAMPLES = 50
 """The number of times that a database call's source line is looked up for the report. Later executions skip the lookup,
@@ -26,11 +26,17 @@ def record_call_site(call_sites: set[str]) -> None:
 
     Nothing is added if the user's code is not on the stack, as with an automatic commit.
     """
-    frame: FrameType | None = sys._getframe(1)  # noqa: SLF001  documented
-    while frame is not None and _package_of(frame) == "ycsbpy":
-        frame = frame.f_back
-    if frame is not None and _is_in_coroutine(frame):  # other frames belong to the event loop's caller
+    frame = user_frame()
+    if _is_in_coroutine(frame):  # other frames belong to the event loop's caller
         call_sites.add(f"{_short_name(frame.f_code.co_filename)}:{frame.f_lineno}")
+
+
+def user_frame() -> FrameType:
+    """Return the innermost stack frame outside ycsbpy, however many wrappers lie in between."""
+    frame = sys._getframe(1)  # noqa: SLF001  documented
+    while frame.f_back is not None and _package_of(frame) == "ycsbpy":
+        frame = frame.f_back
+    return frame
 
 
 @cache

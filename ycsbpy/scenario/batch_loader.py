@@ -13,7 +13,7 @@ from __future__ import annotations
 import itertools
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.workload import OperationRngFactory, RecordRangeLoader
 from ycsbpy.drivers.sessions import StatementError
@@ -54,20 +54,12 @@ def default_records_per_batch(recordcount: int) -> int:
     return max(1, min(_MAX_BATCH_RECORDS, recordcount // _MIN_BATCHES_PER_LOAD))
 
 
-@runtime_checkable
-class _BulkInsertSession(Protocol):
-    """A session that can combine inserts into bulk writes without a transaction, such as MongoDB's."""
-
-    def start_buffering_inserts(self) -> None: ...
-
-    async def flush_buffered_inserts(self) -> None: ...
-
-
 def _with_insert_buffering(load_batch: AsyncUserFunction) -> AsyncUserFunction:
-    """Wrap a batch-loading function so that its inserts are combined, if the session supports that."""
+    """Wrap a batch-loading function so that its inserts are combined, if the session can do so, as MongoDB's can."""
 
     async def with_merged_inserts(db: Db, draw: Draw) -> None:
-        if not isinstance(session := db._session, _BulkInsertSession):
+        session = db._session
+        if not hasattr(session, "start_buffering_inserts"):
             await load_batch(db, draw)
             return
         session.start_buffering_inserts()

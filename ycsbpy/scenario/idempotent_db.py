@@ -7,6 +7,7 @@ rarely.
 from __future__ import annotations
 
 from dataclasses import dataclass, fields
+from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from ycsbpy.drivers.sessions import StatementError
@@ -15,12 +16,11 @@ from ycsbpy.ops import Outcome
 from ycsbpy.scenario.db import Db, TableHandle
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Coroutine, Iterable, Mapping
+    from collections.abc import Awaitable, Callable, Iterable, Mapping
 
-    from ycsbpy._native.channels import Rows
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["IdempotentWritesOnlyDb", "RetrySafeTableHandle"]
+__all__ = ["RetrySafeTableHandle", "make_idempotent_db"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -32,7 +32,7 @@ class RetrySafeTableHandle(TableHandle):
     allows_call: Callable[[object, bool], bool] = lambda _call, is_idempotent: is_idempotent
     """Decides whether a statement, a command or the write of a key is sent, given whether it is idempotent."""
     make_db: Callable[[RetrySafeTableHandle, Any], Db] = Db
-    """Creates the ``db`` of an operation. Only an ``IdempotentWritesOnlyDb`` checks its calls."""
+    """Creates the ``db`` of an operation. Only one from ``make_idempotent_db`` checks its calls."""
 
     @classmethod
     def from_table(cls, table: TableHandle, is_idempotent: Callable[[object], bool]) -> RetrySafeTableHandle:
@@ -41,83 +41,87 @@ class RetrySafeTableHandle(TableHandle):
         )
 
 
-class IdempotentWritesOnlyDb(Db):
-    """A ``Db`` for resumed or retried loads, which rejects calls that are unsafe to send twice.
+def make_idempotent_db(table: RetrySafeTableHandle, session: Any) -> Db:
+    """Create a ``Db`` for a resumed or retried load, which rejects calls that are unsafe to send twice."""
+    return Db(table, _IdempotentSession(session, table, {}))
 
-    It rejects non-idempotent statements and commands. It also rejects read-modify-writes, such as reading a counter and
-    writing back a higher value.
+
+@dataclass(slots=True)
+class _IdempotentSession:
+    """Wraps a session or a transaction, and rejects non-idempotent statements and commands. It also rejects
+    read-modify-writes, such as reading a counter and writing back a higher value.
+
+    The checks lie below ``Db``, which has already converted the user's arguments. So they accept whatever it accepts.
     """
 
+    _session: Any
     _table: RetrySafeTableHandle
+    _values_read: dict[bytes, bytes]
+    """The key-value pairs that the operation has read so far, both inside and outside transactions."""
 
-    def __init__(self, table: object, calls: object) -> None:
-        """Start with an empty record of the values read, which is used to detect read-modify-writes."""
-        self._reads: dict[bytes, bytes] = {}
+    def __getattr__(self, name: str) -> Any:
+        member = getattr(self._session, name)  # Db finds out whether a database has SQL or commands by their absence
+        if name == "sql":
+            return partial(self._send_statement, member)
+        if name == "command":
+            return partial(self._send_command, member)
+        return member
 
-    @property
-    def _values_read(self) -> dict[bytes, bytes]:
-        """The key-value pairs that the user's load function has read so far in its current call, both inside and
-        outside transactions."""
-        return self._non_txn_db._reads if isinstance(self._non_txn_db, IdempotentWritesOnlyDb) else self._reads  # noqa: SLF001  this class
+    def begin(self, **mode: Any) -> _IdempotentSession:
+        return _IdempotentSession(self._session.begin(**mode), self._table, self._values_read)
 
-    async def get(self, key: bytes, *, lock: bool = True) -> bytes | None:
-        value = await super().get(key, lock=lock)
+    async def get(self, key: bytes, **options: Any) -> bytes | None:
+        value: bytes | None = await self._session.get(key, **options)
         if value is not None:
             self._values_read[key] = value
         return value
 
-    async def get_many(self, keys: Iterable[bytes], *, lock: bool = True) -> dict[bytes, bytes]:
-        found = await super().get_many(keys, lock=lock)
+    async def get_many(self, keys: Iterable[bytes], **options: Any) -> dict[bytes, bytes]:
+        found: dict[bytes, bytes] = await self._session.get_many(keys, **options)
         self._values_read.update(found)
         return found
 
     async def scan(self, *bounds: Any, keys_only: bool = False, **options: Any) -> list[Pair]:
-        pairs = await super().scan(*bounds, keys_only=keys_only, **options)
+        pairs: list[Pair] = await self._session.scan(*bounds, keys_only=keys_only, **options)
         if not keys_only:
             self._values_read.update(pairs)
         return pairs
 
-    def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
-        self._reject_read_modify_write(key, self._values_read.get(key), value)
-        return super().put(key, value, ttl=ttl)
+    def put(self, key: bytes, value: bytes, **options: Any) -> Any:
+        value_read = self._values_read.get(key) if isinstance(key, bytes) else None  # the session rejects other keys
+        if not self._allows_write(key, value_read, value):
+            return _reject_read_modify_write()
+        return self._session.put(key, value, **options)
 
-    def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
-        for key, value in pairs.items():
-            self._reject_read_modify_write(key, self._values_read.get(key), value)
-        return super().put_many(pairs, ttl=ttl)
+    def put_many(self, pairs: Mapping[bytes, bytes], **options: Any) -> Any:
+        if not all(self._allows_write(key, self._values_read.get(key), value) for key, value in pairs.items()):
+            return _reject_read_modify_write()
+        return self._session.put_many(pairs, **options)
 
-    def compare_and_swap(
-        self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
-    ) -> Coroutine[Any, Any, bool]:
-        self._reject_read_modify_write(key, expected, value)
-        return super().compare_and_swap(key, expected, value, ttl=ttl)
+    def compare_and_swap(self, key: bytes, expected: bytes | None, value: bytes, **options: Any) -> Any:
+        if not self._allows_write(key, expected, value):
+            return _reject_read_modify_write()
+        return self._session.compare_and_swap(key, expected, value, **options)
 
-    def sql(self, text: str, /, *values: object) -> Coroutine[Any, Any, Rows]:
-        if hasattr(self._session, "sql"):
-            self._check_idempotent(text, "statement", values)
-        return super().sql(text, *values)
+    def _allows_write(self, key: bytes, value_read: bytes | None, value: bytes) -> bool:
+        return self._table.allows_call((key, value), value_read in (None, value))
 
-    def command(self, *words: object) -> Coroutine[Any, Any, Any]:
-        """Send a Redis or MongoDB command. Raises ``StatementError`` if it is not idempotent."""
-        if not hasattr(self._session, "command"):
-            return super().command(*words)
-        self._check_idempotent(words, "command")
-        return self._measure_db_request(self._session.command(words))  # MongoDB's session records the caller's line
+    def _send_statement(self, send: Callable[..., Any], text: str, values: tuple[object, ...]) -> Any:
+        if isinstance(text, str) and not self._table.allows_call((text, values), self._table.is_idempotent(text)):
+            return _reject(NOT_IDEMPOTENT_ERROR_NAME, "this statement may not be safe to send twice")
+        return send(text, values)
 
-    def _check_idempotent(self, call: object, noun: str, values: object = ()) -> None:
-        if not self._table.allows_call((call, values), self._table.is_idempotent(call)):
-            self._reject_non_idempotent_call(NOT_IDEMPOTENT_ERROR_NAME, f"this {noun} may not be safe to send twice")
+    def _send_command(self, send: Callable[..., Any], words: tuple[object, ...]) -> Any:
+        if not self._table.allows_call(words, self._table.is_idempotent(words)):
+            return _reject(NOT_IDEMPOTENT_ERROR_NAME, "this command may not be safe to send twice")
+        return send(words)
 
-    def _reject_read_modify_write(self, key: bytes, value_read: bytes | None, value: bytes) -> None:
-        if not self._table.allows_call((key, value), value_read in (None, value)):
-            self._reject_non_idempotent_call(
-                READ_MODIFY_WRITE_ERROR_NAME,
-                "this call changes a value that it has read, which is not safe to do twice",
-            )
 
-    def _reject_non_idempotent_call(self, error: str, reason: str) -> NoReturn:
-        """Raise ``StatementError`` for a call that is unsafe to repeat. The error is also saved, so that the operation
-        fails even if the user's code catches the exception."""
-        rejection = StatementError(Outcome.FAILED, error, reason, is_script_error=True)
-        self._unhandled_db_error = self._unhandled_db_error or rejection
-        raise rejection
+def _reject_read_modify_write() -> Awaitable[None]:
+    reason = "this call changes a value that it has read, which is not safe to do twice"
+    return _reject(READ_MODIFY_WRITE_ERROR_NAME, reason)
+
+
+async def _reject(error: str, reason: str) -> NoReturn:
+    """Fail as a database would, so that the operation fails even if the user's code catches the exception."""
+    raise StatementError(Outcome.FAILED, error, reason, is_script_error=True)

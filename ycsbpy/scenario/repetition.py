@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME
 from ycsbpy.scenario.db import Db
-from ycsbpy.scenario.idempotent_db import IdempotentWritesOnlyDb
+from ycsbpy.scenario.idempotent_db import make_idempotent_db
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -61,7 +61,7 @@ class StepRepeater:
         return self._executor.execute(operation)
 
     def _make_db(self, table: RetrySafeTableHandle, calls: Any) -> Db:
-        return Db(table, calls) if self._checks is None else IdempotentWritesOnlyDb(self._checks, calls)
+        return Db(table, calls) if self._checks is None else make_idempotent_db(self._checks, calls)
 
     def _sample_call(self, call: object, is_idempotent: bool) -> bool:
         self._sampled_calls.add(hash(repr(call)))

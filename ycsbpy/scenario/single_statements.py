@@ -11,16 +11,20 @@ Only stateless functions that ignore the returned values qualify. They are liste
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.call_sites import record_call_site
 from ycsbpy.drivers.engine_adapter import SingleStatementOperation
 from ycsbpy.scenario.builtin_identity import builtin_scenario_version
+from ycsbpy.scenario.db import Db
 from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES
+from ycsbpy.scenario.fake_session import FakeSqlSession
 from ycsbpy.scenario.step_executor import bind_parameters, result_of_exception
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from ycsbpy._native.workload import OperationRngFactory
     from ycsbpy.drivers.engine_adapter import SqlCall
     from ycsbpy.ops import Phase
@@ -46,56 +50,65 @@ def make_single_statement_operation(
     ):
         return None
     function = bind_parameters(step, scenario, config)
-    empty, failure = _EmptyResultDb(), None
+    empty, failure = _EmptyResultSession(), None
+    db = empty.make_db(Db)
     try:
-        next(function(empty, source.rng_for_operation(0)).__await__(), None)
+        next(function(db, source.rng_for_operation(0)).__await__(), None)
     except AssertionError as error:
         failure = result_of_exception(step, error)
     if empty.statements != 1:  # as with index_updates=2
         return None
+    counters = db._db_call_counters  # noqa: SLF001  hidden from users
+    assert counters is not None
     return SingleStatementOperation(
         name=step.name,
         operation_type_id=kind,
-        generate_sql_call=_StatementCapturingDb(function, source).generate_statement,
+        generate_sql_call=empty.make_db(_StatementCapturingDb).statement_generator(function, source),
         source_location=empty.locations.pop(),
-        events_to_count_on_empty_result=empty.events,
+        events_to_count_on_empty_result=Counter(counters.custom_event_counts),
         failure_if_no_rows=failure,
         max_retries=config.integer("txn.retries") if config.was_set("txn.retries") else DEFAULT_TXN_RETRIES,
     )
 
 
-class _EmptyResultDb:
-    """A fake ``db`` that returns no rows, to observe how an operation handles an empty result."""
+class _EmptyResultSession(FakeSqlSession):
+    """Returns no rows, to observe how an operation handles an empty result."""
 
     def __init__(self) -> None:
         self.statements = 0
         self.locations: set[str] = set()
-        self.events: Counter[str] = Counter()
 
-    async def sql(self, *_call: object) -> Rows:
+    async def sql(self, _text: str, _values: tuple[object, ...]) -> Rows:
         self.statements += 1
         record_call_site(self.locations)
         return Rows()
 
-    def count(self, event: str) -> None:
-        self.events[event] += 1
 
+class _StatementCapturingDb(Db):
+    """Captures SQL statements instead of sending them. It returns a dummy row, so that the caller's "row found" check
+    passes.
 
-class _StatementCapturingDb:
-    """A fake database handle that captures SQL statements instead of sending them. It returns a dummy row, so that the
-    caller's "row found" check passes."""
+    It overrides ``sql`` instead of having a fake session, because counting the call would add half a microsecond to
+    each measured operation.
+    """
 
     _captured_statement: SqlCall
 
-    def __init__(self, function: AsyncUserFunction, source: OperationRngFactory) -> None:
-        self._function, self._draw_of = function, source.rng_for_operation
+    def __init__(self, table: object, calls: object) -> None:
         self._one_row = Rows([()])
         self._one_row.changed = 1
 
-    async def sql(self, *call: str | int) -> Rows:
-        self._captured_statement = call
+    async def sql(self, text: str, /, *values: Any) -> Rows:
+        self._captured_statement = (text, *values)
         return self._one_row
 
-    def generate_statement(self, _phase: Phase, number: int) -> SqlCall:
-        next(self._function(self, self._draw_of(number)).__await__(), None)  # it never has to wait
-        return self._captured_statement
+    def statement_generator(
+        self, function: AsyncUserFunction, source: OperationRngFactory
+    ) -> Callable[[Phase, int], SqlCall]:
+        draw_of = source.rng_for_operation
+
+        def generate_statement(_phase: Phase, number: int) -> SqlCall:
+            next(function(self, draw_of(number)).__await__(), None)  # it never has to wait
+            return self._captured_statement
+
+        return generate_statement

@@ -6,6 +6,7 @@ only if the script declares that it has no side effects (``stateless``).
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from decimal import Decimal
 from typing import TYPE_CHECKING
@@ -14,7 +15,9 @@ from ycsbpy._native.channels import Rows
 from ycsbpy._native.workload import OperationRngFactory
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS
+from ycsbpy.scenario.db import Db
 from ycsbpy.scenario.expected import Rollback
+from ycsbpy.scenario.fake_session import FakeSqlSession
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -36,6 +39,7 @@ For example, with 3 statements found so far, discovery ends after 3 * 40 consecu
 _MAX_SIMULATED_SQL_CALLS, _MAX_STATEMENTS = 100_000, 20_000
 """Hard limits on running a script against a fake database to discover its SQL: 100,000 consecutive queries without a
 new statement, or 20,000 distinct statements."""
+_FROM_PATTERN = re.compile(r"\bFROM\b", re.IGNORECASE)
 _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "c_credit": ("GC", "BC"),
     "i_price": (Decimal("1.00"), Decimal("1.01")),
@@ -58,37 +62,33 @@ async def find_statements(operations: Iterable[AsyncUserFunction]) -> list[Examp
     examples: dict[object, ExampleStatement] = {}
     source = OperationRngFactory(0, Phase.RUN)
     for operation in operations:
-        db = _RecordingDb(OperationRngFactory(1, Phase.RUN).rng_for_operation(0))
+        session = _RecordingSession(OperationRngFactory(1, Phase.RUN).rng_for_operation(0))
+        db = session.make_db(Db)
         with suppress(Exception):  # an edited copy may not cope with made-up rows
             for number in range(_MAX_SIMULATED_SQL_CALLS):
                 with suppress(Rollback):
                     await operation(db, source.rng_for_operation(number))
-                if db.calls_since_new_statement >= _SIMULATED_CALLS_PER_STATEMENT * len(db.examples):
+                if session.calls_since_new_statement >= _SIMULATED_CALLS_PER_STATEMENT * len(session.examples):
                     break
-        examples |= db.examples
+        examples |= session.examples
     return list(examples.values())
 
 
-class _RecordingDb:
-    client = 0
-
+class _RecordingSession(FakeSqlSession):
     def __init__(self, draw: Draw) -> None:
         self._draw = draw
         self.examples: dict[object, ExampleStatement] = {}
         self.calls_since_new_statement = 0
 
-    def count(self, _event_name: str) -> None:
-        pass
-
-    async def sql(self, text: str, *values: object) -> Rows:
+    async def sql(self, text: str, values: tuple[object, ...]) -> Rows:
         self.calls_since_new_statement += 1
         if self.calls_since_new_statement > _MAX_SIMULATED_SQL_CALLS or len(self.examples) == _MAX_STATEMENTS:
             raise OverflowError("the search for statements has ended")
         if (key := (text, *map(_bind_value_shape, values))) not in self.examples:
             self.examples[key], self.calls_since_new_statement = (text, values), 0
         rows = Rows()
-        if text.startswith("SELECT"):
-            rows.extend(self._make_fake_rows(text, values[0]))
+        if text.lstrip().upper().startswith("SELECT"):
+            rows.extend(self._make_fake_rows(text, values[0] if values else None))
         else:
             rows.changed = 1
         return rows
@@ -99,18 +99,18 @@ class _RecordingDb:
         ``keys`` is the query's first bind value. A list such as ``[7, 8]`` gives the rows ``(7, …)`` and ``(8, …)``.
         Any other value gives one row.
         """
-        columns = query.removeprefix("SELECT").partition("FROM")[0].split(",")
+        columns = _FROM_PATTERN.split(query.lstrip()[len("SELECT") :])[0].split(",")
         row = tuple(self._draw.choice(_FAKE_COLUMN_VALUES.get(column.strip(), (1,))) for column in columns)
-        if not isinstance(keys, list):
+        if not isinstance(keys, list | tuple):
             return [row]
         starts = [key[: len(row) - 1] if isinstance(key, tuple) else (key,) for key in keys]
         return [start + row[len(start) :] for start in starts]
 
 
 def _bind_value_shape(value: object) -> object:
-    """Return a bind value's type, or its length if it is a list. The same SQL may have to be prepared separately for
-    each type or length."""
-    if isinstance(value, list):
+    """Return a bind value's type, or its length if it is a list or a tuple. The same SQL may have to be prepared
+    separately for each type or length."""
+    if isinstance(value, list | tuple):
         return len(value)
     if isinstance(value, float):
         return float, value.is_integer()

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import copy
-import sys
 from time import monotonic_ns
 from typing import TYPE_CHECKING, Any, Self, cast
 
@@ -33,6 +32,7 @@ from ycsbpy.databases.mongodb.scenario_commands import (
     to_statement_error,
 )
 from ycsbpy.drivers.access import unsupported_call_error as access_refusal
+from ycsbpy.drivers.call_sites import user_frame
 from ycsbpy.drivers.scenario_tables import ACTIVE_DESTRUCTIVE_SQL_GUARD, ScriptRefusedError
 from ycsbpy.drivers.sessions import (
     READ_ONLY_HOOK_MESSAGE,
@@ -143,7 +143,7 @@ class _MongoSession(Session):
             _reject_cross_database_rename(command.document, self._sessions.database.name)
         if self._insert_buffer is None:
             return self._execute(command)
-        caller = sys._getframe(2)  # noqa: SLF001  an error comes when the caller has long returned
+        caller = user_frame()  # an error comes when the caller has long returned
         if self._insert_buffer.add(command, (caller.f_code.co_filename, caller.f_lineno)):
             return _as_awaitable({"n": len(command.document["documents"]), "ok": 1.0})
         return self._flush_and_execute(command)
