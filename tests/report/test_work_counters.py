@@ -11,17 +11,17 @@ import reportkit
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
+from ycsbpy.measure.merge_rules import WORK_KEY, Ratio, WorkCounter, declared_work
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.measure.windows import Window, WindowSeries, added
-from ycsbpy.measure.work_counters import WORK_KEY, WorkCounter, declared_work
 from ycsbpy.report.compare_documents import RegressionThreshold, compare_run_reports
+from ycsbpy.report.comparison.ratios import unequal_amounts, unequal_shortfalls, variance_of_blocks
 from ycsbpy.report.comparison.work import Work, find_work_difference
 from ycsbpy.report.document import Document
 from ycsbpy.report.named_document import NamedReport
 from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
 from ycsbpy.report.sweep_result import SweepResult
-from ycsbpy.statistics.ratios import Ratio, unequal_amounts, unequal_shortfalls, variance_of_blocks
 
 RUN = replace(reportkit.summary(6), target=None, problems=(), client_load=None)
 GATE = (RegressionThreshold.parse("rate -5%"),)

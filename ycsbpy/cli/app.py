@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from importlib import import_module
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -13,7 +13,7 @@ import click
 
 from ycsbpy.cli.flags.env_vars import assign_env_vars
 from ycsbpy.cli.flags.help_pages import SHORT_HELP_CONTEXT_KEY, enable_grouped_help
-from ycsbpy.cli.terminal.echo import CliError, CliUsageError
+from ycsbpy.cli.terminal.echo import CliError, CliUsageError, notify
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
 
 if TYPE_CHECKING:
@@ -25,6 +25,8 @@ __all__ = ["COMMANDS", "app"]
 
 COMPLETION_ENV_VAR = "_YCSBPY_COMPLETE"
 """The environment variable that click's completion scripts set."""
+_PATH_METAVARS = ("FILE", "FOLDER", "DIR", "PREFIX")
+_OTHER_OUTPUTS = ("metrics_listen", "exporter")
 
 
 class _LazyCommand(NamedTuple):
@@ -152,9 +154,7 @@ class LazyGroup(click.Group):
         if "--prop" in flags and {"-p", "--prop"} & set(rest) and not ctx.resilient_parsing:
             _reject_space_separated_password(rest)
         if command and not ctx.resilient_parsing:
-            from ycsbpy.cli.flags.repeated_flags import warn_of_repeated_outputs
-
-            warn_of_repeated_outputs(ctx, command, rest)
+            _warn_of_repeated_outputs(ctx, command, rest)
         ctx.meta[SHORT_HELP_CONTEXT_KEY] = "-h" in rest
         return name, command, rest
 
@@ -201,6 +201,20 @@ def _reject_space_separated_password(args: list[str]) -> None:
         is_argument = following in driver_names() or "://" in following or os.path.exists(following)  # noqa: PTH110
         if not equals or not is_argument:
             raise UsageError(f"{flag} {mask_unless_property_name(name)}: write name=value, without spaces around =")
+
+
+def _warn_of_repeated_outputs(ctx: click.Context, command: click.Command, words: list[str]) -> None:
+    """Warn of each flag that names a file or another output twice. click would use the last one in silence."""
+    with suppress(click.UsageError):  # the command reports it
+        own_context = click.Context(command, parent=ctx, **command.context_settings)
+        _, rest, given = command.make_parser(own_context).parse_args(list(words))
+        for option in dict.fromkeys(given):
+            names_output = option.metavar in _PATH_METAVARS or option.name in _OTHER_OUTPUTS
+            if names_output and not option.multiple and given.count(option) > 1:
+                flag = max(option.opts, key=len)
+                notify(f"warning: {flag} is given {given.count(option)} times, and only the last one is used")
+        if isinstance(command, click.Group) and rest and rest[0] in command.commands:
+            _warn_of_repeated_outputs(own_context, command.commands[rest[0]], rest[1:])
 
 
 def _show_version(ctx: click.Context, _parameter: click.Parameter, requested: bool) -> None:

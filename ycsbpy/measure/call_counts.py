@@ -11,11 +11,10 @@ from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.deprecated import install_deprecated_aliases
+from ycsbpy.measure.merge_rules import Ratio, WorkCounter, make_counter_field
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.statement_names import to_legacy_statement_name
 from ycsbpy.measure.windows import added
-from ycsbpy.measure.work_counters import WorkCounter, make_counter_field
-from ycsbpy.statistics.ratios import Ratio
 
 if TYPE_CHECKING:
     from ycsbpy.measure.count_types import Accounting

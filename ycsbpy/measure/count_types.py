@@ -5,9 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field, fields
 from typing import TYPE_CHECKING
 
+from ycsbpy.measure.merge_rules import Ratio, WorkCounter, make_counter_field
 from ycsbpy.measure.windows import added
-from ycsbpy.measure.work_counters import WorkCounter, make_counter_field
-from ycsbpy.statistics.ratios import Ratio
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

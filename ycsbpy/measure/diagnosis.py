@@ -246,6 +246,8 @@ class Diagnosis:
     _subject: MostTimeConsumingCall | None = field(default=None, repr=False)
     _operation: str = field(default="", repr=False)
     """The name of the operation, such as ``READ``, that the main bottleneck slows down; empty if it affects all."""
+    _store_cost: Mapping[str, float] = field(default_factory=dict, repr=False, hash=False)
+    """What the work at ``rate`` cost the TiKV stores; see ``Summary.store_cost``."""
 
     def to_json(self) -> dict[str, Any]:
         return {
@@ -262,6 +264,7 @@ class Diagnosis:
             "counters": to_json_value(self._counters),
             "statement": to_json_value(self._subject),
             "operation": self._operation,
+            "store_cost": dict(self._store_cost),
         }
 
     @classmethod
@@ -281,6 +284,7 @@ class Diagnosis:
             _counters=from_json_value(ServerCounters | None, data.get("counters"), "counters"),
             _subject=from_json_value(MostTimeConsumingCall | None, data.get("statement"), "statement"),
             _operation=from_json_value(str, data.get("operation", ""), "operation"),
+            _store_cost=from_json_value(dict[str, float], data.get("store_cost", {}), "store_cost"),
         )
 
 

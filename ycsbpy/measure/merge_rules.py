@@ -1,20 +1,28 @@
-"""Lets each dataclass field declare how to merge its values from two load generators."""
+"""Lets each counter declare how to merge its values from two load generators, and whether it describes work.
+
+Runs that did different work are not ranked: a query that returns fewer rows is quicker, but the database is no faster.
+``report/comparison/work.py`` compares all counters that are declared so.
+"""
 
 from __future__ import annotations
 
 import operator
 from collections.abc import Mapping
 from dataclasses import field, fields, is_dataclass, replace
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from ycsbpy.measure.windows import added
-from ycsbpy.measure.work_counters import WORK_KEY
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 __all__ = [
+    "WORK_KEY",
+    "Ratio",
+    "WorkCounter",
     "counter_delta",
+    "declared_work",
+    "make_counter_field",
     "make_first_nonempty_field",
     "make_mergeable_field",
     "make_optional_mergeable_field",
@@ -25,11 +33,61 @@ __all__ = [
 
 _DataclassT = TypeVar("_DataclassT")
 
+WORK_KEY = "work"
+"""The key of the declaration in a field's metadata. Its value is one of these:
+
+- A ``WorkCounter``.
+- ``True``: the field holds a dataclass, or one for each kind of operation, whose own fields have declarations.
+- ``False``: the field describes speed, contention, or the way in which the work was done.
+"""
+
+
+class Ratio(NamedTuple):
+    """A count in relation to another, such as the failed operations of a run to all of them.
+
+    - ``whole``: 0 if the ratio is unknown.
+    - ``abandoned``: the failed attempts, which are not in ``whole`` but may have added to ``part``.
+    - ``block_variance``: the variance of the ratio, as estimated from the blocks of the run; 0 if unknown.
+    """
+
+    part: float = 0
+    whole: int = 0
+    abandoned: int = 0
+    block_variance: float = 0.0
+
+
+class WorkCounter(NamedTuple):
+    """How to compare one counter between two sets of runs.
+
+    - ``text``: the words after the two values in a message. They also identify the counter.
+    - ``ratio``: computes the value from the dataclass that has the field, and the ``Accounting`` of its operations.
+    - ``tolerance``: the difference that sound runs may have.
+    - ``factor``: for an amount per operation, such as rows, how many times larger one side's may be. 0 for a share of
+      operations or calls that left their work undone.
+    - ``since``: the first release that counts this. The value of earlier reports is unknown rather than 0.
+    """
+
+    text: str
+    ratio: Callable[[Any, Any], Ratio]
+    tolerance: float
+    factor: float = 0
+    since: tuple[int, ...] = ()
+
+
+def make_counter_field(*, work: WorkCounter | bool, **options: Any) -> Any:
+    """Declare a dataclass field, and whether it describes work. ``options`` are passed to ``dataclasses.field``."""
+    return field(metadata={WORK_KEY: work}, **(options or {"default": 0}))
+
+
+def declared_work(counts: Any) -> dict[str, Any]:
+    """Return the declarations of those fields of a dataclass that describe work, by field name."""
+    return {one.name: one.metadata[WORK_KEY] for one in fields(counts) if one.metadata[WORK_KEY]}
+
 
 def make_mergeable_field(rule: Callable[[Any, Any], Any], *, work: bool | None = None, **options: Any) -> Any:
     """Declare a dataclass field that ``merge_fields`` combines by calling ``rule(left, right)``.
 
-    A field of ``PhaseCounts`` must also say whether it describes ``work`` (see ``work_counters.py``). ``options`` are
+    A field of ``PhaseCounts`` must also say whether it describes ``work`` (see ``WORK_KEY``). ``options`` are
     passed to ``dataclasses.field``.
     """
     return field(metadata={"rule": rule, WORK_KEY: work}, **options)

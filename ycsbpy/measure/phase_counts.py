@@ -2,7 +2,7 @@
 
 The runner publishes the counters once a second in ``PhaseProgress``. If a run is killed or a worker is lost, a summary
 can therefore still be built from the last update. Each field declares how to merge the values of two load generators,
-and whether it describes work (see ``work_counters.py``).
+and whether it describes work (see ``merge_rules.py``).
 """
 
 # ruff: noqa: RUF009  these calls make fields

@@ -22,6 +22,12 @@ __all__ = [
     "summarize_stores",
 ]
 
+CPU_PER_OPERATION = "cpu_ns_per_operation"
+DISK_WRITE_RATE = "disk_mb_s"
+WRITE_AMPLIFICATION = "write_amplification"
+DATA_GROWTH = "data_growth_bytes"
+"""The keys of ``Summary.store_cost``."""
+
 _HOST_SPECIFIC_SETTING_PATTERN = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
 """Matches the names of TiKV settings for addresses, paths and labels.
 

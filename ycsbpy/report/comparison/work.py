@@ -10,30 +10,29 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 from ycsbpy.config.properties import names_with_role
 from ycsbpy.config.property_class import Role
 from ycsbpy.measure.count_types import FAILURES, Accounting
+from ycsbpy.measure.merge_rules import Ratio, declared_work
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.series_names import split_series_name
 from ycsbpy.measure.windows import added
-from ycsbpy.measure.work_counters import declared_work
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings, list_params_affecting_workload
-from ycsbpy.report.comparison.unused_settings import unused_settings
-from ycsbpy.report.formatting.caveats import format_truncated_list
-from ycsbpy.report.named_document import differing_settings
-from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
-from ycsbpy.statistics.ratios import (
-    Ratio,
+from ycsbpy.report.comparison.ratios import (
     pooled_ratio,
     unequal_amounts,
     unequal_mix,
     unequal_shortfalls,
     variance_of_blocks,
 )
+from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings, list_params_affecting_workload
+from ycsbpy.report.comparison.unused_settings import unused_settings
+from ycsbpy.report.formatting.caveats import format_truncated_list
+from ycsbpy.report.named_document import differing_settings
+from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ycsbpy.measure.merge_rules import WorkCounter
     from ycsbpy.measure.windows import Window
-    from ycsbpy.measure.work_counters import WorkCounter
     from ycsbpy.report.named_document import NamedReport
 
 __all__ = ["Work", "WorkDifference", "find_work_difference"]

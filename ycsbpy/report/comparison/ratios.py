@@ -8,32 +8,20 @@ from __future__ import annotations
 
 import math
 from statistics import fmean, variance
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["Ratio", "pooled_ratio", "unequal_amounts", "unequal_mix", "unequal_shortfalls", "variance_of_blocks"]
+    from ycsbpy.measure.merge_rules import Ratio
+
+__all__ = ["pooled_ratio", "unequal_amounts", "unequal_mix", "unequal_shortfalls", "variance_of_blocks"]
 
 _MIN_Z_SCORE = 4
 _RUN_TO_RUN_STDDEV = 0.15
 """By how much a share of failures or misses is assumed to vary between equal runs, relative to that share."""
 _BURST_LENGTH = 20
 """How many failures or misses are assumed to have one cause."""
-
-
-class Ratio(NamedTuple):
-    """A count in relation to another, such as the failed operations of a run to all of them.
-
-    - ``whole``: 0 if the ratio is unknown.
-    - ``abandoned``: the failed attempts, which are not in ``whole`` but may have added to ``part``.
-    - ``block_variance``: the variance of the ratio, as estimated from the blocks of the run; 0 if unknown.
-    """
-
-    part: float = 0
-    whole: int = 0
-    abandoned: int = 0
-    block_variance: float = 0.0
 
 
 def pooled_ratio(runs: Sequence[Ratio]) -> float:
