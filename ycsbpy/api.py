@@ -387,7 +387,8 @@ class _BenchmarkRequest:
     def __post_init__(self) -> None:
         driver, workload = self.driver, self.workload
         if driver is not None and not isinstance(driver, Driver | SyncDriver):
-            raise UsageError(f"driver: pass an open driver, not {driver!r:.80}; pass a name or a class as database=")
+            to_name = 'for a name or a class, write database="memory" or database=MyStore'
+            raise UsageError(f"driver: pass an open driver, not {driver!r:.80}; {to_name}")
         if workload is not None and not isinstance(workload, Workload | Scenario | type):
             to_name = 'write properties={"workload": "closedeconomy"}'
             raise UsageError(f"workload: pass a Workload object, not {workload!r:.80}; to name one, {to_name}")

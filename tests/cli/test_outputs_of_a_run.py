@@ -86,11 +86,12 @@ def test_the_hint_for_a_keyspace_is_given_once():
 
 def test_a_load_in_batches_leads_with_its_records():
     summary = ycsbpy.load("workloada", database="memory", recordcount=130, properties={"batch.size": 50}, save="a.json")
-    glance = summary.glance()
+    assert (summary.glance().count, summary.glances()[0].unit) == (3, "ops")  # as in earlier releases
+    glance = summary.glance(records=True)
     assert (glance.count, glance.unit, glance.rate) == (130, "records", pytest.approx(summary.throughput))
     assert (summary.accounting.ok, summary.block_sizes) == (3, {})  # as in JSON and in go-ycsb's output
     assert phase_details(summary, below_table=True)[0] == ("Records", "130 loaded")
-    assert Interval(0, 10**9, summary.series, {}, batch=50).glance().rate == 150
+    assert Interval(0, 10**9, summary.series, {}, batch=50).glance(records=True).rate == 150
     page = render_run_report(ycsbpy.read_document("a.json"))
     for text in (ycsbpy.table(summary), repr(summary), summary._repr_html_(), page):
         assert "records/s" in text

@@ -253,4 +253,8 @@ def _masked_command_line(plan: SweepPlan) -> list[str]:
 def _format_run_outcome(document: Document) -> str:
     if document.exit_code:
         return f"✗ {document.headlines[0]}"
-    return describe_capacity(document.capacity)[0] if document.capacity else document.phases[-1].glance().text()
+    return (
+        describe_capacity(document.capacity)[0]
+        if document.capacity
+        else document.phases[-1].glance(records=True).text()
+    )

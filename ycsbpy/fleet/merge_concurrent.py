@@ -97,7 +97,7 @@ def _describe_overlap(parts: Collection[Summary]) -> str:
     operations = 0.0
     unit = "ops"
     for part in parts:
-        unit = part.glance().unit
+        unit = part.glance(records=True).unit
         for window in part.windows:
             inside_ns = min(window.end_ns, end_ns - part.started_wall_ns)
             inside_ns -= max(window.start_ns, begin_ns - part.started_wall_ns)

@@ -193,15 +193,16 @@ class Interval:
     def seconds(self) -> float:
         return (self.end_ns - self.start_ns) / NS_PER_SECOND
 
-    def glance(self, *, service: bool = False) -> Glance:
+    def glance(self, *, service: bool = False, records: bool = False) -> Glance:
         """Return the throughput, latencies and error counts of this interval.
 
-        With ``service``, latencies are measured from sending rather than from the scheduled start.
+        With ``service``, latencies are measured from sending rather than from the scheduled start. With ``records``,
+        the count and the rate are those of records instead of batches.
         """
         series = self.window.get(TOTAL)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
         glance = _compute_overview_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
-        return in_records(glance, self.batch)
+        return in_records(glance, self.batch) if records else glance
 
 
 class _WithReport:
@@ -299,11 +300,24 @@ class Summary(_WithReport):
     """The cost of each command of ``during``. In other runs, that of each outage and each change of TiKV's stores."""
     region_counts: tuple[RegionCounts, ...] = field(default=(), repr=False)
     """The replicas and leaders of each TiKV store over time, if ``impacts`` has a change of the cluster."""
+    connections_per_store: int = 0
+    """The connections that the native TiKV driver had to each store, from all processes; 0 for other drivers."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
         """The bottlenecks of the phase, the most important first. A healthy run has none."""
         return self.diagnosis.findings if self.diagnosis else ()
+
+    @property
+    def store_cost(self) -> dict[str, float]:
+        """What the phase cost all TiKV stores together; empty on other databases.
+
+        The keys are ``cpu_ns_per_operation``, ``disk_mb_s``, ``write_amplification`` and ``data_growth_bytes``. A
+        figure that is unknown or would mislead is left out.
+        """
+        if self.diagnosis is None or self.diagnosis.rate != self.throughput:  # a search diagnoses another step
+            return {}
+        return dict(self.diagnosis._store_cost)  # noqa: SLF001  ours
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "series", {name: replace(one, name=name) for name, one in self.series.items()})
@@ -463,30 +477,32 @@ class Summary(_WithReport):
         """Return the 99th percentile of the latency in milliseconds."""
         return self.percentile(99.0, name)
 
-    def glance(self, name: str = TOTAL, *, service: bool = False) -> Glance:
+    def glance(self, name: str = TOTAL, *, service: bool = False, records: bool = False) -> Glance:
         """Return the throughput, latencies and error counts of one operation type, or of all together.
 
-        With ``service``, latencies are measured from sending rather than from the scheduled start.
+        With ``service``, latencies are measured from sending rather than from the scheduled start. With ``records``,
+        the count and the rate are those of records instead of batches.
         """
         name = self._match_case(name)
         series = self.series.get(name)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
         glance = _compute_overview_metrics(name, self.seconds, stats, self.series, self.block_sizes)
-        return in_records(glance, self._mean_batch_size)
+        return in_records(glance, self._mean_batch_size) if records else glance
 
     @property
     def _mean_batch_size(self) -> float:
         return self.records / self.accounting.ok if self.accounting.ok else self.batch
 
-    def glances(self, *, service: bool = False, over_time: bool = False) -> list[Glance]:
+    def glances(self, *, service: bool = False, over_time: bool = False, records: bool = False) -> list[Glance]:
         """Return the throughput, latencies and error counts of each operation type, sorted by name.
 
-        With ``service``, latencies are measured from sending rather than from the scheduled start.
+        With ``service``, latencies are measured from sending rather than from the scheduled start. With ``records``,
+        the count and the rate are those of records instead of batches.
 
         With ``over_time``, each result also has a time series of its p99. That takes seconds to compute for a day-long
         run.
         """
-        glances = [self.glance(name, service=service) for name in sorted(self.by_kind)]
+        glances = [self.glance(name, service=service, records=records) for name in sorted(self.by_kind)]
         if not over_time:
             return glances
         p99_over_time = self._p99_time_series_ns(sorted(self.by_kind), service=service)
@@ -510,7 +526,7 @@ class Summary(_WithReport):
         points = [point for point in self._time_series_rows() if point["operation"] == TOTAL]
         for point, window in zip(points, without_short_end(self.windows), strict=True):
             point["rate"] = in_records(window.glance(block_sizes=self.block_sizes), self.batch).rate
-        return notebook.plot(points, "records" if self.glance().unit == "records" else "operations")
+        return notebook.plot(points, "records" if self.glance(records=True).unit == "records" else "operations")
 
     def save(self, path: str | Path) -> None:
         """Save the complete result of ``load`` or ``run``: as HTML if the name ends with ``.html``, otherwise as JSON.
@@ -522,7 +538,7 @@ class Summary(_WithReport):
         notebook.save_report(report, str(path))
 
     def __repr__(self) -> str:
-        return f"<{self.phase} of {self.seconds:.1f} s: {self.glance().text()}>"
+        return f"<{self.phase} of {self.seconds:.1f} s: {self.glance(records=True).text()}>"
 
     def _repr_html_(self) -> str:
         return notebook.render_summary_html(self)

@@ -104,7 +104,7 @@ def _describe_outage(outage: _Outage, start_wall_ns: int, events: Sequence[Clust
 
 def _with_finding(summary: Summary) -> Summary:
     """Name the disruptions under "Why" if they explain a quarter of the mean latency, or have doubled the p99."""
-    whole, until_s = summary.glance(), 0.0
+    whole, until_s = summary.glance(records=True), 0.0
     causes = [
         (impact, impact.before, impact.during)
         for impact in summary.impacts

@@ -24,14 +24,14 @@ _MAX_BARS, _BAR_WIDTH_PX, _BAR_HEIGHT_PX = 60, 4, 22
 
 def html(summary: Summary) -> str:
     """Render a phase as HTML: problems, key metrics, tables and details, in the same order as on a terminal."""
-    glances = summary.glances(over_time=True)
+    glances = summary.glances(over_time=True, records=True)
     columns = result_columns(glances)
     rows = [["", *(column.title for column in columns), "p99 over time"]]
     for index, glance in enumerate(glances):
         rows.append([escape(glance.name), *(column.cells[index] for column in columns), _p99_sparkline(glance)])
     metrics = (
         f"{one.text_before_value}<b>{one.value}</b>{one.text_after_value}"
-        for one in format_headline_metrics(summary.glance())
+        for one in format_headline_metrics(summary.glance(records=True))
     )
     stages = build_rate_stage_table(summary)
     pairs = [(escape(title), escape(text)) for title, text in (*phase_details(summary), *format_diagnosis(summary))]

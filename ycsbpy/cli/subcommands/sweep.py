@@ -68,7 +68,7 @@ class _SweepProgressPrinter(NullObserver):
 
     def interval(self, interval: Interval) -> None:
         if self.line is None:
-            self.notify(interval.glance().line(interval.end_ns / 1e9))
+            self.notify(interval.glance(records=True).line(interval.end_ns / 1e9))
 
     def problem(self, problem: Problem) -> None:
         if str(problem) not in self._printed_warnings:  # warn once; the final result lists all affected variants

@@ -157,7 +157,7 @@ class ResultPrinter(ABC):
             click.echo(text)
 
     def _format_interval(self, interval: Interval) -> str:
-        glance = interval.glance(service=self._job.settings.shown_latency is Latency.OP)
+        glance = interval.glance(service=self._job.settings.shown_latency is Latency.OP, records=True)
         target = "" if interval.target is None else f"   target {format_rate(interval.target)}"
         qps = ""
         if self._queries is not None and interval.seconds:

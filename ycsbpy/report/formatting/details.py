@@ -23,6 +23,7 @@ from ycsbpy.report.formatting.durability import (
     has_writes,
 )
 from ycsbpy.report.formatting.plan_cache import describe_plan_cache_misses
+from ycsbpy.report.formatting.store_cost import describe_store_cost
 from ycsbpy.report.formatting.table_regions import describe_regions_per_store
 from ycsbpy.wording import format_count, format_latency, format_rate, format_seconds
 
@@ -78,6 +79,7 @@ def phase_details(
         lines.append(("Layout", layout))
     lines += describe_regions_per_store(summary)
     lines += describe_plan_cache_misses(summary)
+    lines += describe_store_cost(summary)
     if client := _describe_client_cpu_usage(summary):
         lines.append(("Client", client))
     return lines + _describe_load_generators(summary)
@@ -93,7 +95,7 @@ def _describe_load_generators(summary: Summary) -> list[tuple[str, str]]:
         return [("Shard", one.text) for one in generators]
     hosts, rates = {one.host for one in generators}, [one.throughput for one in generators]
     text = f"{len(generators)} on {generators[0].host if len(hosts) == 1 else format_count(len(hosts), 'host')}"
-    text += f": {min(rates):,.0f} to {max(rates):,.0f} {summary.glance().unit}/s each"
+    text += f": {min(rates):,.0f} to {max(rates):,.0f} {summary.glance(records=True).unit}/s each"
     text += f", {sum(one.cpu for one in generators):.2f} CPUs in all"
     if limited := [one for one in generators if one.load is not None and one.load.is_limit]:
         text += f"; the CPU limited {len(limited)} of them"
@@ -106,7 +108,7 @@ def _describe_load_generators(summary: Summary) -> list[tuple[str, str]]:
 
 def format_overall_metrics(summary: Summary, show: Latency = Latency.BOTH) -> str:
     """Format sysbench-style totals: ``512 TPS, 10,240 QPS, mean 7.8 ms, p95 12 ms``. Empty if nothing succeeded."""
-    glance = summary.glance(service=show is Latency.OP)
+    glance = summary.glance(service=show is Latency.OP, records=True)
     if not glance.count:
         return ""
     parts = [f"{format_rate(value)} {THROUGHPUT_TITLES[name]}" for name, value in compute_tps_qps_tpmc(summary).items()]
@@ -247,4 +249,9 @@ def _describe_client_cpu_usage(summary: Summary) -> str:
     elif summary.why_python:
         where = "partly in Python" if summary.engine == "mixed" else "in Python"
         parts.append(f"{where}, because {summary.why_python}")
+    if summary.connections_per_store:
+        size = f"{format_count(summary.connections_per_store, 'connection')} per store"
+        if summary.engine == "native" and summary.client_load is not None:
+            size = f"{format_count(summary.client_load.threads, 'thread')} and {size}"
+        parts.append(f"with {size}")
     return ", ".join(parts)

@@ -35,7 +35,7 @@ def format_impacts(summary: Summary) -> list[str]:
     hidden, lines = outages[_MAX_OUTAGES_SHOWN:], []
     for impact in summary.impacts:
         if impact not in hidden:
-            rows = build_period_table(impact, summary.glance().unit)
+            rows = build_period_table(impact, summary.glance(records=True).unit)
             details = describe_impact(impact, has_fixed_rate=summary.target is not None)
             lines += wrap_text(f"  {format_impact_title(impact, summary.started_wall_ns)}")
             lines += format_text_table(rows, numeric_columns=range(1, len(rows[0])))

@@ -20,7 +20,9 @@ def build_rate_stage_table(summary: Summary, *, service: bool = False) -> list[l
     stages = compute_metrics_per_rate_stage(summary.targets, summary.windows, summary.batch, service=service)
     if not stages:
         return []
-    rows = [["Stage", "until", "mean target", f"{summary.glance().unit}/s", "p50", "p99", "errors", "not found"]]
+    rows = [
+        ["Stage", "until", "mean target", f"{summary.glance(records=True).unit}/s", "p50", "p99", "errors", "not found"]
+    ]
     for stage in stages:
         total = in_records(stage.total, summary.batch)
         rates = format_rate(stage.target * summary.batch), format_rate(total.rate)

@@ -19,7 +19,7 @@ def render_impacts(summary: Summary) -> str:
     """Render a section for each operation and outage of a phase."""
     return "\n".join(
         f"<h2>{escape(format_impact_title(impact, summary.started_wall_ns))}</h2>\n"
-        + render_impact(impact, has_fixed_rate=summary.target is not None, unit=summary.glance().unit)
+        + render_impact(impact, has_fixed_rate=summary.target is not None, unit=summary.glance(records=True).unit)
         for impact in summary.impacts
     )
 

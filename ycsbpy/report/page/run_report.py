@@ -104,7 +104,7 @@ def write_html_report(document: Document, path: str) -> None:
 
 def format_headline(summary: Summary) -> str:
     """Format a phase's key metrics, as on a terminal: ``12,400 ops/s, p99 4.1 ms``."""
-    glance = summary.glance()
+    glance = summary.glance(records=True)
     if summary.tps:
         return format_overall_metrics(summary)
     return (
@@ -148,7 +148,7 @@ def render_verdict_section(document: Document, title: str) -> str:
 def _render_phase_section(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
     parts = [
-        _render_operations_table(summary.glance(), summary.glances()),
+        _render_operations_table(summary.glance(records=True), summary.glances(records=True)),
         render_impacts(summary),
         render_diagnosis_section(summary),
     ]

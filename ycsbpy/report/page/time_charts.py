@@ -92,12 +92,12 @@ def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> ChartPanel
         lines.append(ChartLine("target", targets, "target dashed", legend_value=summary.target))
     elif summary.target is not None:
         levels.append(ReferenceLine(summary.target, "target"))
-    title = "Records per second" if summary.glance().unit == "records" else "Operations per second"
+    title = "Records per second" if summary.glance(records=True).unit == "records" else "Operations per second"
     return ChartPanel(title, lines, fill_below_line=True, reference_lines=levels)
 
 
 def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> ChartPanel:
-    glance = summary.glance(kind)
+    glance = summary.glance(kind, records=True)
     totals = {"p50": glance.p50_ns, "p99": glance.p99_ns}
     if kind in summary.series and summary.series[kind].count >= _MIN_OPERATIONS_FOR_P999 * len(windows):
         totals["p99.9"] = glance.p999_ns

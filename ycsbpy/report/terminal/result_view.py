@@ -62,11 +62,11 @@ class ResultView:
         )
         yield ""
         yield Text("  ").append(
-            _render_headline_metrics(self.summary.glance(service=self.latency_display_mode is Latency.OP))
+            _render_headline_metrics(self.summary.glance(service=self.latency_display_mode is Latency.OP, records=True))
         )
         yield ""
         yield _build_operation_metrics_table(
-            self.summary.glances(service=self.latency_display_mode is Latency.OP, over_time=True), width
+            self.summary.glances(service=self.latency_display_mode is Latency.OP, over_time=True, records=True), width
         )
         yield ""
         yield from map(Text, format_rate_stage_table(self.summary, service=self.latency_display_mode is Latency.OP))
