@@ -90,7 +90,6 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
 
     cdef cppclass TikvPhasePlan(PhasePlan):
         ReplicaRead replica_read
-        uint32_t clients_per_store
         uint32_t connections
         uint32_t batch_limit
         bool retries_inserts
@@ -216,6 +215,7 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
         void resume_txn_after_lock_resolution(LockResolution) except +
         vector[LostStore] unresponsive_stores() except +
         cppmap[uint64_t, string] addresses_by_store_id() except +
+        uint32_t connections_per_store()
         vector[StoreStatsRow] drain_request_stats_by_store() except +
         vector[TimeBreakdownRow] take_latency_breakdown() except +
         vector[SampledRequest] take_key_sample() except +

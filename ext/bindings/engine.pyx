@@ -68,7 +68,6 @@ cdef class TikvLoadGenerator(LoadGeneratorBase):
         self,
         source,
         *,
-        uint32_t clients_per_store=1,
         uint32_t connections,
         uint32_t batch_limit,
         cbool retries_inserts=False,
@@ -87,7 +86,6 @@ cdef class TikvLoadGenerator(LoadGeneratorBase):
     ):
         cdef TikvPhasePlan plan
         self.fill_phase_settings(&plan, source, general)
-        plan.clients_per_store = clients_per_store
         plan.connections = connections
         plan.batch_limit = batch_limit
         plan.retries_inserts = retries_inserts
@@ -195,6 +193,9 @@ cdef class TikvLoadGenerator(LoadGeneratorBase):
 
     def addresses_by_store_id(self):
         return {one.first: one.second.decode(errors="replace") for one in self.require_native().addresses_by_store_id()}
+
+    def connections_per_store(self):
+        return self.require_native().connections_per_store()
 
     def drain_request_stats_by_store(self):
         cdef CxxTikvLoadGenerator* engine = self.require_native()

@@ -145,6 +145,9 @@ cdef class LoadGeneratorBase:
     def addresses_by_store_id(self):
         return {}
 
+    def connections_per_store(self):
+        return 0
+
     def drain_request_stats_by_store(self):
         return []
 

@@ -236,22 +236,14 @@ void connections_leave_room_for_other_files() {
     CHECK(::setrlimit(RLIMIT_NOFILE, &usual) == 0);
 }
 
-/// Otherwise there would be more connections than clients.
-void threads_have_enough_clients_for_all_stores() {
-    for (const std::uint32_t fewest : {1, 8}) {
-        for (const std::uint64_t stores : {1, 2, 100}) {
-            TikvPhasePlan plan = plan_of(100);
-            plan.clients_per_store = fewest;
-            TikvLoadGenerator engine(plan, OperationSource(workload()));
-            for (std::uint64_t i = 1; i <= stores; ++i) {
-                const kvproto::Peer leader{i, i, kvproto::PeerRole::voter, false};
-                const std::string end = i == stores ? "" : std::to_string(1000 + i);
-                engine.regions().update_regions(
-                    {{{i, i == 1 ? "" : std::to_string(999 + i), end, {1, 1}, {leader}}, leader}});
-            }
-            engine.connect(0);
-            CHECK(engine.thread_cpu_times().size() == (stores * fewest > 8 ? 1 : plan.threads));
-        }
+void each_thread_has_a_connection() {
+    for (const std::uint32_t wanted : {0, 1, 7}) {
+        TikvPhasePlan plan = plan_of(100);
+        plan.connections = wanted;
+        TikvLoadGenerator engine(plan, OperationSource(workload()));
+        engine.connect(0);
+        CHECK(engine.thread_cpu_times().size() == plan.threads);
+        CHECK(engine.connections_per_store() == std::max(wanted, plan.threads));
     }
 }
 
@@ -406,7 +398,7 @@ int main() {
     a_pass_is_one_message_and_one_write();
     connections_are_made_before_the_start();
     connections_leave_room_for_other_files();
-    threads_have_enough_clients_for_all_stores();
+    each_thread_has_a_connection();
     batches_are_done_once(0);
     batches_are_done_once(8);
     connections_that_are_lost_lose_no_operation();

@@ -156,6 +156,7 @@ class LoadGeneratorBase:
 
     def unresponsive_stores(self) -> list[tuple[int, str, int, int]]: ...
     def addresses_by_store_id(self) -> dict[int, str]: ...
+    def connections_per_store(self) -> int: ...
     def drain_request_stats_by_store(self) -> list[tuple[int, bytes, int]]: ...
     def take_latency_breakdown(self) -> list[tuple[int, str, int]]: ...
     def take_key_sample(self) -> list[tuple[bytes, int, int]]: ...
@@ -182,7 +183,6 @@ class TikvLoadGenerator(LoadGeneratorBase):
 
     - ``threads``: the maximum number of threads.
     - ``clients``: the total number of simulated clients.
-    - ``clients_per_store``: caps the number of threads, so that each thread has at least this many clients per store.
     - ``connections``: the total number of connections to each store. Each thread gets at least one.
     - ``batch_limit``: the maximum number of commands in one gRPC message.
     - ``tls``: the PEM contents of (CA, optional client certificate, key). An empty CA disables TLS.
@@ -212,7 +212,6 @@ class TikvLoadGenerator(LoadGeneratorBase):
         self,
         source: OperationSource | OperationQueue | TikvCallSender,
         *,
-        clients_per_store: int = 1,
         connections: int,
         batch_limit: int,
         retries_inserts: bool = False,
@@ -305,6 +304,9 @@ class TikvLoadGenerator(LoadGeneratorBase):
 
     def addresses_by_store_id(self) -> dict[int, str]:
         """Return the addresses of the stores that lead Regions, by store id."""
+
+    def connections_per_store(self) -> int:
+        """Return the connections of all threads to one store. The number is final once the engine has connected."""
 
     def drain_request_stats_by_store(self) -> list[tuple[int, bytes, int]]:
         """Return and reset the request statistics of each store.

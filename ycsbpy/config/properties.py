@@ -545,8 +545,8 @@ _RUN_PROPERTIES = (
         Kind.INT,
         "0",
         "Maximum number of OS threads of the native engine. Clients and connections are divided among them. 0 means "
-        "one thread per core, each with at least 16 clients; on etcd 256, and on TiKV 8 for each store. "
-        "A few clients of a local SQL server get a thread each.",
+        "one thread per core, each with at least 16 clients, or 256 on etcd. TiKV gets one for every 64 clients, on "
+        "at most half the cores if the stores share the machine. A few clients of a local SQL server get a thread each.",
         _RUN_DOC_SECTION,
         minimum=0,
         maximum=1024,

@@ -320,7 +320,7 @@ class TikvSettings:
     txn_timestamps: int = 1
     replica_read: str = "leader"
     chooses_connections: bool = False
-    """Whether the native engine may open more connections than ``conncount``."""
+    """Whether the native driver chooses the number of connections itself, instead of opening ``conncount``."""
 
     @property
     def tls_files(self) -> TlsFiles | None:

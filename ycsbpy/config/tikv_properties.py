@@ -132,9 +132,9 @@ TIKV_PROPERTIES = (
         "tikv.conncount",
         Kind.INT,
         "0",
-        "Connections to each store. With 0, tikv.driver=native opens one for every 8 clients per store, up to 16, and "
-        "other drivers one. native uses at least one per OS thread, and fewer if the limit of open files (ulimit -Hn) "
-        "is too low.",
+        "Connections to each store. With 0, tikv.driver=native opens one for every 16 clients, up to the number of a "
+        "store's gRPC threads or of its cores less one, and other drivers open one. native uses at least one per OS "
+        "thread, and fewer if the limit of open files (ulimit -Hn) is too low.",
         _TIKV_DOC_SECTION,
         _TOOLS_GO_YCSB,
         minimum=0,

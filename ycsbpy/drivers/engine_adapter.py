@@ -132,6 +132,9 @@ class NativeEngineAdapter(ABC):
         """Return the native engine's restrictions on records for this database, such as UTF-8 values. Operations
         generated in Python are checked against them."""
 
+    async def inspect_servers(self, requests: int) -> None:  # noqa: B027  optional
+        """Ask the servers what decides the size of an engine whose clients keep ``requests`` records in flight."""
+
     @abstractmethod
     def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any

@@ -1,7 +1,7 @@
 """Gives all servers of a sweep the same client.
 
-On its own, a run chooses its engine threads and workers by the product, by the size of a TiKV cluster, and by whether
-the server's address is a local one.
+On its own, a run chooses its engine threads and workers by the product, and by whether the server's address is a
+local one. TiKV clusters keep their defaults, which fit the size of their stores; the result names a difference.
 """
 
 from __future__ import annotations
@@ -31,7 +31,8 @@ class EqualClients:
         for case in plan.cases:
             if (driver := make_database(case.database, case.job.config).driver_for_config_validation()) is not None:
                 self.max_auto_workers = min(self.max_auto_workers, max_auto_processes(driver))
-                kinds.add((driver.needs_tikv or type(driver), local_addresses(driver), case.config.value("tikv.pd")))
+                is_local = local_addresses(driver)
+                kinds.add(("tikv", any(is_local)) if driver.needs_tikv else (type(driver), is_local))
         self._sets_threads = len(kinds) > 1 and not any(case.config.integer("native.threads") for case in plan.cases)
 
     def with_engine_threads(self, config: Config) -> Config:

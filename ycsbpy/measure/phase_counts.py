@@ -112,6 +112,7 @@ class PhaseCounts:
     short_batch: int = make_summed_field(default=0, work=False)
     client_load: ClientLoad | None = make_optional_mergeable_field(ClientLoad.merged, work=False)
     stores: Mapping[int, str] = make_mergeable_field(operator.or_, default_factory=dict, work=False)
+    connections_per_store: int = make_summed_field(default=0, work=False)
     load_generators: tuple[LoadGenerator, ...] = make_summed_field(default=(), work=False)
     problems: tuple[Problem, ...] = make_mergeable_field(
         lambda left, right: worst_first((*left, *right)), default=(), work=False

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
-from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS, TRANSIENT_ERRORS
+from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
@@ -63,6 +63,7 @@ async def connect_native_engine(
     The engine takes its operations from ``queue``, if given. If ``stop`` is requested, connecting is cancelled and the
     engine starts no operation.
     """
+    await stop.unless_requested(adapter.inspect_servers(plan.active_client_count * plan.batch_size))
     native = _make_engine(plan, adapter, workload, sinks, queue)
     try:
         await _connect_unless_stopped(native, stop)
@@ -78,6 +79,7 @@ async def start_engine_for_network_io(
 
     Return ``None`` if the driver does its own networking, or if the benchmark was stopped.
     """
+    await stop.unless_requested(adapter.inspect_servers(clients))
     if (native := adapter.create_native_transport(table, clients)) is None:
         return None
     await _connect_unless_stopped(native, stop)
@@ -175,6 +177,10 @@ class NativeEngineStatsReader:
         """Return the addresses of the TiKV nodes that host Region leaders, keyed by store id."""
         return self._engine.addresses_by_store_id()
 
+    def connections_per_store(self) -> int:
+        """Return the engine's connections to each TiKV store; 0 on other databases."""
+        return self._engine.connections_per_store()
+
 
 class NativeEngineRunner(NativeEngineStatsReader):
     """A native engine that is connected to the database and ready to run a phase. Created by
@@ -259,7 +265,7 @@ def _make_engine(
         retries_inserts=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
         backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff_delays_s],
         transient=TRANSIENT_ERRORS,
-        transient_from_start=ALWAYS_RETRIED_ERRORS,
+        transient_from_start=plan.insert_retries.transient_from_start,
         batch_size=plan.batch_size,
         recorded_as=_recorded_operation_kinds(plan.batch_size),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,

@@ -432,6 +432,7 @@ class _BenchmarkPhaseExecutor:
             client_load=result.client_cpu_usage,
             short_batch=self._unused_capacity_of_last_batch(),
             stores={} if self._counting_engine is None else self._counting_engine.addresses_by_store_id(),
+            connections_per_store=0 if self._counting_engine is None else self._counting_engine.connections_per_store(),
         )
         summary = self._plan.build_summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)

@@ -38,27 +38,19 @@ struct TikvLoadGenerator::Impl {
 
     /// Create one worker per thread, and divide the clients and connections among the workers.
     ///
-    /// The number of threads is capped so that each has at least `clients_per_store` clients per store. Threads and
-    /// connections are also capped to stay within the open-file limit.
-    ///
-    /// Fill the Region cache first, because it supplies the number of stores.
+    /// Threads and connections are capped to stay within the open-file limit. Fill the Region cache first, because it
+    /// supplies the number of stores.
     void make_workers() {
         TikvPhasePlan& p = shared.plan;
         const std::uint64_t stores =
             std::max<std::uint64_t>(1, shared.regions.latest_snapshot().first->addresses_by_store_id()->size());
-        const std::uint64_t enough = p.clients * p.batch_size / (p.clients_per_store * stores);
-        p.threads = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(enough, 1, p.threads));
         // Half of the files that may be open are left for other purposes, and for stores that are added.
         const std::uint64_t sockets = std::max<std::uint64_t>(1, loop::max_open_files() / 2 / stores);
         p.threads = static_cast<std::uint32_t>(std::min<std::uint64_t>(p.threads, sockets));
-        if (p.connections == 0) {  // one gRPC thread of a store serves a whole connection, so many clients need several
-            p.connections = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(p.clients / (8 * stores), 1, 16));
-        }
-        p.connections = static_cast<std::uint32_t>(std::min<std::uint64_t>(p.connections, sockets));
+        p.connections = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(p.connections, p.threads, sockets));
         for (std::uint32_t i = 0; i < p.threads; ++i) {
             const std::uint64_t clients = even_split_size(p.clients, p.threads, i);
-            const auto connections =
-                static_cast<std::uint32_t>(std::max<std::uint64_t>(1, even_split_size(p.connections, p.threads, i)));
+            const auto connections = static_cast<std::uint32_t>(even_split_size(p.connections, p.threads, i));
             workers.push_back(std::make_unique<Worker>(shared, i, source, clients, connections));
         }
     }
@@ -177,6 +169,10 @@ std::vector<LostStore> TikvLoadGenerator::unresponsive_stores() {
 std::map<std::uint64_t, std::string> TikvLoadGenerator::addresses_by_store_id() const {
     const auto known = _impl->shared.regions.latest_snapshot().first;
     return {known->addresses_by_store_id()->begin(), known->addresses_by_store_id()->end()};
+}
+
+std::uint32_t TikvLoadGenerator::connections_per_store() const noexcept {
+    return _impl->shared.plan.connections;
 }
 
 std::vector<StoreStatsRow> TikvLoadGenerator::drain_request_stats_by_store() {

@@ -72,6 +72,9 @@ class TikvLoadGenerator final : public LoadGeneratorBase {
     /// Addresses of the stores that lead Regions, by their id.
     [[nodiscard]] std::map<std::uint64_t, std::string> addresses_by_store_id() const;
 
+    /// The connections of all threads to one store. The number is final once the engine has connected.
+    [[nodiscard]] std::uint32_t connections_per_store() const noexcept;
+
     /// Return and reset each store's service times and number of failed requests.
     [[nodiscard]] std::vector<StoreStatsRow> drain_request_stats_by_store();
 

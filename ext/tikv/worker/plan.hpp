@@ -30,8 +30,7 @@ struct TransactionOptions {
 
 /// The TiKV engine's settings for one phase (load, warm-up or run).
 struct TikvPhasePlan : PhasePlan {
-    std::uint32_t clients_per_store = 1;  ///< minimum per thread and store; limits the number of threads
-    std::uint32_t connections = 1;        ///< connections per store, divided among the threads; at least one each
+    std::uint32_t connections = 1;  ///< connections per store, divided among the threads; at least one each
     std::uint32_t batch_limit = 128;
     bool retries_inserts =
         false;  ///< whether an insert without a response may be sent again; safe in a load, where nothing else writes

@@ -34,7 +34,7 @@ def test_it_can_be_read() -> None:
     assert result.exit_code == 0, result.output
     lines = result.output.splitlines()
     assert lines[0].startswith("generating operations, 1 thread: ")
-    assert lines[1].startswith("against a server that keeps nothing, 1 thread: ")
+    assert lines[1].startswith("against a server that keeps nothing, 64 clients on 1 thread: ")
     assert "us of CPU each, median" in lines[1]
 
 

@@ -14,7 +14,6 @@ from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.config import load_config
 from ycsbpy.ops import Phase
-from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
@@ -24,8 +23,8 @@ if TYPE_CHECKING:
 __all__ = ["ceiling"]
 
 OPERATIONS_PER_BATCH = 200_000
-CLIENTS_PER_THREAD = 128
-"""The number of simulated clients per native engine thread, enough to fill the batches of TiKV requests."""
+CLIENT_COUNTS = (64, 1024)
+"""Enough clients for one thread of the native engine, and for all that it would start on most machines."""
 
 
 @dataclass(frozen=True)
@@ -35,6 +34,7 @@ class PeakThroughput:
     - ``name``: what was measured, such as "generating operations".
     - ``cpu_ns``: the CPU time per operation.
     - ``p50_ns``: the median latency, or 0 if not measured.
+    - ``clients``: the number of clients, or 0 if no operation was sent.
     """
 
     name: str
@@ -42,11 +42,14 @@ class PeakThroughput:
     rate: float
     cpu_ns: float
     p50_ns: int = 0
+    clients: int = 0
 
     @property
     def summary_line(self) -> str:
         median = f", median {self.p50_ns / 1000:.0f} us" if self.p50_ns else ""
         threads = "1 thread" if self.threads == 1 else f"{self.threads} threads"
+        if self.clients:
+            threads = f"{self.clients:,} clients on {threads}"
         return f"{self.name}, {threads}: {self.rate:,.0f} operations/s, {self.cpu_ns / 1000:.2f} us of CPU each{median}"
 
 
@@ -63,9 +66,10 @@ class PeakThroughput:
 def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float, as_json: bool) -> None:
     """Show how many operations per second this machine can generate for a workload.
 
-    The first result is for generating the operations without sending them. The others are for the native driver and a
-    server that stores nothing and responds at once. This server runs on the same machine and needs one core. If the
-    throughput of a run comes close to these results, it is limited by the client, not by the cluster.
+    The first result is for generating the operations without sending them. The others are for the native driver, with
+    the threads and connections that a run would get, and a server that stores nothing and responds at once. This server
+    runs on the same machine and needs one core. If the throughput of a run comes close to these results, it is limited
+    by the client, not by the cluster.
 
     \b
     ycsbpy ceiling
@@ -75,11 +79,10 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
 
     config = load_config(files, properties, {})
     results = [_measure_operation_generation(config, seconds)]
-    cores = usable_cores()
     row = config.integer("fieldcount"), config.integer("fieldlength")
-    for threads in sorted({1, max(1, cores - 1)}):
+    for clients in CLIENT_COUNTS:
         with NullCluster(fieldcount=row[0], fieldlength=row[1]) as cluster:
-            results.append(_measure_against_stub_server(cluster, files, properties, threads, seconds))
+            results.append(_measure_against_stub_server(cluster, files, properties, clients, seconds))
     click.echo(
         json.dumps([asdict(item) for item in results]) if as_json else "\n".join(item.summary_line for item in results)
     )
@@ -98,15 +101,13 @@ def _measure_operation_generation(config: Config, seconds: float) -> PeakThrough
 
 
 def _measure_against_stub_server(
-    cluster: NullCluster, files: tuple[str, ...], properties: tuple[str, ...], threads: int, seconds: float
+    cluster: NullCluster, files: tuple[str, ...], properties: tuple[str, ...], clients: int, seconds: float
 ) -> PeakThroughput:
     given: dict[str, object] = {name: value for name, _, value in (item.partition("=") for item in properties)}
     overrides = {
         "tikv.pd": cluster.endpoint,
         "tikv.driver": "native",
-        "native.threads": threads,
-        "tikv.conncount": threads,
-        "threadcount": CLIENTS_PER_THREAD * threads,
+        "threadcount": clients,
         "operationcount": 0,
         "maxexecutiontime": seconds,
     }
@@ -114,8 +115,9 @@ def _measure_against_stub_server(
     total = summary.series["TOTAL"].service
     return PeakThroughput(
         "against a server that keeps nothing",
-        threads,
+        1 if summary.client_load is None else summary.client_load.threads,
         summary.throughput,
         summary.cpu_ns / max(1, summary.accounting.done),
         total.value_at_percentile(50),
+        clients,
     )

@@ -14,6 +14,7 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.databases.tikv.client_size import CLIENTS_PER_CONNECTION, StoreSize, choose_connections, choose_threads
 from ycsbpy.databases.tikv.engine import BackgroundNativeEngine, TikvEngine
 from ycsbpy.databases.tikv.pd_client import read_pem
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
@@ -26,7 +27,7 @@ from ycsbpy.drivers.engine_adapter import (
 )
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.errors import DriverError
-from ycsbpy.processes.shared_limits import max_engine_threads
+from ycsbpy.processes.shared_limits import WORKER_COUNT, max_engine_threads
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
@@ -38,13 +39,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
 
 __all__ = ["TikvNativeDriver"]
-
-_TARGET_CLIENTS_PER_THREAD_AND_STORE = 8
-"""Limits the native engine's thread count, so that each thread has enough clients to batch their requests.
-
-For example, with 3 TiKV stores, a thread should serve at least 3 * 8 clients. With small batches, each operation needs
-several times as much CPU.
-"""
 
 
 class _TikvEngineAdapter(NativeEngineAdapter):
@@ -59,19 +53,18 @@ class _TikvEngineAdapter(NativeEngineAdapter):
     def get_record_encoding_limits(self) -> RecordEncodingLimits:
         return RecordEncodingLimits(configured_field_names=self._driver.field_names, stores_extra_field_names=True)
 
+    async def inspect_servers(self, requests: int) -> None:
+        await self._driver.learn_store_size(requests)
+
     def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeLoadGenerator:
         driver = self._driver
         start, end = map(driver.codec.add_prefix, table_range(table, b""))
-        engine = driver.new_engine(
-            source,
-            threads=threads or driver.threads,
-            clients_per_store=1 if driver.settings.native_threads else _TARGET_CLIENTS_PER_THREAD_AND_STORE,
-            key_prefix=start,
-            key_end=end,
-            **plan,
-        )
+        threads = threads or driver.settings.native_threads
+        if not threads:
+            threads = choose_threads(_requests_of(plan), max_engine_threads(), driver.store_size, WORKER_COUNT.get())
+        engine = driver.new_engine(source, threads=threads, key_prefix=start, key_end=end, **plan)
         return TikvEngine(engine, driver, table)
 
     def create_native_transport(self, table: str, clients: int) -> NativeLoadGenerator:
@@ -89,6 +82,8 @@ class TikvNativeDriver(TikvPythonDriver):
     _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, create_engine_adapter=_TikvEngineAdapter)
     reads_from_followers: ClassVar[bool] = True
 
+    store_size = StoreSize()
+    _has_asked_stores = False
     _request_sender: TikvCallSender | None = None
     _background_engine: BackgroundNativeEngine | None = None
 
@@ -108,11 +103,6 @@ class TikvNativeDriver(TikvPythonDriver):
         return "" if self.settings.cf == "default" else self.settings.cf
 
     @property
-    def threads(self) -> int:
-        """The maximum number of OS threads of the engine."""
-        return self.settings.native_threads or max_engine_threads()
-
-    @property
     def tls(self) -> tuple[bytes, bytes, bytes]:
         """The contents of the CA, certificate and key files; empty if they are not set."""
         ca, cert, key = map(read_pem, (self.settings.ca, self.settings.cert, self.settings.key))
@@ -127,15 +117,29 @@ class TikvNativeDriver(TikvPythonDriver):
 
     # -- engines
 
+    async def learn_store_size(self, requests: int) -> None:
+        """Ask the stores for their size, if the engine for so many requests depends on it. The answer holds as long as
+        the driver exists, so that all phases of a job get the same rule."""
+        is_fixed = self.settings.native_threads and not self.settings.chooses_connections
+        if self._has_asked_stores or is_fixed or requests <= CLIENTS_PER_CONNECTION:
+            return
+        from ycsbpy.databases.tikv.store_size import fetch_store_size
+
+        self.store_size = await asyncio.to_thread(fetch_store_size, self.settings)
+        self._has_asked_stores = True
+
     def new_engine(self, source: OperationSource | OperationQueue | TikvCallSender, **plan: Any) -> TikvLoadGenerator:
         """Create a native engine for this cluster. Extra keyword arguments are passed to ``TikvLoadGenerator``."""
         from ycsbpy._native.engine import TikvLoadGenerator
 
         settings = self.settings
+        connections = settings.conncount
+        if settings.chooses_connections:
+            connections = choose_connections(_requests_of(plan), self.store_size, WORKER_COUNT.get())
         try:
             return TikvLoadGenerator(
                 source,
-                connections=0 if settings.chooses_connections else settings.conncount,
+                connections=connections,
                 batch_limit=settings.batchsize,
                 timeout_ns=round(settings.timeout_seconds * NS_PER_SECOND),
                 column_family=self.column_family.encode(),
@@ -206,13 +210,19 @@ class TikvNativeDriver(TikvPythonDriver):
         await super()._disconnect()
 
     def describe(self) -> Mapping[str, str]:
-        connections = "1 to 16, by the clients" if self.settings.chooses_connections else self.settings.conncount
+        connections = "by the clients and the stores" if self.settings.chooses_connections else self.settings.conncount
         return {
             **super().describe(),
             "client": f"ycsbpy {__version__}",
-            "engine": f"native, up to {self.threads} OS threads, batches of up to {self.settings.batchsize}",
+            "engine": f"native, batches of up to {self.settings.batchsize}",
             "connections per store": f"{connections}, but at least one for each OS thread",
         }
+
+
+def _requests_of(plan: Mapping[str, Any]) -> int:
+    """Return how many records the clients of an engine keep in flight."""
+    requests: int = plan.get("clients", 1) * plan.get("batch_size", 1)
+    return requests
 
 
 def _is_built_with_tls() -> bool:

@@ -72,25 +72,26 @@ def native_vs_python_client_warning(runs: Iterable[tuple[str, ClientImplementati
 
 
 class ClientSize(NamedTuple):
-    """A run's clients, and the processes and engine threads that ran them; 0 if unknown."""
+    """A run's clients, and the processes, engine threads and connections per store that ran them; 0 if unknown."""
 
     clients: int = 0
     processes: int = 0
     threads: int = 0
+    connections: int = 0
 
     @classmethod
     def from_summary(cls, run: Summary) -> ClientSize:
         threads = run.client_load.threads if run.engine == "native" and run.client_load else 0
-        return cls(run.clients, max(1, len(run.load_generators)), threads)
+        return cls(run.clients, max(1, len(run.load_generators)), threads, run.connections_per_store)
 
 
 def unequal_clients_warning(runs: Sequence[ClientSize]) -> str:
-    """Return a warning if runs differ in their processes, or in the engine threads for equally many clients."""
+    """Return a warning if runs differ in their processes, or in the threads or connections for equally many clients."""
     groups = [("processes (--workers)", [run.processes for run in runs])]
-    groups += (
-        ("engine threads (native.threads)", [run.threads for run in runs if run.clients == clients])
-        for clients in sorted({run.clients for run in runs})
-    )
+    for clients in sorted({run.clients for run in runs}):
+        alike = [run for run in runs if run.clients == clients]
+        groups.append(("engine threads (native.threads)", [run.threads for run in alike]))
+        groups.append(("connections per store (tikv.conncount)", [run.connections for run in alike]))
     for what, counts in groups:
         if len(distinct := dict.fromkeys(filter(None, counts))) > 1:
             return f"the runs had {' and '.join(map(str, distinct))} {what}, so a change may be the client's"

@@ -1,0 +1,48 @@
+"""Asks a cluster's stores how many gRPC threads and cores they have."""
+
+from __future__ import annotations
+
+import re
+from concurrent.futures import ThreadPoolExecutor
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.tikv.client_size import StoreSize
+from ycsbpy.diagnosis.scraper import fetch_status_page, fetch_store_settings, status_address
+from ycsbpy.measure.store_info import is_on_this_machine
+from ycsbpy.observe.pd_http import PdHttp, answer_or
+
+if TYPE_CHECKING:
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.observe.pd_http import StoreView
+
+__all__ = ["fetch_store_size"]
+
+_MAX_STORES_ASKED = 16
+_SETTINGS_TIMEOUT_S = 2.0
+_METRICS_TIMEOUT_S = 10.0
+"""Longer than that of the settings, because a store that has just responded is at most busy."""
+_CORES_PATTERN = re.compile(r"^tikv_server_cpu_cores_quota (\d+(?:\.\d+)?)$", re.MULTILINE)
+
+
+def fetch_store_size(settings: TikvSettings) -> StoreSize:
+    """Return the size of the store with the most gRPC threads. What no store tells keeps its default."""
+    tls = settings.tls_files
+    stores = answer_or(lambda: PdHttp(settings.pd, tls=tls).stores(), [])
+    stores.sort(key=lambda store: (store.state != "Up", store.id))
+    addresses = [store.address for store in stores] or settings.pd
+    size = StoreSize(is_local=any(map(is_on_this_machine, addresses)))
+
+    def fetch_grpc_threads(store: StoreView) -> int:
+        found = fetch_store_settings(store.address, store.status_address, tls, _SETTINGS_TIMEOUT_S)
+        text = found.get("server.grpc-concurrency", "")  # TiFlash has its own, under raftstore-proxy
+        return int(text) if text.isdecimal() else 0
+
+    with ThreadPoolExecutor(_MAX_STORES_ASKED) as pool:
+        grpc_threads = list(pool.map(fetch_grpc_threads, stores[:_MAX_STORES_ASKED]))
+    if not any(grpc_threads):
+        return size
+    largest = stores[grpc_threads.index(max(grpc_threads))]
+    address = status_address(largest.address, largest.status_address)
+    found = _CORES_PATTERN.search(fetch_status_page(address, "/metrics", tls, _METRICS_TIMEOUT_S))
+    cores = float(found[1]) if found else 0.0
+    return size._replace(grpc_threads=max(grpc_threads), cores=cores or max(size.cores, max(grpc_threads) + 1))
