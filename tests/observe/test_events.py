@@ -98,6 +98,39 @@ def test_single_regions_of_a_large_cluster_are_not_read() -> None:
     assert "too many" in event.text
 
 
+def polls(changes, stores, regions, count):
+    """Answer polls as PD would. Return ``R`` for each one of the Regions, and ``s`` for each one of the stores."""
+    asked = ""
+    for _ in range(count):
+        if changes.should_poll_regions:
+            changes.detect_region_changes(regions, 0)
+            asked += "R"
+        else:
+            changes.detect_store_changes(stores, 0)
+            asked += "s"
+    return asked
+
+
+@pytest.mark.parametrize(("count", "expected"), [(3, "sRsRsRsRs"), (100, "sRsRsRsRs"), (500, "sRsssssRs")])
+def test_many_regions_are_read_rarely_while_nothing_changes(count, expected):
+    assert polls(ClusterChangeDetector(), STORES, [*map(region, range(count))], 9) == expected
+
+
+@pytest.mark.parametrize(
+    "change", [{"leaders": 3}, {"regions": 3}, {"state": "Disconnected"}, {"_pending_replicas": 1}], ids=str
+)
+def test_a_change_in_the_stores_has_the_regions_read_at_once(change):
+    changes, regions = ClusterChangeDetector(), [*map(region, range(1000))]
+    assert polls(changes, STORES, regions, 4) == "sRss"
+    assert polls(changes, (replace(STORES[0], **change), *STORES[1:]), regions, 4) == "sRss"
+
+
+def test_regions_that_lack_replicas_are_read_until_they_have_them():
+    changes = watched()
+    regions = [*map(region, range(999)), region(999, on=(1, 4))]
+    assert polls(changes, STORES, regions, 6) == "sRsRsR"
+
+
 def test_pd_that_does_not_answer_is_told_once() -> None:
     changes = ClusterChangeDetector()
     assert changes.pd_availability_events("", 0) == []

@@ -1,7 +1,7 @@
 """Records cluster events during a job: splits, leader changes, moved replicas, and store failures.
 
-PD is polled once a second, alternating between stores and Regions. In a large cluster only the stores are read, because
-listing all Regions would cost PD too much.
+PD is polled once a second, for either the stores or the Regions. A list of many Regions is expensive, so it is read
+rarely while the stores' counts show no change. In a large cluster only the stores are read.
 
 PD needs 10 s or more to notice an unresponsive store, so the first sign of a store failure comes from the benchmark's
 own requests.
@@ -42,6 +42,9 @@ PD_TIMEOUT_S = 2.0
 MAX_TRACKED_REGIONS = 1000
 """In a cluster with more Regions than this, splits and leader changes are not recorded, because polling all Regions
 would cost PD too much."""
+_REGIONS_READ_PER_QUIET_POLL = 100
+"""While nothing seems to change, the Regions are read after one poll of the stores for each this many Regions. This
+finds changes that cancel out in the stores' counts."""
 _RECENT_EVENT_COUNT = 3
 
 
@@ -147,7 +150,7 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import regions_of, stores_of, wanted_voters
 
-    changes, turn = ClusterChangeDetector(), 0
+    changes = ClusterChangeDetector()
     try:
         pd = PdHttp(endpoints, PD_TIMEOUT_S, tls)
     except ClusterError as error:
@@ -157,11 +160,10 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
         try:
             if changes.max_replicas is None:
                 changes.max_replicas = wanted_voters(pd)
-            elif turn % 2 or changes.has_too_many_regions_to_poll:  # stores first, because they give the Region count
-                log.add(changes.detect_store_changes(stores_of(pd.get("/stores")), time.time_ns()))
-            else:
+            elif changes.should_poll_regions:
                 log.add(changes.detect_region_changes(regions_of(pd.get("/regions")), time.time_ns()))
-            turn += 1
+            else:
+                log.add(changes.detect_store_changes(stores_of(pd.get("/stores")), time.time_ns()))
             log.add(changes.pd_availability_events("", time.time_ns()))
         except ClusterError as error:
             log.add(changes.pd_availability_events(str(error), time.time_ns()))
@@ -177,6 +179,22 @@ class ClusterChangeDetector:
         self._regions: dict[int, RegionFacts] | None = None
         self._under_replicated = 0
         self._pd_problem = ""
+        self._store_polls_since_regions = 0
+        self._counts_at_regions: object = None
+
+    @property
+    def should_poll_regions(self) -> bool:
+        """Whether the next poll should read the Regions instead of the stores."""
+        if not self._store_polls_since_regions or self.has_too_many_regions_to_poll:
+            return False
+        if self._under_replicated or self._counts_at_regions != self._counts_of_stores():
+            return True
+        return self._store_polls_since_regions * _REGIONS_READ_PER_QUIET_POLL >= len(self._regions or ())
+
+    def _counts_of_stores(self) -> object:
+        """Return what PD's list of stores tells about the Regions. Each split, move and lagging replica changes it."""
+        stores = (self._stores or {}).values()
+        return [(one.id, one.state, one.regions, one.leaders, one._pending_replicas) for one in stores]  # noqa: SLF001
 
     @property
     def has_too_many_regions_to_poll(self) -> bool:
@@ -194,6 +212,7 @@ class ClusterChangeDetector:
         """Return events for the stores that have joined, left or changed state since the last poll."""
         before, had_many = self._stores, self.has_too_many_regions_to_poll
         self._stores = now = {store.id: store for store in stores}
+        self._store_polls_since_regions += 1
         events = []
         if self.has_too_many_regions_to_poll and not had_many:
             leaders = sum(store.leaders for store in now.values())
@@ -218,6 +237,8 @@ class ClusterChangeDetector:
         """Return events for the splits, merges, leader changes and replica moves since the last poll."""
         before, now = self._regions, {region.id: region for region in regions}
         self._regions = now
+        self._store_polls_since_regions = 0
+        self._counts_at_regions = self._counts_of_stores()
         events = self._replication_events(now, now_ns)
         if before is None:
             return events

@@ -13,6 +13,7 @@ from itertools import starmap
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.packed import CompressedSequence, CompressedSequenceChunk
 from ycsbpy.observe.placement import PlacementRule, read_rules, required_voters_per_region
@@ -65,6 +66,7 @@ class StoreFacts:
     """The store's labels, with keys in lower case."""
     _has_sent_heartbeat: bool = field(default=True, compare=False, repr=False, kw_only=True)
     _weight: float = field(default=1.0, compare=False, repr=False, kw_only=True)
+    _pending_replicas: int = field(default=0, compare=False, repr=False, kw_only=True)
 
     @property
     def up(self) -> bool:
@@ -96,8 +98,8 @@ class StoreFacts:
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields that appear in reports and on the dashboard."""
-        data = asdict(self)
-        del data["tiflash"], data["heartbeat_age_s"], data["labels"], data["_has_sent_heartbeat"], data["_weight"]
+        data = {name: value for name, value in asdict(self).items() if not name.startswith("_")}
+        del data["tiflash"], data["heartbeat_age_s"], data["labels"]
         return data
 
 
@@ -285,6 +287,7 @@ def _parse_store(data: Any, response_time: datetime | None) -> StoreFacts:
         tiflash=labels.get("engine", "").startswith("tiflash"),
         labels=labels,
         _weight=float(status.get("region_weight", 1)),
+        _pending_replicas=int(status.get("pending_peer_count", 0)),
         _has_sent_heartbeat=(heartbeat or "") > "1971",  # before that, PD has no time or the time 0
     )
 
@@ -317,3 +320,6 @@ def _region_from_tuple(row: tuple[Any, ...]) -> RegionFacts:
     return RegionFacts(
         region_id, start, end, conf_ver, version, peers, leader, frozenset(pending), frozenset(down), size_mib
     )
+
+
+install_deprecated_aliases(__name__)
