@@ -21,6 +21,7 @@ from ycsbpy.diagnosis.store_setup import summarize_store_settings
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.store_info import stores_from_json
+from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
 from ycsbpy.runner.run_problems import with_diagnosis
 
 if TYPE_CHECKING:
@@ -36,8 +37,7 @@ if TYPE_CHECKING:
 __all__ = ["ScrapeResult", "StoreWatcher", "run_phase_with_diagnosis"]
 
 _SCRAPER_START_DELAY_S = 0.5
-"""How long a phase must run before a subprocess is started to scrape TiKV's metrics. If the phase ends sooner, the main
-process scrapes the stores once instead."""
+"""How long a phase must run before the scraper is started. If the phase ends sooner, the stores are read only once."""
 _SCRAPER_TIMEOUT_S = 5.0
 
 
@@ -45,7 +45,7 @@ async def run_phase_with_diagnosis(
     run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, request: RunPhaseArguments
 ) -> Summary:
     """Run a phase while scraping the TiKV stores, and return its summary with a diagnosis."""
-    watcher = StoreWatcher(pd, tls)
+    watcher = StoreWatcher(pd, tls, in_subprocess=_needs_gil(request))
     try:
         summary = await run(request.with_observer(watcher))
         diagnosis = await asyncio.to_thread(
@@ -54,6 +54,13 @@ async def run_phase_with_diagnosis(
     finally:
         watcher.close()
     return with_diagnosis(summary, diagnosis)
+
+
+def _needs_gil(request: RunPhaseArguments) -> bool:
+    """Whether Python generates or sends the operations of a phase."""
+    if request.driver is None or request.workload.native_source is None:
+        return True
+    return bool(why_native_engine_cannot_run(request.driver, request.workload, request.plan))
 
 
 class ScrapeResult(NamedTuple):
@@ -66,16 +73,21 @@ class ScrapeResult(NamedTuple):
 
 
 class StoreWatcher(NullObserver):
-    """Collects the data for diagnosing a TiKV phase: sampled keys from progress updates, and store metrics from a
-    scraper subprocess."""
+    """Collects the data for diagnosing a TiKV phase: sampled keys from progress updates, and the stores' metrics.
 
-    def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:
+    With ``in_subprocess``, the scraper does not compete with the clients for the GIL. But starting an interpreter costs
+    more CPU time than all scrapes of a short run.
+    """
+
+    def __init__(self, pd: Sequence[str], tls: TlsFiles | None, *, in_subprocess: bool = True) -> None:
         self._pd, self._tls = pd, tls
         self._keys = KeySamples()
         self._begun, self._ended = threading.Event(), threading.Event()
         self._origin_s: float | None = None
         self._scraper_output = b""
-        self._thread = threading.Thread(target=self._scrape, name="scraper", daemon=True)
+        self._scraper: scraper.Scraper | None = None
+        scrape = self._scrape_in_subprocess if in_subprocess else self._scrape_in_threads
+        self._thread = threading.Thread(target=scrape, name="scraper", daemon=True)
         self._thread.start()
 
     def progress(self, progress: PhaseProgress) -> None:
@@ -96,11 +108,10 @@ class StoreWatcher(NullObserver):
         self.close()
         self._thread.join()
         try:
-            data = (
-                json.loads(self._scraper_output)
-                if self._scraper_output
-                else scraper.Scraper(self._pd, self._tls).finish_scraping(phase_start_s)
-            )
+            if self._scraper_output:
+                data = json.loads(self._scraper_output)
+            else:
+                data = (self._scraper or scraper.Scraper(self._pd, self._tls)).finish_scraping(phase_start_s)
             stores = _without_secrets(stores_from_json(data))
             return ScrapeResult(stores, summarize_store_settings(stores, data["replicas"]), data["problem"])
         except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
@@ -117,7 +128,18 @@ class StoreWatcher(NullObserver):
             return Diagnosis(summary.throughput, gap=_format_diagnosis_error(error))
         return replace(found, setup=setup)
 
-    def _scrape(self) -> None:
+    def _scrape_in_threads(self) -> None:
+        if self._ended.wait(_SCRAPER_START_DELAY_S):
+            return
+        self._scraper = scraper.Scraper(self._pd, self._tls)
+        self._begun.wait()
+        if not self._ended.is_set():
+            self._scraper.start_scraping()
+        self._ended.wait()
+        if self._origin_s is None:  # the phase has failed, so nobody will ask for the metrics
+            self._scraper.stop()
+
+    def _scrape_in_subprocess(self) -> None:
         if self._ended.wait(_SCRAPER_START_DELAY_S):
             return
         tls, pipe = self._tls, subprocess.PIPE

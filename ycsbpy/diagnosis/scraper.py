@@ -1,7 +1,6 @@
 """Lists the TiKV stores through PD, and reads each store's settings and metrics.
 
-This module runs as a subprocess, so that it does not compete with the benchmark for the GIL. The parent writes three
-messages to its stdin:
+If the benchmark needs the GIL, this module runs as a subprocess. The parent then writes three messages to its stdin:
 
 1. The cluster's addresses. The subprocess finds the stores.
 2. An empty line. The subprocess starts collecting metrics.
@@ -51,6 +50,8 @@ __all__ = [
 HTTP_TIMEOUT_S = 5.0
 FINAL_SCRAPE_WAIT_S = 0.5
 """How long to wait for the stores' metrics at the end of a phase. The wait is extended by 10 ms per store."""
+_MAX_WAIT_FOR_SLOW_STORE_S = 3.0
+"""A store whose previous scrape was slow gets three times as long for the last one, up to this limit."""
 _DELAY_BETWEEN_STORE_SCRAPES_S = 0.15
 """The delay between scraping one store and the next. Staggering avoids bursts of network and CPU load on the client."""
 _STORE_DISCOVERY_INTERVAL_S = 10.0
@@ -58,13 +59,15 @@ _MAX_RESPONSE_BYTES = 64 << 20
 _MAX_DATA_POINTS_OF_ALL_STORES = 2000
 
 
-def scrape_interval_s(stores: int, size: int) -> float:
+def scrape_interval_s(stores: int, size: int, elapsed_s: float = 0.0) -> float:
     """Return how many seconds to wait between two reads of a store's ``/metrics`` page, which has ``size`` bytes.
 
-    The interval grows with the number of stores, to limit the overhead. It aims at about 1 MB per second from all
-    stores together, and at no more than three reads per second.
+    A page of 1 MB costs TiKV about 50 ms of CPU time, and TiKV cannot send a part of it. Compression would only add to
+    that cost. Counters lose nothing between two reads, so the interval only sets the resolution of the time line. It
+    is 10 s for such a page, and grows to 30 s with the time ``elapsed_s`` since the first read. All stores together
+    get at most three reads per second.
     """
-    return max(1.0, min(10.0, stores * size / 1e6), stores / 3)
+    return max(1.0, min(10.0, size / 1e5), min(30.0, elapsed_s / 10), stores / 3)
 
 
 def parse_store(entry: Mapping[str, Any]) -> Store:
@@ -130,10 +133,13 @@ class _StoreStatusClient:
     def __init__(self, store: Store, address: str, context: ssl.SSLContext | None, max_points: int) -> None:
         self.store = store
         self.last_response_bytes = 0
+        self.last_scrape_s = 0.0
+        """How long the latest successful scrape took."""
         self.round_trip_s = 0.0
         self.timeout_s = HTTP_TIMEOUT_S
         self.pending_since_s: float | None = None
         """When the oldest unanswered request was sent, or ``None`` if there is none."""
+        self._responded_s = 0.0
         self._address = address
         self._context = context
         self._config: dict[str, str] = {}
@@ -158,7 +164,8 @@ class _StoreStatusClient:
         if metrics and is_on_this_machine(self.store.address):
             metrics |= read_host_cpu_ticks()
         with self._lock:
-            half_s = (time.time() - began_s) / 2
+            self.last_scrape_s = time.time() - began_s
+            half_s = (self._responded_s - began_s) / 2  # a store reads all its counters before it responds
             self._deltas.add(began_s + half_s, metrics, half_s)
             self._problem = "" if metrics else f"{self._address}: no metrics of TiKV"
 
@@ -183,6 +190,7 @@ class _StoreStatusClient:
             connection.request("GET", path)
             with connection.getresponse() as response:
                 self.pending_since_s = None
+                self._responded_s = time.time()
                 if response.status != HTTPStatus.OK:
                     raise ValueError(f"status {response.status}")
                 while chunk := response.read(1 << 16):
@@ -200,10 +208,11 @@ class Scraper:
 
     def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:
         self._sources: dict[int, tuple[_StoreStatusClient, threading.Thread]] = {}
-        self._begun, self._ended, self._listed = threading.Event(), threading.Event(), threading.Event()
+        self._begun, self._ended = threading.Event(), threading.Event()
         self._problem = "PD did not list the stores in time"
         self._replicas, self._tls = 0, tls
-        threading.Thread(target=self._poll_pd, args=(pd, tls), name="stores", daemon=True).start()
+        self._lister = threading.Thread(target=self._poll_pd, args=(pd, tls), name="stores", daemon=True)
+        self._lister.start()
 
     def start_scraping(self) -> None:
         """Start reading the stores' metrics periodically.
@@ -212,6 +221,11 @@ class Scraper:
         handling requests. With an earlier start, unpublished counts from the previous run would be attributed to this
         run.
         """
+        self._begun.set()
+
+    def stop(self) -> None:
+        """Let the threads end after a last scrape, without waiting for them."""
+        self._ended.set()
         self._begun.set()
 
     def finish_scraping(self, phase_start_s: float) -> dict[str, Any]:
@@ -223,19 +237,23 @@ class Scraper:
         - ``replicas``: the configured number of voters per Region, or 0 if unknown.
         """
         now_s = time.monotonic()
-        self._ended.set()
-        self._begun.set()
-        self._listed.wait(FINAL_SCRAPE_WAIT_S)
+        self.stop()
+        self._lister.join(FINAL_SCRAPE_WAIT_S)
         sources = [pair for _, pair in sorted(self._sources.copy().items())]
-        until_s = now_s + FINAL_SCRAPE_WAIT_S + len(sources) / 100
         for source, thread in sources:
-            if now_s - (source.pending_since_s or now_s) < FINAL_SCRAPE_WAIT_S:
+            slow_s = min(_MAX_WAIT_FOR_SLOW_STORE_S, 3 * source.last_scrape_s)
+            if now_s - (source.pending_since_s or now_s) < max(FINAL_SCRAPE_WAIT_S, slow_s):
+                until_s = now_s + max(FINAL_SCRAPE_WAIT_S + len(sources) / 100, slow_s)
                 thread.join(max(0.0, until_s - time.monotonic()))
         stores = [source.get_store_with_metrics(phase_start_s) for source, _ in sources]
         return {**stores_to_json(stores), "problem": "" if stores else self._problem, "replicas": self._replicas}
 
     def _poll_pd(self, endpoints: Sequence[str], tls: TlsFiles | None) -> None:
+        """List the stores periodically, and once more at the end, so that none that has joined is overlooked."""
+        with suppress(AttributeError, OSError):  # on Linux, this thread and those it starts then preempt no client
+            os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
         while True:
+            is_last = self._ended.is_set()
             try:
                 entries = PdHttp(endpoints, HTTP_TIMEOUT_S, tls).get("/stores")["stores"]
                 self._update_store_list(entries, None if tls is None else ssl_context(tls))
@@ -245,9 +263,9 @@ class Scraper:
                 self._problem = str(error)
             except (KeyError, TypeError, ValueError, AttributeError):
                 self._problem = "PD's list of stores is invalid"
-            self._listed.set()
-            if self._ended.wait(_STORE_DISCOVERY_INTERVAL_S):
+            if is_last:
                 return
+            self._ended.wait(_STORE_DISCOVERY_INTERVAL_S)
 
     def _update_store_list(self, entries: Sequence[Mapping[str, Any]], context: ssl.SSLContext | None) -> None:
         for index, entry in enumerate(entries):
@@ -268,17 +286,15 @@ class Scraper:
             source.round_trip_s = round_trip_s(source.store.address, self._tls)
         self._begun.wait()
         pause = index * _DELAY_BETWEEN_STORE_SCRAPES_S * min(1.0, len(self._sources) / 10)
-        size = 0  # scrape again early, because a busy store may miss the final scrape of a short run
+        began_s = time.monotonic()
         while not self._ended.wait(pause):
             source.scrape()
-            pause, size = scrape_interval_s(len(self._sources), size), source.last_response_bytes
+            pause = scrape_interval_s(len(self._sources), source.last_response_bytes, time.monotonic() - began_s)
         source.scrape()
         source.read_config()
 
 
 def _main() -> None:
-    with suppress(AttributeError, OSError):  # on Linux, waking up then takes no core away from a client
-        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     pd, files = json.loads(sys.stdin.readline())
     tls = None
     if files:

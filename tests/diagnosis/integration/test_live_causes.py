@@ -12,6 +12,7 @@ from slow_proxy import Proxy
 
 import ycsbpy
 from ycsbpy.config import make_config
+from ycsbpy.diagnosis.phases import StoreWatcher
 from ycsbpy.diagnosis.store_ping import round_trip_s
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
@@ -95,6 +96,14 @@ def test_a_paused_store(stores, tikv_clusters):
         thread.join()
     assert found.stores == (store.id,)
     assert store.address in found.evidence
+
+
+@pytest.mark.parametrize(("engine", "processes"), [("native", 0), ("python", 1)])
+def test_only_clients_in_python_get_a_process_for_the_scraper(stores, monkeypatch, engine, processes):
+    started = []
+    monkeypatch.setattr(StoreWatcher, "_scrape_in_subprocess", lambda _: started.append(engine))
+    assert len(run(stores, "workloadc", 0.1, engine=engine).diagnosis.stores) == 3
+    assert len(started) == processes
 
 
 def test_it_can_be_switched_off(stores):

@@ -1,4 +1,4 @@
-"""The scraper's process against status ports that play a recording, or fail."""
+"""The scraper against status ports that play a recording, or fail."""
 
 import asyncio
 import json
@@ -15,6 +15,11 @@ from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.plan import PhasePlan
+
+
+@pytest.fixture(autouse=True, params=[True, False], ids=["subprocess", "threads"])
+def needs_gil(request, monkeypatch):
+    monkeypatch.setattr("ycsbpy.diagnosis.phases._needs_gil", lambda _: request.param)
 
 
 def diagnosis_of(name, answers, config=b"{}", context=None, tls=None):
