@@ -32,6 +32,7 @@ def test_the_time_of_a_restart_does_not_count():
         growth.add(at_s, {"cpu": cpu})
     store = growth.attach_metrics_to_store(Store(1, ""), 0)
     assert (store.rate("cpu"), [point.cpu for point in store.points]) == (2, [2, None, 2])
+    assert store.figures["gaps"] == 1
 
 
 def test_a_long_run_keeps_few_points_and_exact_sums():
@@ -54,8 +55,41 @@ def test_counters_of_rocksdb_move_every_ten_seconds(first_step_s, seconds, rate)
     assert growth.attach_metrics_to_store(Store(1, ""), 0).rate("cache_misses") == pytest.approx(rate)
 
 
-def test_many_stores_are_scraped_less_often():
-    assert [round(scrape_interval_s(stores, 1_800_000)) for stores in (3, 20, 100)] == [5, 10, 33]
+@pytest.mark.parametrize("interval_s", [10.1, 30.1])
+def test_counters_of_rocksdb_have_their_rate_between_rare_scrapes(interval_s):
+    growth = MetricDeltas()
+    for at_s in (number * interval_s for number in range(8)):
+        growth.add(at_s, {"cpu": 1 + at_s, "cache_misses": 70 * (1 + at_s // 10)})
+    assert growth.attach_metrics_to_store(Store(1, ""), 0).rate("cache_misses") == pytest.approx(7)
+
+
+def test_many_stores_and_long_runs_are_scraped_less_often():
+    assert [round(scrape_interval_s(stores, 1_800_000)) for stores in (3, 20, 100)] == [10, 10, 33]
+    assert [scrape_interval_s(3, 1_800_000, elapsed_s) for elapsed_s in (60, 200, 3600)] == [10, 20, 30]
+    assert scrape_interval_s(3, 2000) == 1
+
+
+def test_only_writes_to_disk_and_the_size_of_the_data_count():
+    page = b"""tikv_threads_io_bytes_total{io="read",name="apply_0",tid="1"} 1
+tikv_threads_io_bytes_total{io="write",name="apply_0",tid="1"} 2
+tikv_threads_io_bytes_total{io="write",name="rocksdb:low",tid="2"} 4
+tikv_engine_size_bytes{db="kv",type="default"} 8
+tikv_engine_size_bytes{db="kv",type="write"} 16
+tikv_engine_size_bytes{db="kv",type="raft"} 32
+tikv_engine_size_bytes{db="raft",type="default"} 64
+tikv_engine_compaction_flow_bytes{db="kv",type="bytes_read"} 128
+tikv_engine_compaction_flow_bytes{db="kv",type="bytes_written"} 256
+"""
+    assert parse_metrics([page]) == {"io.apply.1": 2, "io.compaction.2": 4, "data": 24, "compacted": 256}
+
+
+def test_a_thread_that_ends_keeps_its_writes_and_data_can_shrink():
+    growth = MetricDeltas()
+    growth.add(0, {"io.apply.1": 10, "io.compaction.2": 500, "data": 90})
+    growth.add(1, {"io.apply.1": 20, "io.compaction.2": 600, "data": 95})
+    growth.add(2, {"io.apply.1": 30, "data": 70})
+    figures = growth.attach_metrics_to_store(Store(1, ""), 0).figures
+    assert figures == {"written": 120, "written.compaction": 100, "data_growth": -20}
 
 
 @pytest.mark.parametrize("host", ["0.0.0.0", "[::]", "127.0.0.1", "a.invalid"])

@@ -644,7 +644,10 @@ class RateSearch:
                 # measured seconds.
                 lag_s = counters.lag_s + step.warmup_counts.elapsed_ns / NS_PER_SECOND
                 known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
-            summary = replace(summary, diagnosis=diagnose_from_recorded_metrics(summary, known))
+            # The stores' cost would also include the warm-up.
+            summary = replace(
+                summary, diagnosis=replace(diagnose_from_recorded_metrics(summary, known), _store_cost={})
+            )
         if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
         seen = [problem for problem in full_summary.problems if problem.kind not in PROBLEM_KINDS_FROM_FINAL_RESULTS]

@@ -15,6 +15,7 @@ from ycsbpy.diagnosis.server_breakdown import compute_server_latency_breakdowns
 from ycsbpy.diagnosis.server_metrics import ServerMetrics
 from ycsbpy.diagnosis.server_rules import find_server_bottlenecks, server_event_findings
 from ycsbpy.diagnosis.server_time import attribute_server_time
+from ycsbpy.diagnosis.store_cost import compute_store_cost
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.measure.diagnosis import (
     CLIENT_LATENCY_COMPONENTS,
@@ -82,6 +83,7 @@ def diagnose(
         ruled_out=_describe_store_cpu_headroom(run, found),
         gap=gap,
         _subject=_find_most_time_consuming_call(run, causes),
+        _store_cost=compute_store_cost(run, *run.total_and_non_benchmark_qps),
     )
 
 
@@ -94,7 +96,8 @@ def diagnose_from_recorded_metrics(
     """
     counters = get_server_counters(recorded)
     if counters is None:
-        return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
+        found = diagnose(summary, recorded.stores, recorded.keys, covers_all_shards=covers_all_shards)
+        return replace(found, gap=recorded.gap, setup=recorded.setup)
     undivided = PhaseMetrics(
         summary,
         compute_latency_breakdowns(replace(summary, times={}), ()),
@@ -102,8 +105,9 @@ def diagnose_from_recorded_metrics(
         covers_all_shards=covers_all_shards,
     )
     if not undivided.latency_breakdowns or not undivided.mean_service_ns:
+        findings = server_event_findings(counters)
         return replace(
-            recorded, rate=summary.throughput, findings=server_event_findings(counters), is_short=True, _subject=None
+            recorded, rate=summary.throughput, findings=findings, is_short=True, _subject=None, _store_cost={}
         )
     server = ServerMetrics(undivided, counters, recorded.setup or DatabaseSetup())
     server = replace(server, execution_and_wait_times=attribute_server_time(server))
@@ -120,6 +124,10 @@ def diagnose_from_recorded_metrics(
         _SESSION_NAME_COLLISION_MESSAGE * server.has_application_name_collision,
         _describe_unreachable_stores(run.stores) or _describe_missing_metrics(run),
     )
+    cost = {}
+    if run.stores and not is_short:
+        others = replace(server, phase_metrics=run).request_count_of_other_programs("requests")
+        cost = compute_store_cost(run, counters.counter_delta("requests"), others)
     gap = ", and ".join(filter(None, (recorded.gap, *(text for text in further if text not in recorded.gap))))
     return replace(
         recorded,
@@ -131,6 +139,7 @@ def diagnose_from_recorded_metrics(
         gap=gap,
         is_short=is_short,
         _subject=None if is_short or counters.restarted else _find_most_time_consuming_call(run, causes),
+        _store_cost=cost,
         _operation=causes[0].operation if causes else "",
         _counters=replace(
             counters, low_plan_cache=find_poorly_cached_statements(summary, counters) if covers_all_shards else ()
@@ -167,18 +176,19 @@ def diagnose_merged_shards(
         return (
             diagnose(merged, problem="the shard that reads the stores has no result") if is_diagnosis_enabled else None
         )
+    late_s = (first.started_wall_ns - merged.started_wall_ns) / 1e9
+    stores = tuple(shift_timestamps(store, late_s) for store in first.diagnosis.stores)
     if (counters := get_server_counters(first.diagnosis)) is not None:
         # A shard that began later may have been warming up until then.
         apart_s = (max(shard.started_wall_ns for shard in shards) - first.started_wall_ns) / 1e9
-        recorded = replace(first.diagnosis, _counters=replace(counters, lag_s=counters.lag_s + apart_s))
+        recorded = replace(first.diagnosis, stores=stores, _counters=replace(counters, lag_s=counters.lag_s + apart_s))
         return diagnose_from_recorded_metrics(merged, recorded, covers_all_shards=covers_all_shards)
-    keys, stores = first.diagnosis.keys, first.diagnosis.stores
-    late_s = (first.started_wall_ns - merged.started_wall_ns) / 1e9
+    keys = first.diagnosis.keys
     if keys is not None:
         factor = merged.accounting.done / max(1, first.accounting.done)
         keys = replace(keys, rates=tuple(tuple(round(rate * factor, 1) for rate in column) for column in keys.rates))
-    later = [shift_timestamps(store, late_s) for store in stores]
-    diagnosis = diagnose(merged, later, keys, problem="" if stores else first.diagnosis.gap)
+    problem = "" if stores else first.diagnosis.gap
+    diagnosis = diagnose(merged, stores, keys, covers_all_shards=covers_all_shards, problem=problem)
     return replace(diagnosis, setup=first.diagnosis.setup)
 
 

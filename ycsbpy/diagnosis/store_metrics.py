@@ -76,6 +76,8 @@ _THREAD_NAME_PATTERN = re.compile(
     "|".join(f"(?P<{name}>{pool.thread_name_pattern})" for name, pool in THREAD_POOLS.items())
 )
 
+_COMPACTION_THREAD_NAMES = ("rocksdb:low", "rocksdb:bottom")
+
 _LATENCY_METRIC_SHORT_NAMES = {
     "tikv_grpc_msg_duration_seconds": "call",
     "tikv_grpc_batch_commands_wait_duration_seconds": "grpc",
@@ -109,10 +111,15 @@ _METRIC_BY_PROMETHEUS_NAME = {
     "tikv_engine_sst_read_micros": "block_read_us",
     "tikv_engine_stall_micro_seconds": "stall_us",
     "tikv_engine_pending_compaction_bytes": "debt",
+    "tikv_threads_io_bytes_total": "io",  # the kernel's count for each thread, read at the scrape
+    "tikv_raftstore_apply_key_size_sum": "applied",  # of each put, since TiKV 8.0
+    "tikv_raftstore_apply_value_size_sum": "applied",
+    "tikv_engine_compaction_flow_bytes": "compacted",
+    "tikv_engine_size_bytes": "data",  # SST files, Titan's blob files and memtables, measured every 10 s
 }
-_GAUGE_METRICS = ("cores", "started", "debt", "block_read_us")
+_GAUGE_METRICS = ("cores", "started", "debt", "block_read_us", "data")
 _ROCKSDB_METRICS_REFRESH_S = 10.0
-_ROCKSDB_COUNTERS = ("cache_hits", "cache_misses", "stall_us")
+_ROCKSDB_COUNTERS = ("cache_hits", "cache_misses", "stall_us", "compacted")
 """The RocksDB counters, which TiKV updates only every ``_ROCKSDB_METRICS_REFRESH_S``."""
 _METRIC_BY_TYPE_LABEL = {
     "block_cache_data_hit": "cache_hits",
@@ -166,16 +173,24 @@ def _metric_name(name: str, labels: Mapping[str, str]) -> str:
     elif timer == "work":
         kind = kind if kind in READ_REQUEST_TYPES else f"kv_{kind}"
         name = f"{kind}.{name}" if kind in READ_REQUEST_TYPES else ""
-    elif timer in ("queue", "thread"):
-        pool = found.lastgroup if (found := _THREAD_NAME_PATTERN.match(labels.get("name", ""))) else "other"
-        if timer == "thread":
-            return f"thread.{pool}.{labels.get('tid') or labels.get('name')}"
-        name = f"{pool}_{name}" if pool in ("read", "scheduler") else ""
+    elif timer in ("queue", "thread", "io"):
+        pool = _pool_of_thread(labels.get("name", ""))
+        if timer == "thread" or labels.get("io") == "write":
+            return f"{timer}.{pool}.{labels.get('tid') or labels.get('name')}"
+        name = f"{pool}_{name}" if timer == "queue" and pool in ("read", "scheduler") else ""
+    elif (name == "data" and kind == "raft") or (name == "compacted" and kind != "bytes_written"):
+        name = ""
     elif name == "quick_syncs":
         name = name if float(labels.get("le", "inf")) <= SLOW_FSYNC_THRESHOLD_S else ""
     elif name in ("cache", "block_read_us"):
         name = _METRIC_BY_TYPE_LABEL.get(kind, "")
     return name if labels.get("db", "kv") == "kv" else ""
+
+
+def _pool_of_thread(name: str) -> str:
+    if found := _THREAD_NAME_PATTERN.match(name):
+        return str(found.lastgroup)
+    return "compaction" if name.startswith(_COMPACTION_THREAD_NAMES) else "other"
 
 
 class _CumulativeStoreMetrics(NamedTuple):
@@ -207,7 +222,8 @@ class _RocksdbDeltas:
         """
         if begin_s >= _ROCKSDB_METRICS_REFRESH_S:
             self._seconds += seconds
-            self._updates_seen += bool(deltas)
+            if deltas:
+                self._updates_seen += max(1, int(seconds / _ROCKSDB_METRICS_REFRESH_S))
             for name, value in deltas.items():
                 self._deltas[name] += value
 
@@ -242,7 +258,7 @@ class MetricDeltas:
         """Record one reading of the store's metrics, and add each counter's increase since the previous reading to its
         total.
 
-        Nothing is added if the store restarted in between. The reading was taken at ``at_s``, give or take
+        If the store restarted in between, only ``gaps`` grows. The reading was taken at ``at_s``, give or take
         ``uncertainty_s``.
         """
         if self._totals and at_s - self._totals[-1].scraped_at_s < self.MIN_SCRAPE_INTERVAL_S:
@@ -262,6 +278,10 @@ class MetricDeltas:
             for name, value in deltas.items():
                 if name not in _GAUGE_METRICS:
                     self._deltas[name] += value
+            if "data" in last and "data" in scraped:
+                self._deltas["data_growth"] += scraped["data"] - last["data"]
+        elif self._totals:
+            self._deltas["gaps"] += 1
         metrics = self._aggregate_metrics()
         cpu, syncs, sync_s = (metrics.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
         self._totals.add(_CumulativeStoreMetrics(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
@@ -294,9 +314,14 @@ class MetricDeltas:
                 metrics[f"cpu.{pool}"] += value
                 metrics[f"busiest.{pool}"] = max(metrics[f"busiest.{pool}"], value)
                 threads += value
+            elif name.startswith("io."):
+                metrics["written"] += value
+                if name.startswith("io.compaction."):
+                    metrics["written.compaction"] += value
             else:
                 metrics[name] = value
         if threads and metrics["cpu"].is_integer():  # TiKV counts the time of its process in whole seconds
+            metrics["cpu.unlisted"] = max(0.0, metrics["cpu"] - threads)  # threads that ended, give or take a second
             metrics["cpu"] = max(threads, metrics["cpu"] - 1)
         metrics["requests"] = max(metrics["requests"], metrics.pop("streamed", 0.0))
         for end in ("count", "sum"):  # without Raft Engine, only the whole write of the log is timed

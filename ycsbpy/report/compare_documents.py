@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
@@ -41,6 +42,7 @@ from ycsbpy.report.formatting.durability import (
     find_database_setup,
     has_writes,
 )
+from ycsbpy.report.formatting.store_cost import describe_store_cost_change, mean_store_cost
 from ycsbpy.report.legacy import warn_about_legacy_redis_writes
 from ycsbpy.report.named_document import NamedReport, differing_settings, fill_default_session_variables
 from ycsbpy.statistics.comparison import (
@@ -53,7 +55,7 @@ from ycsbpy.statistics.comparison import (
 from ycsbpy.wording import format_rate, format_seconds
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
 __all__ = [
     "Comparison",
@@ -109,6 +111,8 @@ class Comparison:
     overall: tuple[ComparisonRow, ...] = ()
     """The changes in ``tps``, ``qps``, ``tpmc``, ``mean`` and ``p95`` over all operations. ``--fail-on`` ignores
     them."""
+    _store_costs: Mapping[str, Mapping[str, float]] = field(default_factory=dict, repr=False, hash=False)
+    """The mean ``Summary.store_cost`` of the ``old`` and the ``new`` runs."""
 
     @property
     def checks(self) -> list[RegressionCheck]:
@@ -165,6 +169,9 @@ def compare_run_reports(
     old_label, new_label = _label_shared_by_runs(old), _label_shared_by_runs(new)
     repetitions = min(len(old), len(new))
     notes = [_describe_largest_query_time_change(old, new, rows)]
+    costs = {"old": _mean_store_cost(old), "new": _mean_store_cost(new)}
+    batch = max((each.measured_phase.batch for each in runs if each.has_metrics), default=1)
+    notes.append(describe_store_cost_change(costs["old"], costs["new"], batch))
     if is_search or is_service:
         notes.append(describe_min_detectable_regression([row.change for row in rows[:1]], repetitions))
     else:  # the throughput is just the target
@@ -186,6 +193,7 @@ def compare_run_reports(
         fail_inconclusive=fail_inconclusive,
         is_service=is_service,
         overall=tuple(overall),
+        _store_costs=costs,
     )
     difference = find_work_difference(*([Work.from_report(each) for each in side] for side in (old, new)))
     return comparison if difference is None else _without_winner(comparison, difference)
@@ -338,6 +346,10 @@ def _compare_throughput(
 
 
 # ---- warnings and notes
+
+
+def _mean_store_cost(side: Sequence[NamedReport]) -> dict[str, float]:
+    return mean_store_cost([each.measured_phase.store_cost for each in side if each.has_metrics])
 
 
 def _label_shared_by_runs(side: Sequence[NamedReport]) -> str:
@@ -507,3 +519,6 @@ def _advice_for_inconclusive(
     shortest = min(each.measured_phase.seconds for each in (*old, *new))
     if shortest < 0.9 * _RECOMMENDED_DURATION_S and row.name != CAPACITY_METRIC_NAME:
         yield f"the shortest run took {format_seconds(shortest)}; runs of 2 minutes show more (--duration 2m)"
+
+
+install_deprecated_aliases(__name__)

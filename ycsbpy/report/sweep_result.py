@@ -38,6 +38,7 @@ from ycsbpy.report.formatting.durability import (
     durability_mismatch_warning,
 )
 from ycsbpy.report.formatting.spreadsheet import escape_spreadsheet_text
+from ycsbpy.report.formatting.store_cost import mean_store_cost, store_cost_table
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.report.named_document import NamedReport, differing_settings
 from ycsbpy.report.sweep.comparability import (
@@ -81,6 +82,7 @@ if TYPE_CHECKING:
 __all__ = [
     "SweepResult",
     "build_overall_metrics_table",
+    "build_store_cost_table",
     "list_hit_ratios_and_data_rates",
     "replace_urls_with_server_names",
 ]
@@ -243,6 +245,8 @@ class SweepResult:
                 for cells in (rows, build_overall_metrics_table(self))
                 if cells
             ]
+        if costs := build_store_cost_table(self):
+            parts.append(format_text_table(costs, numeric_columns=range(1, 5)))
         parts.append(
             [line for name, flow in list_hit_ratios_and_data_rates(self.rows) for line in wrap_text(f"{name}: {flow}")]
         )
@@ -388,6 +392,7 @@ class SweepResult:
             )
             if reasons or scenario_changes:
                 added["warning"] = "; ".join(filter(None, [reasons.get(row.name), *scenario_changes]))
+            added |= {f"stores_{name}": value for name, value in _mean_store_cost(row).items()}
             records[index] = empty | records[index] | {name: added[name] for name in added if name not in empty}
         return records
 
@@ -401,6 +406,17 @@ def build_overall_metrics_table(result: SweepResult, metrics: Sequence[str] = OV
         cells = {name: format_metric(name, metric.value) for name, metric in row.figures.items()}
         table.append([label, *(cells.get(name, "-") for name in names)])
     return table if names else []
+
+
+def build_store_cost_table(result: SweepResult) -> list[list[str]]:
+    """Return the header and rows of a table with what each variant cost the TiKV stores; empty without figures."""
+    _, *labels = (cells[0] for cells in result.table())
+    batch = max((get_run_environment(point).work.batch_size for point in result.points), default=1)
+    return store_cost_table(list(zip(labels, map(_mean_store_cost, result.rows), strict=True)), batch)
+
+
+def _mean_store_cost(row: SweepVariant) -> dict[str, float]:
+    return mean_store_cost([get_run_environment(point).store_cost for point in row.points if point.figures])
 
 
 def replace_urls_with_server_names(result: SweepResult) -> SweepResult:

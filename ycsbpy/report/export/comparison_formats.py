@@ -107,6 +107,7 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
         "new": {"label": new_label, "reports": list(comparison.new)},
         "figures": [_metric_change_to_json(row) for row in comparison.rows],
         "overall": [_metric_change_to_json(row) for row in comparison.overall],
+        "store_cost": dict(comparison._store_costs),  # noqa: SLF001  ours
         "checks": [
             {"condition": str(check.condition), "figure": check.row.name, "result": check.result}
             for check in comparison.checks

@@ -34,6 +34,7 @@ from ycsbpy.report.sweep.variants import (
 from ycsbpy.report.sweep.winner import ranking_metric
 from ycsbpy.report.sweep_result import (
     build_overall_metrics_table,
+    build_store_cost_table,
     list_hit_ratios_and_data_rates,
     replace_urls_with_server_names,
 )
@@ -109,6 +110,8 @@ def sweep_report(result: SweepResult) -> str:
         tables = _render_text_table(result.table(), "operations variants", optional_columns=(1, 4))
         if overall := build_overall_metrics_table(result):
             tables += f"<h2>Overall results</h2>\n{_render_text_table(overall, 'operations')}"
+    if costs := build_store_cost_table(result):
+        tables += f"<h2>Cost to the stores</h2>\n{_render_text_table(costs, 'operations')}"
     tables += _render_durability_section(result.rows) + _render_bottlenecks_section(result.rows)
     tables += _render_paragraph_section("Database calls", list_hit_ratios_and_data_rates(result.rows))
     if not result.variants[0].values:

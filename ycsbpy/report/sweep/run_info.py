@@ -6,6 +6,7 @@ import shlex
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.comparison.statement_changes import find_bottleneck_command
 from ycsbpy.report.comparison.unused_settings import unused_settings
@@ -54,6 +55,7 @@ class RunEnvironment:
     """An id that a sweep's runs share if they were made back to back."""
     table: str = ""
     """The table of a sweep's run. Each load of a sweep has another name. Empty if the run loaded its own data."""
+    store_cost: Mapping[str, float] = field(default_factory=dict)
 
     @classmethod
     def from_report(cls, named: NamedReport) -> RunEnvironment:
@@ -82,6 +84,7 @@ class RunEnvironment:
             work=Work.from_report(named),
             block=document.environment.get("sweep_block", ""),
             table=document.everything.get("table", "") if is_of_sweep and document.database != "memory" else "",
+            store_cost=run.store_cost,
         )
 
 
@@ -102,3 +105,6 @@ def describe_client_environment(document: Document) -> list[tuple[str, str]]:
             shlex.join(["ycsbpy", *environment["arguments"]]) if environment.get("arguments") else "",
         ),
     ]
+
+
+install_deprecated_aliases(__name__)

@@ -48,7 +48,9 @@ def test_a_cause_is_found_from_sql_alone(server, app, table, statement, transact
 def test_with_pd_the_stores_nodes_and_regions_are_read(server, app, table):
     load(app, "workloada", table=table, recordcount=200, fieldcount=1, presplit=4, threadcount=4)
     named = {**DIAGNOSED, "maxexecutiontime": 8, "target": 20, "tikv.pd": server.pd_address}
-    diagnosis = run(app, "workloada", table=table, **named).diagnosis
+    summary = run(app, "workloada", table=table, **named)
+    diagnosis = summary.diagnosis
+    assert summary.store_cost["disk_mb_s"] > 0
     [store], counters = diagnosis.stores, get_server_counters(diagnosis)
     assert counters.regions[-1].leaders == {store.id: 4}
     assert len(counters.counter_increase_by_label("node_cpu_s")) == 2

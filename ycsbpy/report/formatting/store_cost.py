@@ -1,0 +1,91 @@
+"""Formats what the work cost the TiKV stores, for one run and for several."""
+
+from __future__ import annotations
+
+from statistics import fmean
+from typing import TYPE_CHECKING
+
+from ycsbpy.measure.store_info import CPU_PER_OPERATION, DATA_GROWTH, DISK_WRITE_RATE, WRITE_AMPLIFICATION
+from ycsbpy.wording import format_latency, format_rate
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["describe_store_cost", "describe_store_cost_change", "mean_store_cost", "store_cost_table"]
+
+_PHRASES = {
+    CPU_PER_OPERATION: "{value} of CPU time per {unit}",
+    DISK_WRITE_RATE: "{value} written to disk",
+    WRITE_AMPLIFICATION: "write amplification {value}",
+    DATA_GROWTH: "data growth {value}",
+}
+_COLUMN_TITLES = {
+    CPU_PER_OPERATION: "CPU per {unit}",
+    DISK_WRITE_RATE: "disk writes",
+    WRITE_AMPLIFICATION: "write amp.",
+    DATA_GROWTH: "data growth",
+}
+_MIN_SHOWN_MB_PER_S = 0.1
+"""Stores write a little even while they only serve reads."""
+
+
+def describe_store_cost(summary: Summary) -> list[tuple[str, str]]:
+    """Return the (title, text) line of a result; none without figures."""
+    texts = {name: _format_figure(name, value) for name, value in _worth_showing(summary.store_cost).items()}
+    return [("Store cost", _join_phrases(texts, summary.batch))] if texts else []
+
+
+def describe_store_cost_change(old: Mapping[str, float], new: Mapping[str, float], batch: int) -> str:
+    """Describe the figures that both sides of a comparison have; empty if there are none."""
+    shown = _worth_showing(old) | _worth_showing(new)
+    texts = {
+        name: f"{_format_figure(name, old[name])} → {_format_figure(name, new[name])}"
+        for name in shown
+        if name in old and name in new
+    }
+    return f"the stores' cost: {_join_phrases(texts, batch)}" if texts else ""
+
+
+def store_cost_table(rows: Sequence[tuple[str, Mapping[str, float]]], batch: int) -> list[list[str]]:
+    """Return the header and the rows of a table for (name, cost) pairs; empty without figures."""
+    names = [name for name in _COLUMN_TITLES if any(name in _worth_showing(cost) for _, cost in rows)]
+    if not names:
+        return []
+    table = [["stores' cost", *(_COLUMN_TITLES[name].format(unit=_unit(batch)) for name in names)]]
+    for label, cost in rows:
+        table.append([label, *(_format_figure(name, cost[name]) if name in cost else "-" for name in names)])
+    return table
+
+
+def mean_store_cost(costs: Sequence[Mapping[str, float]]) -> dict[str, float]:
+    """Return the mean of each figure that all the runs have."""
+    shared = [name for name in _PHRASES if costs and all(name in cost for cost in costs)]
+    return {name: float(f"{fmean(cost[name] for cost in costs):.4g}") for name in shared}
+
+
+def _worth_showing(cost: Mapping[str, float]) -> dict[str, float]:
+    known = {name: cost[name] for name in _PHRASES if name in cost}
+    return {name: value for name, value in known.items() if name != DISK_WRITE_RATE or value >= _MIN_SHOWN_MB_PER_S}
+
+
+def _join_phrases(texts: Mapping[str, str], batch: int) -> str:
+    phrases = (
+        phrase.format(value=texts[name], unit=_unit(batch)) for name, phrase in _PHRASES.items() if name in texts
+    )
+    return ", ".join(phrases)
+
+
+def _unit(batch: int) -> str:
+    return "record" if batch > 1 else "operation"
+
+
+def _format_figure(name: str, value: float) -> str:
+    if name == CPU_PER_OPERATION:
+        return format_latency(value)
+    if name == DISK_WRITE_RATE:
+        return f"{format_rate(round(value, 1))} MB/s"
+    if name == WRITE_AMPLIFICATION:
+        return f"{value:.1f}"
+    return f"{value / 1e9:,.1f} GB" if abs(value) >= 1e9 else f"{round(value / 1e6):,} MB"
