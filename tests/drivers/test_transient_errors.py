@@ -20,7 +20,7 @@ def dialect_of(database):
 @pytest.mark.parametrize("is_tidb", [False, True])
 def test_errors_of_mysql(is_tidb):
     dialect, transient = dialect_of("mysql"), [*OF_TIDB_LIGHTNING, 1047, 1290, 1317, 1836, 1969]
-    transient += [1020, 1412, 3100, 3101, 8249, 8251, 8252, 9008, 9010, 9011]
+    transient += [1020, 1412, 1615, 3100, 3101, 8249, 8251, 8252, 9008, 9010, 9011]
     dialect.is_tidb = is_tidb
     numbers = [*transient, 1062, 1114, 1142, 1146, 1153, 1406, 8004]
     assert [
@@ -34,7 +34,7 @@ def test_errors_of_postgres():
     assert [state for state in states if dialect.error_result(0, state, "").error in TRANSIENT_ERRORS] == transient
 
 
-@pytest.mark.parametrize(("number", "sqlstate"), [(3101, "HY000"), (3101, "40000"), (1153, "08S01")])
+@pytest.mark.parametrize(("number", "sqlstate"), [(1615, "HY000"), (3101, "HY000"), (3101, "40000"), (1153, "08S01")])
 def test_errors_of_mysql_after_which_nothing_is_written(number, sqlstate):
     assert dialect_of("mysql").error_result(number, sqlstate, "").outcome is Outcome.FAILED
 
@@ -43,7 +43,7 @@ def test_write_errors_of_mongos_have_only_a_code():
     pytest.importorskip("pymongo")
     from ycsbpy.databases.mongodb.connector import classify_server_error
 
-    transient = [6, 7, 89, 91, 133, 202, 262, 9001, 10107, 13388]
+    transient = [6, 7, 24, 89, 91, 112, 133, 134, 202, 262, 462, 9001, 10107, 13388]
     codes = [*transient, 13, 121, 11000, 14031]
     assert [code for code in codes if classify_server_error({"code": code}).error in TRANSIENT_ERRORS] == transient
 

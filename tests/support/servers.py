@@ -490,5 +490,18 @@ class PostgreSQL(Server):
         self.sql(f"CREATE USER bench PASSWORD '{PASSWORD}'; GRANT ALL ON SCHEMA public TO bench")
 
 
+def set_read_only(server, is_on):
+    """Make Redis, MariaDB or PostgreSQL reject writes, or accept them again. MariaDB's root may always write."""
+    if server.database == "redis":
+        server.cli("replicaof", *(("127.0.0.1", server.reserve_port()) if is_on else ("no", "one")))
+    elif server.database == "mysql":
+        server.sql(f"SET GLOBAL read_only = {is_on}")
+    else:
+        value = "on" if is_on else "off"
+        server.sql(f"ALTER SYSTEM SET default_transaction_read_only = {value}")
+        server.sql("SELECT pg_reload_conf()")
+        assert eventually(lambda: server.sql("SHOW default_transaction_read_only") == value)
+
+
 SERVERS: tuple[type[Server], ...] = (MariaDB, PostgreSQL, Redis, RedisStrings, RedisCluster, Etcd, MongoDB)
 """The servers that the shared tests run on."""

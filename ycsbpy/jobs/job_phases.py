@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.origins import Origin
 from ycsbpy.drivers.connection_log import current_connection_log
+from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.fresh_values import noop_update_warning, set_seed_for_field_values
 from ycsbpy.jobs.job import Job
@@ -63,6 +64,9 @@ async def run_phases(
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
     measured = replace(measured, starts_with_empty_table=running.table_starts_empty)
+    if table is not None and table.has_accepted_write:  # so the address is no replica's
+        errors = measured.insert_retries.transient_from_start | READ_ONLY_ERRORS
+        measured = replace(measured, insert_retries=replace(measured.insert_retries, transient_from_start=errors))
     set_seed_for_field_values(job, workload)
     if problem := noop_update_warning(job, driver):
         running.problems.append(problem)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS
 from ycsbpy.measure.summary import summary_from_counts
 
 if TYPE_CHECKING:
@@ -37,6 +38,8 @@ class InsertRetryPolicy:
     backoff_delays_s: tuple[float, ...] = ()
     """The pauses in seconds before the first, second, … retry of a transient error while loading data. Further retries
     reuse the last pause."""
+    transient_from_start: frozenset[str] = ALWAYS_RETRIED_ERRORS
+    """The errors that are retried even before the phase's first success."""
 
 
 @dataclass(frozen=True, slots=True)

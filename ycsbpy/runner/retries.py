@@ -19,7 +19,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS, TRANSIENT_ERRORS
+from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.measure.summary import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.driver_calls import check_driver_return_type
@@ -47,7 +47,7 @@ class InsertRetrier:
         self._pauses_s = plan.insert_retries.backoff_delays_s or (plan.insert_retries.retry_interval_s,)
         self._workload = workload
         self._custom_kinds: Collection[int] = ()
-        self._transient = ALWAYS_RETRIED_ERRORS
+        self._transient = plan.insert_retries.transient_from_start
         self._clock = clock
         self._deadline_ns = deadline_ns
         self._lock = threading.Lock()

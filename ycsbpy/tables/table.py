@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.leader_reads import force_leader_reads
+from ycsbpy.drivers.transient_errors import DatabaseCallError, database_error_name
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables.metadata.manifest import MANIFEST_METADATA_KEY, Manifest
 
@@ -55,6 +56,8 @@ class BenchmarkTable:
         self.is_read_only = False
         """Whether a run has found the server to be read-only. Metadata writes are then skipped, because their errors
         would be mistaken for a failover."""
+        self.has_accepted_write = False
+        """Whether the database has accepted a write of this command's metadata, so that the address is no replica's."""
         self.batch_log_reader: Callable[[str], Awaitable[CommittedBatchLog | None]] | None = None
         """The function that reads the log of committed load batches. Set only for scenarios that keep such a log."""
         self.was_empty = False
@@ -79,7 +82,7 @@ class BenchmarkTable:
             self.last_known_metadata |= self.metadata
         except ClusterError as error:
             reason = f"the table's metadata cannot be read: {error} (--ignore-manifest skips it)"
-            raise ClusterError(reason) from None
+            raise DatabaseCallError(reason, database_error_name(error)) from None
 
     @property
     def dataset_manifest(self) -> Manifest | None:
@@ -103,17 +106,26 @@ class BenchmarkTable:
 
     async def write_metadata(self, name: str, text: str) -> str:
         """Store a metadata entry with a short timeout. Return the error message, or an empty string."""
+        try:
+            await self.write_metadata_or_raise(name, text)
+        except ClusterError as error:
+            return str(error)
+        return ""
+
+    async def write_metadata_or_raise(self, name: str, text: str) -> None:
+        """Store a metadata entry with a short timeout. Raises ``ClusterError``."""
         if self.is_read_only:
-            return "the server is read-only"
+            raise ClusterError("the server is read-only")
+        if not self.uses_metadata or self.is_lost:
+            return
+        self.written_metadata[name] = text
         try:
             async with asyncio.timeout(_WRITE_TIMEOUT_S):
-                if self.uses_metadata and not self.is_lost:
-                    self.written_metadata[name] = text
-                    await self.catalog.write_note(self.name, name, text)
-                    self.last_known_metadata[name] = text
-        except (ClusterError, TimeoutError) as error:
-            return str(error) or "timeout"
-        return ""
+                await self.catalog.write_note(self.name, name, text)
+        except TimeoutError:
+            raise ClusterError("timeout") from None
+        self.last_known_metadata[name] = text
+        self.has_accepted_write = True
 
     async def delete_metadata(self, *names: str) -> None:
         """Delete metadata entries with a short timeout, ignoring failures."""
@@ -142,4 +154,4 @@ class BenchmarkTable:
             with force_leader_reads():
                 return await self.catalog.is_empty(self.name)
         except ClusterError as error:
-            raise ClusterError(f"{self} cannot be read: {error}") from None
+            raise DatabaseCallError(f"{self} cannot be read: {error}", database_error_name(error)) from None

@@ -154,3 +154,9 @@ def test_records_are_exchanged_with_go_ycsb(tmp_path, loader):
     with pytest.raises(subprocess.CalledProcessError):  # those values were random, so both checks must notice
         go_ycsb("run", "sqlite", "workloadc", checked)
     assert ycsbpy.run("workloadc", database="sqlite", profile="go-ycsb", **checked).accounting.ok == 0
+
+
+def test_a_load_retries_the_locks_of_a_shared_cache(file, on_file):
+    settings = {"sqlite.cache": "shared", "sqlite.maxopenconns": 8, "batch.size": 5}
+    summary = ycsbpy.load("workloada", recordcount=400, threads=8, properties=settings, **on_file)
+    assert (summary.accounting.ok, sql(file, "SELECT COUNT(*) FROM usertable")) == (80, [(400,)])

@@ -22,6 +22,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.databases.common.connections import one_line_message
+from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Result, error_name_for_exception
 
@@ -41,7 +42,7 @@ READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE = Outcome.FAILED, Outc
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
-class _RejectedDuringFailoverError(ClusterError):
+class _RejectedDuringFailoverError(DatabaseCallError):
     """The server rejected a call with an error such as "read only", so the call was not applied."""
 
 
@@ -182,13 +183,12 @@ class DatabaseCallRunner:
                 connector.reconnect_tracker.record_failover_error(server_label, rejection.detail)
                 connections.close_after_failover(connection)
                 connection = None
-                kind = _RejectedDuringFailoverError if rejection.outcome is Outcome.FAILED else ClusterError
-                raise kind(f"{server_label}: {rejection.detail}") from error
+                kind = _RejectedDuringFailoverError if rejection.outcome is Outcome.FAILED else DatabaseCallError
+                raise kind(f"{server_label}: {rejection.detail}", rejection.error) from error
             is_usable = rejection is not None
             is_lost = connection is not None and _is_connection_loss(connector, connection, error)
-            raise ClusterError(
-                f"{server_label}: {(rejection and rejection.detail) or one_line_message(error)}"
-            ) from error
+            text = f"{server_label}: {(rejection and rejection.detail) or one_line_message(error)}"
+            raise DatabaseCallError(text, rejection.error if rejection else "") from error
         finally:
             if connection is not None and is_usable:
                 connections.give_back(connection)

@@ -53,6 +53,7 @@ if TYPE_CHECKING:
 __all__ = [
     "LOCAL_READ_CONCERN",
     "NOT_PRIMARY_CODES",
+    "NOT_READY_CODES",
     "PROPERTIES",
     "UNAUTHORIZED_ERROR_CODE",
     "UNAVAILABLE_CODES",
@@ -139,6 +140,9 @@ UNAVAILABLE_CODES = NOT_PRIMARY_CODES | {
 }
 """The errors of a failover, or of a shard that mongos cannot reach. The names are needed because ``writeErrors``
 entries contain only the code."""
+NOT_READY_CODES = {134: "read_concern_majority_not_available_yet", 462: "ingress_request_rate_limit_exceeded"}
+"""The errors of a server that can be reached, but does not take the call yet."""
+_TRANSIENT_ERROR_NAMES = UNAVAILABLE_CODES | NOT_READY_CODES | {24: "lock_timeout", 112: "write_conflict"}
 
 
 def classify_server_error(error: Mapping[str, Any]) -> Result:
@@ -147,7 +151,7 @@ def classify_server_error(error: Mapping[str, Any]) -> Result:
     if code in _NOT_APPLIED_CODES:
         return Result(Outcome.FAILED, error=_NOT_APPLIED_CODES[code], detail=text)
     name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", error.get("codeName", f"error_{code}")).lower()
-    return Result(Outcome.UNKNOWN, error=UNAVAILABLE_CODES.get(code, name), detail=text)
+    return Result(Outcome.UNKNOWN, error=_TRANSIENT_ERROR_NAMES.get(code, name), detail=text)
 
 
 def classify_error(error: Exception) -> Result | None:

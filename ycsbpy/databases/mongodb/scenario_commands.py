@@ -7,7 +7,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mongodb.connector import UNAVAILABLE_CODES, classify_server_error
+from ycsbpy.databases.mongodb.connector import NOT_READY_CODES, UNAVAILABLE_CODES, classify_server_error
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
@@ -66,7 +66,9 @@ _ADVICE_BY_FORBIDDEN_FIELD = {
 }
 
 _CONFLICT_CODES = {24: "LockTimeout", 112: "WriteConflict", 239: "MigrationConflict", 246: "SnapshotUnavailable"}
-_TRANSIENT_CODES = UNAVAILABLE_CODES | {
+_TRANSIENT_CODES = {
+    **UNAVAILABLE_CODES,
+    **NOT_READY_CODES,
     1: "InternalError",
     43: "CursorNotFound",
     50: "MaxTimeMSExpired",

@@ -79,10 +79,10 @@ __all__ = ["MysqlDriver"]
 _MYSQL_PORT, _TIDB_PORT = 3306, 4000
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
 _ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NO_PRIVILEGE_ERROR)
-_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE_ERROR, **tidb_errors.ERROR_NAMES}
-_NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, 3101, *tidb_errors.NOT_APPLIED_CODES})
+_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE_ERROR, 1615: "need_reprepare", **tidb_errors.ERROR_NAMES}
+_NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, 1615, 3101, *tidb_errors.NOT_APPLIED_CODES})
 """Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout,
-missing or invalid column values, and a rollback by Group Replication."""
+missing or invalid column values, a prepared statement whose table has changed, and a rollback by Group Replication."""
 _FAILOVER_ERRORS = {
     1047: "unknown_com_error",
     1290: "option_prevents_statement",

@@ -20,7 +20,7 @@ from ycsbpy.databases.redis.hashes import parse_hash_reply
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
 from ycsbpy.databases.redis.scenario_commands import CommandTable
 from ycsbpy.drivers.catalog import Catalog
-from ycsbpy.errors import ClusterError
+from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ class RedisCatalog(Catalog):
         if isinstance(reply, Result):
             if reply.error == "noperm":  # the job's checks warn about this
                 return {}
-            raise ClusterError(f"redis: {reply.detail}")
+            raise DatabaseCallError(f"redis: {reply.detail}", reply.error)
         return {name: text.decode(errors="replace") for name, text in (parse_hash_reply(reply) or {}).items()}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
@@ -154,5 +154,5 @@ class RedisCatalog(Catalog):
             replies = await router.send_all(if_lost, commands)
         for reply in replies:
             if isinstance(reply, Result):
-                raise ClusterError(f"redis: {reply.detail}")
+                raise DatabaseCallError(f"redis: {reply.detail}", reply.error)
         return replies

@@ -8,14 +8,20 @@ import sqlite3
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.catalog import NOTES, Catalog, Selection
-from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.drivers.transient_errors import DatabaseCallError
+from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.databases.sqlite.pool import ConnectionPool
 
-__all__ = ["SqliteCatalog", "quote"]
+__all__ = ["SqliteCatalog", "error_name", "quote"]
+
+
+def error_name(error: sqlite3.Error) -> str:
+    """Return an error's name for ``Result.error``."""
+    return str(getattr(error, "sqlite_errorname", "SQLITE_ERROR")).lower().replace("sqlite_busy", "busy")
 
 
 def quote(name: str) -> str:
@@ -78,7 +84,7 @@ class SqliteCatalog(Catalog):
             try:
                 return connection.execute(sql, arguments).fetchall()
             except sqlite3.Error as error:
-                raise ClusterError(f"{self._pool.file}: {error}") from error
+                raise DatabaseCallError(f"{self._pool.file}: {error}", error_name(error)) from error
             finally:
                 self._pool.release(connection)
 

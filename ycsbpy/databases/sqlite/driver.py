@@ -7,8 +7,8 @@ import sqlite3
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Self
 
-from ycsbpy.databases.sqlite.catalog import SqliteCatalog, quote
-from ycsbpy.databases.sqlite.pool import PROPERTIES, ConnectionPool
+from ycsbpy.databases.sqlite.catalog import SqliteCatalog, error_name, quote
+from ycsbpy.databases.sqlite.pool import PROPERTIES, SYNCHRONOUS, ConnectionPool
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.ops import Operation, Outcome, Result, Row
@@ -58,8 +58,13 @@ class SqliteDriver(SyncDriver):
         self._pool.close()
 
     def describe(self) -> Mapping[str, str]:
-        server = f"SQLite {sqlite3.sqlite_version}"
-        return {"server": server, "address": str(self._pool.file), "journal_mode": str(self._pool.journal_mode)}
+        return {
+            "server": f"SQLite {sqlite3.sqlite_version}",
+            "address": str(self._pool.file),
+            "journal_mode": str(self._pool.journal_mode),
+            "synchronous": SYNCHRONOUS,
+            "commit_syncs": "false" if self._pool.journal_mode == "wal" else "true",  # a WAL is synced at checkpoints
+        }
 
     def catalog(self) -> SqliteCatalog:
         return self._catalog
@@ -102,10 +107,10 @@ class SqliteDriver(SyncDriver):
                     connection.execute("BEGIN")
                 return [execute(connection, template, table, *row) for row in rows]
         except sqlite3.Error as error:
-            name = getattr(error, "sqlite_errorname", "SQLITE_ERROR").lower()
+            name = error_name(error)
             may_be_written = execute is _write and name.startswith("sqlite_ioerr")  # such as a commit's failed fsync
             outcome = Outcome.UNKNOWN if may_be_written else Outcome.FAILED
-            return [Result(outcome, error=name.replace("sqlite_busy", "busy"), detail=str(error))] * len(rows)
+            return [Result(outcome, error=name, detail=str(error))] * len(rows)
         finally:
             self._pool.release(connection)
 

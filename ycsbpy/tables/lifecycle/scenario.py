@@ -230,11 +230,11 @@ class ScenarioDataLifecycle(DataLifecycle):
         has_own_objects = (
             self.tables_listed_in_script or self.runs_custom_ddl or self._scenario._before_run_hooks_that_write  # noqa: SLF001
         )
-        if catalog is None or not has_own_objects:
+        if table is None or catalog is None or not has_own_objects:
             if _is_first_shard_of_load(job):
                 await schema()
         elif _is_first_shard_of_load(job):
-            await create_tables(catalog, schema, notify, is_only_loader=_is_only_shard_of_load(job))
+            await create_tables(table, catalog, schema, notify, is_only_loader=_is_only_shard_of_load(job))
         else:
             await wait_for_tables(catalog.inventory, notify)
 

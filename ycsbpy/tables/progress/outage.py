@@ -7,8 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.outages import outage_timeout_s_for_load, retry_delays_for_load
-from ycsbpy.drivers.access import AccessError
-from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
+from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS, database_error_name
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 
@@ -29,11 +28,15 @@ _POLL_INTERVAL_S, _PROGRESS_MESSAGE_DELAY_S = 0.5, 5.0
 
 
 async def retry_after_outage(
-    call: Callable[[], Awaitable[T]], table: BenchmarkTable, config: Config, notify: Callable[[str], None]
+    call: Callable[[], Awaitable[T]],
+    table: BenchmarkTable,
+    config: Config,
+    notify: Callable[[str], None],
+    is_safe_after: Callable[[ClusterError], bool] = lambda _: True,
 ) -> T:
     """Await an idempotent ``call``, retrying transient database errors with exponential backoff.
 
-    Give up if the outage lasts longer than the configured timeout.
+    Give up if the outage lasts longer than the configured timeout, or if ``is_safe_after`` is false for the error.
     """
     max_outage_s = outage_timeout_s_for_load(config) or None
     pause_s, paused_s, unclassified = _INITIAL_RETRY_DELAY_S, 0.0, 0
@@ -41,9 +44,12 @@ async def retry_after_outage(
         try:
             return await call()
         except ClusterError as error:
-            if isinstance(cause := error.__cause__, AccessError):
-                is_transient = cause.result.error in TRANSIENT_ERRORS
-            else:
+            if not is_safe_after(error):
+                raise
+            name = database_error_name(error)
+            is_transient = name in TRANSIENT_ERRORS
+            # Before the first successful write, such an error can also mean a wrong address.
+            if not name or (is_transient and table.uses_metadata and not table.has_accepted_write):
                 unclassified += 1
                 is_transient = unclassified <= _MAX_UNCLASSIFIED_ERROR_RETRIES
             if not (is_transient and retry_delays_for_load(config)) or (max_outage_s and paused_s > max_outage_s):

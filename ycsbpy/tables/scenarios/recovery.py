@@ -188,12 +188,13 @@ class ScenarioCheckpointer(Checkpointer):
     async def _store(self) -> None:
         disruptions, text = self.failover_watch.disruption_count, await self._build_checkpoint()
         try:
-            reason = await self._table.write_metadata(self._name, text)
+            await self._table.write_metadata_or_raise(self._name, text)
+        except ClusterError:
+            if self._name in self._table.last_known_metadata:  # else the user may not write any metadata
+                raise
         finally:
             if disruptions != self.failover_watch.disruption_count:
                 self._unproven_checkpoint = text
-        if reason and self._name in self._table.last_known_metadata:  # else the user may not write any metadata
-            raise ClusterError(reason)
 
     async def _repair(self) -> None:
         """Write the records again that the last disruption may have lost. If that fails, leave them to ``--resume``."""

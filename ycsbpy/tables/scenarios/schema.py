@@ -8,11 +8,13 @@ import math
 import time
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.outages import outage_timeout_s_for_load
+from ycsbpy.config.outages import outage_timeout_s_for_load, retry_delays_for_load
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import DdlHookKind
+from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS, database_error_name
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.scenario.builtin_identity import builtin_scenario_version
@@ -20,6 +22,7 @@ from ycsbpy.scenario.source_literals import checksum_of_sql_in_functions, collec
 from ycsbpy.tables.metadata.created_objects import SchemaCreationState
 from ycsbpy.tables.metadata.kept_objects import ReasonNotToDrop
 from ycsbpy.tables.metadata.manifest import is_set_by_user, properties_that_define_dataset
+from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.scenarios.ownership import use_schema_guard
 
 if TYPE_CHECKING:
@@ -31,6 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
     from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
     from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory, TableOwnership
+    from ycsbpy.tables.table import BenchmarkTable
 
     Notify = Callable[[str], None]
 
@@ -84,9 +88,42 @@ async def check_tables_to_recreate_are_empty(
 
 
 async def create_tables(
-    tables: ScenarioTableGroup, schema: Callable[[], Awaitable[None]], notify: Notify, *, is_only_loader: bool
+    table: BenchmarkTable,
+    tables: ScenarioTableGroup,
+    schema: Callable[[], Awaitable[None]],
+    notify: Notify,
+    *,
+    is_only_loader: bool,
 ) -> None:
-    """Create the benchmark's tables by calling ``schema``, unless the existing tables can be reused."""
+    """Create the benchmark's tables by calling ``schema``, unless the existing tables can be reused.
+
+    If the server becomes read-only meanwhile, wait and start over, as ``--resume`` would.
+    """
+    config = tables.inventory.workload.config
+    outlasts_read_only = table.has_accepted_write and bool(retry_delays_for_load(config))
+    attempt = partial(
+        _create_tables_once,
+        tables,
+        schema,
+        notify,
+        is_only_loader=is_only_loader,
+        outlasts_read_only=outlasts_read_only,
+    )
+    await retry_after_outage(attempt, table, config, notify, lambda error: outlasts_read_only and _is_read_only(error))
+
+
+def _is_read_only(error: ClusterError) -> bool:
+    return database_error_name(error) in READ_ONLY_ERRORS
+
+
+async def _create_tables_once(
+    tables: ScenarioTableGroup,
+    schema: Callable[[], Awaitable[None]],
+    notify: Notify,
+    *,
+    is_only_loader: bool,
+    outlasts_read_only: bool,
+) -> None:
     inventory = tables.inventory
     state = await inventory.classify_tables_by_creator()
     if await _can_reuse_existing_tables(tables, state, is_only_loader=is_only_loader):
@@ -104,6 +141,7 @@ async def create_tables(
     call = _SchemaChangeSupervisor(
         inventory, DdlHookKind.SCHEMA, replace(state, created_objects=created_objects, owned_tables=()), kept, notify
     )
+    call.outlasts_read_only = outlasts_read_only
     async with call.validate_and_track_ddl() as guard:
         await _stop_between_statements(schema(), guard)
         await call.reject_load_into_preexisting_tables()
@@ -251,6 +289,8 @@ class _SchemaChangeSupervisor:
         self._planned_objects: ObjectsKeptOnDrop = {}
         self.missing_tables: Sequence[str] = ()
         """The tables in ``tables=`` that the schema function did not create."""
+        self.outlasts_read_only = False
+        """Whether to wait until a read-only server accepts the list of created objects."""
         self._permissions = rights = inventory.make_ddl_permissions(hook, before, kept, notify)
         if hook is DdlHookKind.BEFORE_RUN:
             rights.may_remove_user_objects = not inventory.uses_metadata or (
@@ -352,8 +392,13 @@ class _SchemaChangeSupervisor:
             await self._record_created_objects(has_failed=has_failed)
         except ClusterError:
             is_schema = self._permissions.hook_running_the_ddl is DdlHookKind.SCHEMA
-            if is_schema and await self._database_responds_before(deadline_s):
-                await self._record_created_objects(has_failed=True)  # the server may have lost a part of the schema
+            while is_schema and await self._database_responds_before(deadline_s):
+                try:
+                    await self._record_created_objects(has_failed=True)  # the server may have lost a part of the schema
+                    break
+                except ClusterError as error:
+                    if not (self.outlasts_read_only and _is_read_only(error)):
+                        raise
             raise
 
     async def _database_responds_before(self, deadline_s: float) -> bool:

@@ -5,7 +5,7 @@ import signal
 import pytest
 from balancer import balancer
 from serverkit import invoke, started
-from servers import MariaDB, PostgreSQL, Redis, RedisCluster, eventually
+from servers import MariaDB, PostgreSQL, Redis, RedisCluster, eventually, set_read_only
 from shared_servers import on
 
 from ycsbpy.report.document import read_document
@@ -48,18 +48,6 @@ def test_writes_and_notes_follow_two_redis_servers_that_swap_their_roles(table, 
         assert f'redis at 127.0.0.1:{front.port} returned "READONLY' in problems["Connections renewed"]
         assert "Connections lost" not in problems
         assert "cmdstat_hdel" in new.cli("info", "commandstats"), "the run deletes the note about itself"
-
-
-def set_read_only(server, is_on):
-    if server.database == "redis":
-        server.cli("replicaof", *(("127.0.0.1", server.reserve_port()) if is_on else ("no", "one")))
-    elif server.database == "mysql":
-        server.sql(f"SET GLOBAL read_only = {is_on}")
-    else:
-        value = "on" if is_on else "off"
-        server.sql(f"ALTER SYSTEM SET default_transaction_read_only = {value}")
-        server.sql("SELECT pg_reload_conf()")
-        assert eventually(lambda: server.sql("SHOW default_transaction_read_only") == value)
 
 
 @both_paths
