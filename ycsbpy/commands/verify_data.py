@@ -218,7 +218,7 @@ def _find_data_verification_error(
     try:
         check(document, count)
     except YcsbpyError as error:
-        explaining = (ProblemKind.LOAD_UNFINISHED, ProblemKind.OTHER_KEYS)
+        explaining = (ProblemKind.LOAD_UNFINISHED, ProblemKind.OTHER_KEYS, ProblemKind.RECORDS_EXPIRE)
         reasons = [problem.text for problem in document.problems if problem.kind in explaining]
         return (
             DataIntegrityError(f"{reasons[0]}; {error}") if reasons and isinstance(error, DataIntegrityError) else error

@@ -53,6 +53,7 @@ _PROBLEM_KINDS_BY_DOC_LINK = {
     "scenarios.md#when-python-is-the-bottleneck": "delayed_by_python",
     "sweep.md#the-result": "failed unfinished limited_by_the_client same_work",
     "tables.md#caches": "no_description notes_evicted keys_evicted",
+    "tables.md#records-that-expire": "records_expire",
     "tables.md#load-a-large-table-and-resume-the-load": "load_incomplete load_unfinished load_not_checked records_lost",
     "tables.md#runs-that-insert-or-delete-records": "records_in_doubt table_emptied",
     "tables.md#concurrent-commands-on-one-table": "table_lost shared_table",

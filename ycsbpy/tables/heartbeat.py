@@ -24,7 +24,12 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
 from ycsbpy.runner.stop import TABLE_LOST, StopSignal
 from ycsbpy.tables.metadata import load_parts
-from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY
+from ycsbpy.tables.metadata.manifest import (
+    CREATED_TABLES_METADATA_KEY,
+    DROP_IN_PROGRESS_KEY,
+    MANIFEST_METADATA_KEY,
+    Manifest,
+)
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
@@ -317,7 +322,7 @@ class Heartbeat:
         """
         table, has_manifest = self._table, self._table_has_expected_record_format()
         is_gone = self.name not in table.metadata and (DROP_IN_PROGRESS_KEY in table.metadata or not table.is_evictable)
-        if is_gone or (self._had_manifest and not has_manifest):
+        if is_gone or (self._had_manifest and not has_manifest and not self._has_legacy_manifest_expired()):
             self._stop_job_for_data_loss(self._explain_missing_table_metadata())
         elif self._was_last_heartbeat_write_lost():
             if self._writer.command == "load":
@@ -325,6 +330,13 @@ class Heartbeat:
             else:
                 self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
         self._had_manifest = has_manifest
+
+    def _has_legacy_manifest_expired(self) -> bool:
+        """Return whether the manifest is gone because a load before 0.10.0 has given it the TTL of its records."""
+        table = self._table
+        last = Manifest.parse(table.last_known_metadata.get(MANIFEST_METADATA_KEY, ""), table.name)
+        is_foreign = MANIFEST_METADATA_KEY not in table.written_metadata
+        return table.dataset_manifest is None and is_foreign and last is not None and bool(last.ttl)
 
     def _was_last_heartbeat_write_lost(self) -> bool:
         """Return whether the stored heartbeat is older than the last one that the database acknowledged."""

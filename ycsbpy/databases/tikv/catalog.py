@@ -17,8 +17,10 @@ from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
+from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import RowCodec
+from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.ops import Outcome
 from ycsbpy.plugin_members import has_attribute_of_type
@@ -98,15 +100,15 @@ class TikvCatalog(Catalog):
             start = keys[-1] + b"\0"
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        """Store one named metadata entry for a table."""
-        self._raise_on_failure(
-            await self._call_driver(
-                self._driver.insert,
-                METADATA_TABLE,
-                _metadata_key(table, name),
-                {self._first_field_name(): text.encode()},
-            )
-        )
+        """Store one named metadata entry for a table. It does not expire, whatever ``tikv.ttl`` says."""
+        insert: Callable[..., Any] = self._driver.insert
+        if self._settings().ttl:
+            driver = get_underlying_driver(self._driver)
+            get_insert = capabilities_of(driver).get_ttl_insert_function
+            if get_insert is not None and (insert_with_ttl := get_insert(driver)) is not None:
+                insert = partial(insert_with_ttl, ttl=0)
+        row = {self._first_field_name(): text.encode()}
+        self._raise_on_failure(await self._call_driver(insert, METADATA_TABLE, _metadata_key(table, name), row))
 
     def _first_field_name(self) -> str:
         return f"{self._config.text('fieldnameprefix')}0"
@@ -174,7 +176,7 @@ class TikvCatalog(Catalog):
             return result
         # An API V2 cluster accepts V1 at open if the table's name begins like TiDB's keys, so check again here.
         check_api_version(Failure(result.error, WriteOutcome.MAYBE_APPLIED, result.detail), self._settings())
-        raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
+        raise DatabaseCallError(": ".join(filter(None, (result.error, result.detail))), result.error)
 
     def _settings(self) -> TikvSettings:
         if not has_attribute_of_type(self._driver, "settings", TikvSettings):

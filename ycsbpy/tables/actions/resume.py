@@ -31,7 +31,7 @@ from ycsbpy.tables.records.lost_records import (
     can_map_record_number_to_key,
     intact_records_needed_to_end_scan,
 )
-from ycsbpy.workload.registry import make_workload
+from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -58,7 +58,7 @@ async def build_config_to_resume_load(
     if manifest is not None:
         config = _with_manifest_properties(config, manifest)
     elif await table.is_empty():
-        return config
+        return config if CREATED_TABLES_METADATA_KEY in table.metadata else _warn_that_no_load_was_found(config)
     elif CREATED_TABLES_METADATA_KEY not in table.metadata:  # otherwise a scenario's schema has written the rows
         await make_data_lifecycle(config).check_load_can_resume(table, config)
         raise _make_cannot_resume_error(
@@ -86,6 +86,18 @@ async def build_config_to_resume_load(
             return config.with_warning(_LOAD_RESTART_WARNING)
         start = await _resume_position_after_data_loss(driver, table, config, start)
     return None if start == this_part.end else _with_record_range(config, start, this_part.end)
+
+
+def _warn_that_no_load_was_found(config: Config) -> Config:
+    """Add the warning that ``--resume`` begins a new load, whose size may differ from that of a lost one."""
+    everything = config.everything()
+    parameters = config.params_affecting_loaded_data() if isinstance(config, ConfigWithWorkload) else ()
+    sizes = [name for name in ("recordcount", *sorted(parameters)) if everything[name].isdecimal()]
+    used = ", ".join(f"{name}={everything[name]}" for name in sizes if everything[name] != "0")
+    return config.with_warning(
+        f"--resume: no earlier load of the table {printable(config.text('table'))} was found, so a new one begins"
+        + (f" with {printable(used, 400)}; if that load had other properties, pass them again" if used else "")
+    )
 
 
 def _config_from_resume_point(

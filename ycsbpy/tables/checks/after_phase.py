@@ -64,7 +64,8 @@ async def _was_table_emptied(job: ReadOnlyJobView, table: BenchmarkTable, worklo
     ):
         return False
     has_signs = summary.accounting.not_found or any(one.error in _DROPPED_TABLE_ERRORS for one in summary.errors)
-    return bool(has_signs and summary.accounting.ok and table.dataset_manifest) and await table.is_empty()
+    has_lasting_records = table.dataset_manifest is not None and not table.dataset_manifest.ttl
+    return bool(has_signs and summary.accounting.ok and has_lasting_records) and await table.is_empty()
 
 
 def _detect_more_deletes_than_records(workload: CoreWorkload, summary: Summary) -> Problem | None:

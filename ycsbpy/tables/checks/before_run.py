@@ -67,6 +67,7 @@ async def check_expected_records_exist(
     with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
         async with asyncio.timeout(_RECORDS_EXIST_CHECK_TIMEOUT_S):
             if table is not None:
+                _warn_if_records_expire(job, report, table)
                 await _check_load_state(job, report, driver, table, records)
                 if database_may_evict_records(job.config) and table.uses_metadata and table.dataset_manifest is None:
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
@@ -78,6 +79,14 @@ async def check_expected_records_exist(
             scans = job.expects_all_records_to_exist and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
             if scans or has_deletes(job.workload):
                 await _check_record_sample(job, report, driver, records)
+
+
+def _warn_if_records_expire(job: ReadOnlyJobView, report: ProblemCallback, table: BenchmarkTable) -> None:
+    """Explain the missing records in advance to a verification, and to a run that has no TTL of its own."""
+    manifest = table.dataset_manifest
+    if manifest is not None and manifest.ttl and (job.needs_existing_data or not job.config.integer("tikv.ttl")):
+        text = f"{table} was loaded with tikv.ttl={manifest.ttl}, so its records may have expired"
+        report(make_problem(ProblemKind.RECORDS_EXPIRE, text))
 
 
 async def are_all_records_missing(job: ReadOnlyJobView, driver: Driver | SyncDriver, records: range) -> bool:
@@ -162,6 +171,8 @@ async def _warn_if_failover_lost_records(
     ``ycsbpy verify data`` skips this check, because it reads every record anyway.
     """
     if job.needs_existing_data or database_may_evict_records(job.config) or has_deletes(job.workload):
+        return
+    if table.dataset_manifest is not None and table.dataset_manifest.ttl:
         return
     names = [name for name, part in read_checkpoints(table, job.config).items() if part is not None]
     suspects = [

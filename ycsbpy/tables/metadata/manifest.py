@@ -7,6 +7,7 @@ A load stores the manifest in the database, outside the loaded table. Later comm
 from __future__ import annotations
 
 import json
+import shlex
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NoReturn
 
@@ -36,6 +37,7 @@ __all__ = [
     "UNACKED_INSERTS_METADATA_KEY",
     "Manifest",
     "fill_config_from_dataset_manifest",
+    "hint_to_repeat_size",
     "is_error_about_unset_property",
     "is_set_by_user",
     "properties_that_define_dataset",
@@ -242,6 +244,12 @@ class Manifest:
         return self.workload.startswith("scenario ")
 
     @property
+    def ttl(self) -> str:
+        """The load's ``tikv.ttl``, or an empty string if its records do not expire."""
+        text = self.properties_for_load_phase.get("tikv.ttl", "0")
+        return "" if text == "0" else printable(text)
+
+    @property
     def record_format(self) -> dict[str, str]:
         """The properties that define the record format, ignoring the record count."""
         return {**self.properties, "recordcount": ""}
@@ -393,6 +401,18 @@ def is_set_by_user(config: Config, name: str) -> bool:
     return config.was_set(name) and not config.is_example(name)
 
 
+def hint_to_repeat_size(config: Config) -> str:
+    """Return the end of an advice to resume: the user's settings that shape the data, as flags. ``--resume`` needs them
+    if the database has lost the manifest."""
+    manifest = Manifest.from_config(config)
+    flags = [
+        f"-p {shlex.quote(f'{name}={text}')}"
+        for name, text in {**manifest.properties, **manifest.properties_for_load_phase}.items()
+        if is_set_by_user(config, name) and MASK not in text
+    ]
+    return f" (with {printable(' '.join(flags), 400)})" if flags else ""
+
+
 def is_error_about_unset_property(config: Config, error: UsageError, *extra_names: str) -> bool:
     """Return whether a configuration error is about an unset property, such as ``recordcount``, that could be read from
     the table's metadata.
@@ -439,7 +459,14 @@ def fill_config_from_dataset_manifest(config: Config, text: str, records: int = 
         for name in ("fieldlength", "fieldlengthdistribution"):
             if is_set_by_user(config, name) and (loaded := values.pop(name)) != config.everything()[name]:
                 config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}")
-    return manifest.apply_stored_properties(config, values, advice)
+    return _allow_expired_records(manifest.apply_stored_properties(config, values, advice), manifest)
+
+
+def _allow_expired_records(config: Config, manifest: Manifest) -> Config:
+    """Let a run without ``tikv.ttl`` miss the records that were loaded with one, unless the user has set a limit."""
+    if not manifest.ttl or manifest.is_from_scenario or config.integer("tikv.ttl") or config.was_set("allowmisses"):
+        return config
+    return config.with_value("allowmisses", "100%", f"the manifest of the table {printable(config.text('table'))}")
 
 
 def _hint_for_conflicting_setting(manifest: Manifest, config: Config) -> str:

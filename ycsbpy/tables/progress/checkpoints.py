@@ -10,6 +10,7 @@ import asyncio
 import json
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.origins import Origin, is_setting_from_resumed_load
@@ -25,6 +26,7 @@ from ycsbpy.tables.metadata.manifest import (
     DROP_IN_PROGRESS_KEY,
     MANIFEST_METADATA_KEY,
     Manifest,
+    hint_to_repeat_size,
     with_legacy_secret_masking,
 )
 from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
@@ -178,7 +180,7 @@ class Checkpointer(NullObserver):
         """Return the advice on how to complete this load."""
         if not self._table.uses_metadata:
             return "load the table again"
-        return self.restart_advice or f"load --resume {what_resume_does}"
+        return self.restart_advice or f"load --resume {what_resume_does}{hint_to_repeat_size(self._config)}"
 
     async def recover(self) -> None:
         """Wait until the records are written again that a failover may have lost, and that cannot be looked up."""
@@ -295,15 +297,11 @@ class Checkpointer(NullObserver):
         text = await self._build_checkpoint()
         is_outdated = self._table.last_known_metadata.get(self._name, text) != text
         if is_outdated and (reason := await self._write_with_retries(self._name, text, notify)):
-            warn(f"the last checkpoint of {self._table} was not stored ({reason}); load --resume stores it")
+            warn(f"the last checkpoint of {self._table} was not stored ({reason}); {self.advice('stores it')}")
 
     async def _write_with_retries(self, name: str, text: str, notify: Callable[[str], None]) -> str:
         """Write a metadata entry, retrying after an outage. Return the error message, or an empty string."""
-
-        async def write() -> None:
-            if reason := await self._table.write_metadata(name, text):
-                raise ClusterError(reason)
-
+        write = partial(self._table.write_metadata_or_raise, name, text)
         try:
             await retry_after_outage(write, self._table, self._config, notify)
         except ClusterError as error:
