@@ -546,7 +546,8 @@ _RUN_PROPERTIES = (
         "0",
         "Maximum number of OS threads of the native engine. Clients and connections are divided among them. 0 means "
         "one thread per core, each with at least 16 clients, or 256 on etcd. TiKV gets one for every 64 clients, on "
-        "at most half the cores if the stores share the machine. A few clients of a local SQL server get a thread each.",
+        "at most half the cores if the stores share the machine. A few clients of a local SQL server get a thread "
+        "each.",
         _RUN_DOC_SECTION,
         minimum=0,
         maximum=1024,

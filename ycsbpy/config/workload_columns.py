@@ -6,9 +6,22 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
 __all__ = ["WorkloadColumns"]
+
+_COLUMN_ERRORS = {
+    "undefined_column",
+    "string_data_right_truncation",
+    "bad_field_error",
+    "data_too_long",
+    "sqlite_error",
+}
+"""The errors for a missing or a short column, on PostgreSQL, MySQL and SQLite."""
+_ADVICE_TO_DECLARE_FIELDS = (
+    "the table's columns come from a sample of the workload, which may have missed a field or a long value; declare "
+    'them in the class, as in fields = ycsbpy.Fields("owner", "items", length=200), and load with -p dropdata=true'
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,3 +39,9 @@ class WorkloadColumns:
     writes."""
     is_declared: bool = False
     """Whether the class has declared its fields. If not, they come from a sample, which may be incomplete."""
+
+    def advice_after(self, errors: Iterable[str]) -> tuple[str, ...]:
+        """Return a warning if a job's errors show that the sample has missed a field or a long value."""
+        if self.is_declared or _COLUMN_ERRORS.isdisjoint(errors):
+            return ()
+        return (_ADVICE_TO_DECLARE_FIELDS,)

@@ -23,7 +23,7 @@ from ycsbpy.workload.user_errors import check_draw_method
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["adapt_legacy_workload_plugin", "settings_of"]
+__all__ = ["adapt_legacy_workload_plugin", "is_defined_by_ycsbpy", "settings_of"]
 
 _API_MEMBERS_IN_FIRST_RELEASE = {
     "table",
@@ -66,7 +66,7 @@ def adapt_legacy_workload_plugin(workload: Workload) -> Workload:
     In that case, return a proxy that hides the attribute and gives the base class's default instead. Otherwise return
     the workload itself.
     """
-    if _is_defined_by_ycsbpy(type(workload)):
+    if is_defined_by_ycsbpy(type(workload)):
         return workload
     check_draw_method(type(workload))
     overridden = {name for name in _WORKLOAD_MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
@@ -96,13 +96,14 @@ def _matches_workload_interface(workload: Workload, name: str) -> bool:
     if not overrides_method(workload, Workload, name):
         return False
     method = getattr(workload, name)
-    if name not in _PLUGIN_METHOD_RETURN_TYPES or _is_defined_by_ycsbpy(method):
+    if name not in _PLUGIN_METHOD_RETURN_TYPES or is_defined_by_ycsbpy(method):
         return True
     arguments, kind = _PLUGIN_METHOD_RETURN_TYPES[name]
     return isinstance(method(*arguments), kind)
 
 
-def _is_defined_by_ycsbpy(defined: object) -> bool:
+def is_defined_by_ycsbpy(defined: object) -> bool:
+    """Return whether a class or a function is one of ours, rather than a user's."""
     return str(getattr(defined, "__module__", "")).startswith("ycsbpy.")
 
 

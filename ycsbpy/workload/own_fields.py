@@ -17,26 +17,10 @@ from ycsbpy.workload.base import Fields
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from ycsbpy.config import Config
-    from ycsbpy.measure.summary import Summary
     from ycsbpy.workload.base import Workload
 
-__all__ = ["advice_to_declare_fields", "has_columns", "with_columns_of_workload"]
-
-_COLUMN_ERRORS = {
-    "undefined_column",
-    "string_data_right_truncation",
-    "bad_field_error",
-    "data_too_long",
-    "sqlite_error",
-}
-"""The errors for a missing or a short column, on PostgreSQL, MySQL and SQLite."""
-_ADVICE_TO_DECLARE_FIELDS = (
-    "the table's columns come from a sample of the workload, which may have missed a field or a long value; declare "
-    'them in the class, as in fields = ycsbpy.Fields("owner", "items", length=200), and load with -p dropdata=true'
-)
+__all__ = ["has_columns", "with_columns_of_workload"]
 
 
 def has_columns(database: str) -> bool:
@@ -53,8 +37,7 @@ def with_columns_of_workload(
 
     ``seed`` is the one with which the workload was made from ``config``; ``None`` if the program has passed an object.
     """
-    is_ours = str(getattr(workload.draw, "__module__", "")).startswith("ycsbpy.")
-    if is_ours or config._columns is not None or not has_columns(database):  # noqa: SLF001  a worker gets its parent's
+    if config._columns is not None or not has_columns(database):  # noqa: SLF001  a worker gets its parent's
         return config
     own = getattr(workload.draw, "__self__", workload)  # the user's object, if this is a proxy
     declared = inspect.getattr_static(own, "fields", None)  # an older class may have a property of this name
@@ -93,12 +76,3 @@ def _length_with_headroom(longest: int, config: Config) -> int:
     if needed <= config.integer("fieldlength"):
         return 0
     return 1 << (2 * longest).bit_length()
-
-
-def advice_to_declare_fields(config: Config, phases: Iterable[Summary]) -> list[str]:
-    """Return a warning if operations have failed for lack of a column, and the columns came from a sample."""
-    columns = config._columns  # noqa: SLF001  ours
-    errors = {error.error for phase in phases for error in phase.errors}
-    if columns is None or columns.is_declared or errors.isdisjoint(_COLUMN_ERRORS):
-        return []
-    return [_ADVICE_TO_DECLARE_FIELDS]

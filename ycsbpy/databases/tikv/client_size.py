@@ -15,7 +15,7 @@ __all__ = ["CLIENTS_PER_CONNECTION", "StoreSize", "choose_connections", "choose_
 CLIENTS_PER_CONNECTION = 16
 """So many requests in flight keep a gRPC thread of a store busy."""
 _CLIENTS_PER_THREAD = 64
-"""With 0.4 ms for each request, they send 160,000 a second, which one engine thread can carry even in short messages."""
+"""With 0.4 ms for each request, they send 160,000 a second, which one thread can carry even in short messages."""
 _THREADS_PER_CORE_OF_A_STORE = 2
 """Each engine thread has its own connection to every store, so small stores limit the threads."""
 

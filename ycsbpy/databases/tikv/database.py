@@ -15,13 +15,11 @@ from ycsbpy.databases.tikv.disk_space import check_free_space, watch_disks
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
 from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
-from ycsbpy.databases.tikv.pre_split import check_pre_split_supported, pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import SelectedDriver
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import CompositeProgressObserver
-from ycsbpy.observe.clock_check import clock_skew_warnings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type
 from ycsbpy.workload.legacy import settings_of
@@ -92,6 +90,8 @@ class TikvDatabase(DatabaseUnderTest):
 
     def check_job_is_supported(self, job: Job, warn: Notify) -> None:
         if job.should_pre_split_table:
+            from ycsbpy.databases.tikv.pre_split import check_pre_split_supported
+
             check_pre_split_supported(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_RAFT_ENTRY_BYTES:
             mib = format_value(round(settings.largest_record / 2**20, 1))
@@ -194,6 +194,8 @@ class TikvDatabase(DatabaseUnderTest):
 
     async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.pre_splits_table:
+            from ycsbpy.databases.tikv.pre_split import pre_split
+
             assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job_is_supported`
             running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 
@@ -211,6 +213,8 @@ class TikvDatabase(DatabaseUnderTest):
             running.job = replace(job, phase_runner=partial(run_phase_with_diagnosis, job.phase_runner, pd, tls))
         async with super().record_cluster_events(running):
             if job.outputs.write_log or job.settings.start_at_ns is not None:
+                from ycsbpy.observe.clock_check import clock_skew_warnings
+
                 running.warnings += await asyncio.to_thread(clock_skew_warnings, pd, tls)
             yield
 
