@@ -84,6 +84,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t batch_size
         RecorderIndexByKind recorded_as
         uint8_t absent_as
+        uint64_t reads_per_batch
         vector[int64_t] backoff_ns
         vector[string] transient
         vector[string] transient_from_start

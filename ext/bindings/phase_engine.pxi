@@ -40,6 +40,7 @@ cdef class LoadGeneratorBase:
         plan.samples_inner = given.pop("samples_inner", False)
         plan.batch_size = given.pop("batch_size", 1)
         plan.absent_as = given.pop("absent_as", 0)
+        plan.reads_per_batch = given.pop("reads_per_batch", 1)
         plan.backoff_ns = given.pop("backoff_ns", ())
         plan.transient = [name.encode() for name in given.pop("transient", ())]
         plan.transient_from_start = [name.encode() for name in given.pop("transient_from_start", ())]

@@ -101,6 +101,8 @@ class LoadGeneratorBase:
     - ``domain``: the phase, which is ``PHASE_LOAD``, ``PHASE_RUN`` or ``PHASE_WARMUP``.
     - ``count``: the number of operations, or of rows if they are batched. ``None`` means unlimited.
     - ``batch_size``: the maximum rows per batch. A batch has one operation type, and is measured as one operation.
+    - ``reads_per_batch``: how many operations of a read-only phase are sent as one batch, although each is measured and
+      counted by itself. 0 chooses the number from the size of the records. Only for TiKV.
     - ``shard``: (index, count) if several engines share the phase. The other arguments describe the whole phase.
 
     Timing and retries:

@@ -17,6 +17,8 @@ struct BatchRow {
     std::string key;    ///< without the table's prefix
     std::string value;  ///< the row that an update has read and will change
     Outcome outcome = Outcome::ok;
+    std::string_view error;  ///< `error` and `detail` are valid only if `Batch::settle` has failed the row
+    std::string detail;
 };
 
 struct Batch {
@@ -53,6 +55,10 @@ struct Batch {
                 std::string_view why) {
         for (const std::uint32_t row : row_indexes) {
             rows[row].outcome = outcome;
+            if (outcome >= Outcome::failed) {
+                rows[row].error = name;
+                rows[row].detail = why;
+            }
         }
         if (!name.empty() && outcome > error_outcome) {
             error = name;

@@ -19,6 +19,7 @@
 #include "common/phase/batch_rows.hpp"
 #include "common/phase/loop_thread.hpp"
 #include "common/phase/operation_queue.hpp"
+#include "common/phase/read_batch_size.hpp"
 #include "common/phase/running_operations.hpp"
 #include "common/recording/samples.hpp"
 #include "network/loop/reactor.hpp"
@@ -78,9 +79,10 @@ class ClientLoop : public LoopThread {
           _source(source),
           _clients(clients),
           _operations(_clients),
-          _key_buffer(source.key_buffer_size()) {
+          _key_buffer(source.key_buffer_size()),
+          _read_batch_size(shared.plan) {
         for (std::size_t i = 0; i < _clients.size(); ++i) {
-            _clients[i].batch = _plan.batch_size > 1 ? std::make_shared<Batch>() : nullptr;
+            _clients[i].batch = _plan.batch_size > 1 || batches_reads() ? std::make_shared<Batch>() : nullptr;
         }
         if (_plan.queue != nullptr) {
             _queue = &_plan.queue->add_reader(clients);
@@ -188,6 +190,7 @@ class ClientLoop : public LoopThread {
     std::uint64_t _running = 0;
     loop::Reactor _reactor;
     std::vector<char> _key_buffer;
+    ReadBatchSize _read_batch_size;
     bool _is_stopping = false;
     bool _is_force_stopping = false;
 
@@ -202,6 +205,9 @@ class ClientLoop : public LoopThread {
     };
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
+
+    /// Whether each row of a batch is an operation of its own; see `PhasePlan::reads_per_batch`.
+    [[nodiscard]] bool batches_reads() const noexcept { return _plan.reads_per_batch != 1; }
 
     /// Let each client take its first operation, and send the resulting requests.
     void start_all_clients() {
@@ -278,8 +284,32 @@ class ClientLoop : public LoopThread {
         self().on_row_batch_generated(batch);
     }
 
+    /// Claim several reads, and generate them as the client's batch. If none is left, end the client and return false.
+    [[nodiscard, gnu::noinline]] bool generate_next_reads(Client& client, QueuedOperationInfo& head) {
+        Batch& batch = *client.batch;
+        const std::uint64_t wanted = _read_batch_size.next(batch.count, loop::now_ns() - client.start_ns);
+        const auto claimed = _shared.claim_operations(wanted);
+        if (_is_stopping || claimed.count == 0) {
+            end_client(client);
+            return false;
+        }
+        head.number = claimed.first_number;
+        batch.begin(static_cast<std::size_t>(claimed.count));
+        for (std::size_t i = 0; i < batch.count; ++i) {
+            BatchRow& row = batch.rows[i];
+            _source.generate(_plan.phase_kind, claimed.first_number + i * _plan.shards, row.op);
+            row.key.assign(_key_buffer.data(), _source.format_key_into(row.op.record, _key_buffer.data()));
+        }
+        client.op = batch.rows[0].op;
+        self().on_row_batch_generated(batch);
+        return true;
+    }
+
     /// Claim and generate the next operation. If none is left, end the client and return false.
     [[nodiscard]] bool generate_next_operation(Client& client, QueuedOperationInfo& head) {
+        if (batches_reads()) [[unlikely]] {
+            return generate_next_reads(client, head);
+        }
         head.number = _is_stopping ? kNoCount : _shared.claim_operation_number();
         if (head.number == kNoCount) {
             end_client(client);
@@ -403,7 +433,7 @@ class ClientLoop : public LoopThread {
             return;
         }
         if (client.failed_attempts == nullptr) [[likely]] {
-            ++_begun;
+            _begun += batches_reads() ? client.batch->count : 1;
             if (_plan.paced) {
                 _worst_lag_ns = std::max(_worst_lag_ns, now - client.intended_ns);
             }
@@ -468,6 +498,9 @@ class ClientLoop : public LoopThread {
             outcome = outcome == Outcome::failed ? client.failed_attempts->outcome : outcome;
             client.failed_attempts.reset();
         }
+        if (batches_reads()) [[unlikely]] {
+            return record_each_read(client, outcome, error, detail, now);
+        }
         const std::uint8_t kind = _plan.latency_histogram_index(client.op);
         _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
@@ -478,6 +511,27 @@ class ClientLoop : public LoopThread {
             _errors.add(kind, static_cast<int>(outcome), error, detail);
         }
         acknowledge_inserts(client, outcome);
+    }
+
+    /// Record each read of a batch as an operation, with its own outcome and error, and the latency of the batch.
+    [[gnu::noinline]] void record_each_read(const Client& client, Outcome outcome, std::string_view error,
+                                            std::string_view detail, std::int64_t now) {
+        const Batch& batch = *client.batch;
+        const bool has_failed_unsent = outcome != batch.combined_outcome(false);  // for example, without a timestamp
+        for (const BatchRow& row : std::span(batch.rows.data(), batch.count)) {
+            const std::uint8_t kind = _plan.latency_histogram_index(row.op);
+            const Outcome ended = has_failed_unsent ? outcome : row.outcome;
+            _recorder.record(kind, static_cast<std::size_t>(ended), client.intended_ns, client.start_ns, now);
+            if (has_failed_unsent) {
+                _errors.add(kind, static_cast<int>(ended), error, detail);
+            } else if (ended >= Outcome::failed) {
+                _errors.add(kind, static_cast<int>(ended), row.error, row.detail);
+                if (row.error == "wrong_data") {
+                    _violations.keep_if_earliest(row.op.number, row.detail);
+                }
+            }
+        }
+        _ended_ns = now;
     }
 
     void report_insert_to_generator(const Operation& op, bool was_inserted) {

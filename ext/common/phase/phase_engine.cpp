@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <exception>
 #include <mutex>
+#include <numeric>
 #include <stdexcept>
 #include <thread>
 
@@ -68,6 +69,13 @@ LoadGeneratorBase::LoadGeneratorBase(const PhasePlan& plan, const OperationSourc
     if (plan.batch_size > 1 && source.spec().proportions[static_cast<std::size_t>(OpKind::scan)] > 0) {
         throw std::invalid_argument("batch_size: a scan is one request by itself; it cannot be part of a batch");
     }
+    const auto& shares = source.spec().proportions;
+    const bool only_reads = plan.phase_kind == PhaseKind::run && std::accumulate(shares.begin(), shares.end(), 0.0) ==
+                                                                     shares[static_cast<std::size_t>(OpKind::read)];
+    if (plan.reads_per_batch != 1 && (!only_reads || plan.batch_size > 1 || plan.queue != nullptr)) {
+        throw std::invalid_argument(
+            "reads_per_batch: the phase must consist of single reads that the engine generates");
+    }
 }
 
 LoadGeneratorBase::~LoadGeneratorBase() = default;
@@ -118,13 +126,15 @@ void LoadGeneratorBase::join() {
 
 PhaseTotals LoadGeneratorBase::totals() {
     PhaseTotals all;
+    std::uint64_t violation_number = kNoCount;
     _threads->for_each_worker_locked([&](const LoopThread& one) {
         all.begun += one.started_operation_count();
         all.dropped += one.dropped_operation_count();
         all.requests += one.sent_request_count();
         all.recorded += one.recorder().operation_count();
         all.errors += one.errors().total();
-        if (all.violations == 0) {
+        if (all.violations == 0 || one.integrity_violations().first_number < violation_number) {
+            violation_number = one.integrity_violations().first_number;
             all.violation = one.integrity_violations().first;
         }
         all.violations += one.integrity_violations().count;

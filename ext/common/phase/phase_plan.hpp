@@ -22,6 +22,7 @@ namespace ycsbpy::engine {
 class OperationQueue;
 
 inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::max();
+inline constexpr std::uint64_t kAutomaticReadsPerBatch = 0;
 
 /// Maps each `OpKind` to the index under which its latencies are recorded.
 using RecorderIndexByKind = std::array<std::uint8_t, kOpKinds>;
@@ -43,6 +44,10 @@ struct PhasePlan {
     std::uint64_t batch_size = 1;                       ///< rows per operation; `count` counts rows
     RecorderIndexByKind recorded_as{0, 1, 2, 3, 4, 5};  ///< the recorder's index for each `OpKind`
     std::uint8_t absent_as = 0;                         ///< the recorder's index for unbatched reads of absent keys
+
+    /// How many operations of a read-only phase travel in one batch. Unlike with `batch_size`, each remains an
+    /// operation with an outcome of its own, as a verification needs. Only the TiKV engine supports this.
+    std::uint64_t reads_per_batch = 1;
 
     OperationQueue* queue = nullptr;        ///< null unless Python generates the operations
     LatencySampleQueue* samples = nullptr;  ///< receives a sample of each operation; null: none

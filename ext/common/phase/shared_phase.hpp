@@ -2,6 +2,7 @@
 // atomic counter.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 
@@ -24,6 +25,24 @@ class SharedPhaseState {
         }
         const std::uint64_t number = next.fetch_add(1, std::memory_order_relaxed);
         return number < _operations ? _shard + number * _shards : kNoCount;
+    }
+
+    /// Operations that follow each other in this shard. Their numbers are `PhasePlan::shards` apart.
+    struct ClaimedOperations {
+        std::uint64_t first_number = kNoCount;
+        std::uint64_t count = 0;
+    };
+
+    /// Claim up to `wanted` operations. The result is empty if none is left or the phase was stopped.
+    [[nodiscard]] ClaimedOperations claim_operations(std::uint64_t wanted) noexcept {
+        if (stop.load(std::memory_order_relaxed) != 0) {
+            return {};
+        }
+        const std::uint64_t first = next.fetch_add(wanted, std::memory_order_relaxed);
+        if (first >= _operations) {
+            return {};
+        }
+        return {_shard + first * _shards, std::min(wanted, _operations - first)};
     }
 
     void request_stop(Stop how) noexcept {

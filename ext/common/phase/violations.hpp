@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,8 @@ inline constexpr std::string_view kNeverWrittenMessage = "there is a record that
 struct DataIntegrityViolations {
     std::uint64_t count = 0;
     std::string first;
+    /// The operation number of `first`, if `keep_if_earliest` has chosen it.
+    std::uint64_t first_number = std::numeric_limits<std::uint64_t>::max();
 
     /// Increment the count of reads that returned wrong data, and return the error message "key: problem".
     [[nodiscard]] std::string record_and_describe(std::string_view key, std::string_view problem) {
@@ -31,6 +34,15 @@ struct DataIntegrityViolations {
             first = detail;
         }
         return detail;
+    }
+
+    /// Make this violation the `first` if its operation has the lowest number so far. Batches end in any order, but a
+    /// verification should always name the same record.
+    void keep_if_earliest(std::uint64_t number, std::string_view detail) {
+        if (number < first_number) {
+            first_number = number;
+            first = detail;
+        }
     }
 };
 

@@ -146,6 +146,9 @@ class BatchSplitter {
     bool verify_row_exists_and_is_valid(const Client& sub_batch, Batch& batch, std::uint32_t number,
                                         const std::string_view* value) {
         BatchRow& row = batch.rows[number];
+        if (value != nullptr) {
+            worker()._read_batch_size.on_record_read(value->size());
+        }
         if (const auto problem = worker().verify_read(row.op, sub_batch.stage, row.key, value);
             !problem.error.empty()) {
             batch.settle({number}, Outcome::failed, problem.error, problem.detail);
