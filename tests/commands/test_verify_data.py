@@ -1,4 +1,4 @@
-"""``ycsbpy verify data`` without data to verify."""
+"""``ycsbpy verify data`` without data to verify, and the settings of its reads."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ import ycsbpy.jobs.execute
 import ycsbpy.minicluster
 from ycsbpy.cli.app import app
 from ycsbpy.cluster.locate import ClusterSource, LocatedCluster
+from ycsbpy.commands.verify_batches import plan_fast_reads
+from ycsbpy.config import load_config
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.runner.plan import AUTOMATIC_READS_PER_BATCH
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
@@ -63,3 +66,22 @@ def test_it_reads_every_record_also_with_the_properties_of_a_shorter_run(
         0,
         "burst",
     )
+
+
+@pytest.mark.parametrize(
+    ("database", "properties", "clients", "reads_per_batch", "is_named"),
+    [
+        ("tikv", {}, 16, AUTOMATIC_READS_PER_BATCH, False),
+        ("tikv", {"threadcount": 1, "batch.size": 1}, 1, 1, False),
+        ("tikv", {"threadcount": 64, "batch.size": 7, "target": 100}, 64, 7, False),
+        ("tikv", {"target": 100}, 16, 1, False),
+        ("tikv", {"engine": "python", "batch.size": 7}, 16, 1, True),
+        ("tikv", {"tikv.driver": "python", "batch.size": 7}, 16, 1, True),
+        ("memory", {}, 1, 1, False),
+        ("memory", {"batch.size": 7}, 1, 1, True),
+    ],
+)
+def test_the_users_settings_are_used_or_named(database, properties, clients, reads_per_batch, is_named):
+    config, reads = plan_fast_reads(database, load_config(("workloada",), arguments=properties))
+    assert (config.integer("threadcount"), reads) == (clients, reads_per_batch)
+    assert any("batch.size" in warning for warning in config.warnings) == is_named

@@ -6,6 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.commands.verify_batches import plan_fast_reads
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
@@ -104,6 +105,7 @@ def verify_data(
             return Verification(verify_workload_invariants(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
+    config, reads_per_batch = plan_fast_reads(database, config, driver)
     expected_records = RecordsToVerify([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
         expected_records = fetch_record_ranges_to_verify(database, config, notify, driver=driver)
@@ -112,10 +114,9 @@ def verify_data(
     for warning in expected_records.config_per_record_range[0].warnings:
         notify(f"warning: {warning}")
     results = []
+    gaps = expected_records.unacknowledged_inserts
     for part in expected_records.config_per_record_range:
-        results.append(
-            _verify_record_range(database, part, expected_records.unacknowledged_inserts, execute_job, logs, driver)
-        )
+        results.append(_verify_record_range(database, part, gaps, execute_job, logs, driver, reads_per_batch))
         if results[-1].error is not None:  # its report must not be replaced by that of the next part
             break
     return _merge_results(results, expected_records)
@@ -151,6 +152,7 @@ def _verify_record_range(
     execute_job: Callable[[Job], Document],
     logs: Sequence[str],
     driver: DriverBase | None,
+    reads_per_batch: int,
 ) -> Verification:
     workload, config = (
         build_data_verification_workload(logs, _config_for_full_read(config), gaps)
@@ -170,6 +172,7 @@ def _verify_record_range(
         job,
         needs_existing_data=True,
         skipped_records=excluded,
+        reads_per_batch=reads_per_batch,
         extra_input_files=tuple(attach_description_to_paths("the log of writes", *logs)),
     )
     document, count = execute_job(job), job.settings.shard.operations_in_shard(count)
@@ -209,7 +212,7 @@ def _config_for_full_read(config: Config) -> Config:
         raise UsageError("recordcount: is not set; set it to the number of loaded records")
     for name, text in FULL_TABLE_READ_PROPERTIES.items():
         config = config.with_value(name, text, "verify data")
-    return config.without(*IGNORED_PROPERTIES)
+    return config.without(*IGNORED_PROPERTIES, "core_workload_insertion_retry_limit")  # it would prevent the engine
 
 
 def _find_data_verification_error(

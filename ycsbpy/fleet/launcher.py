@@ -243,6 +243,7 @@ def _pack_job(job: Job) -> bytes:
                 {text: unimportable_classes[text] for text in named if text in unimportable_classes},
                 job.needs_existing_data,
                 job.skipped_records,
+                job.reads_per_batch,
                 is_search,
             )
         )

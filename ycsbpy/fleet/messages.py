@@ -67,6 +67,7 @@ class JobSpec:
     """The other driver classes that the configuration refers to, and that a worker cannot import."""
     needs_existing_data: bool
     skipped_records: MissingRecordRanges
+    reads_per_batch: int
     is_capacity_search: bool
 
 

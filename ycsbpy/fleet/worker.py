@@ -124,8 +124,10 @@ class Worker:
             job,
             settings=replace(job.settings, interval_seconds=0.0),
             phase_runner=self._reporter.run_phase_and_send_metrics,
+            needs_existing_data=spec.needs_existing_data,
+            skipped_records=spec.skipped_records,
+            reads_per_batch=spec.reads_per_batch,
         )
-        job = replace(job, needs_existing_data=spec.needs_existing_data, skipped_records=spec.skipped_records)
         if spec.is_capacity_search:
             self._reporter.sends_statement_counts = True
             job = replace(job, capacity_search=partial(self._run_capacity_search_steps, job))

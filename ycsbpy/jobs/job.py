@@ -122,6 +122,8 @@ class Job:
     config_to_complete_from_db: IncompleteJobConfig | None = None
     skipped_records: MissingRecordRanges = field(default_factory=MissingRecordRanges)
     """The records that a verification skips, because their inserts were never acknowledged."""
+    reads_per_batch: int = 1
+    """How many reads a verification sends together; see ``PhasePlan.reads_per_batch``."""
 
     @classmethod
     def from_config(

@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Phase
     from ycsbpy.runner.trace_schedule import TraceSchedule
 
-__all__ = ["InsertRetryPolicy", "PhasePlan"]
+__all__ = ["AUTOMATIC_READS_PER_BATCH", "InsertRetryPolicy", "PhasePlan"]
+
+AUTOMATIC_READS_PER_BATCH = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,6 +113,9 @@ class PhasePlan:
     """
     stops_on_permanent_errors: bool = False
     """Whether to abort the phase after a few seconds with nothing but permanent errors."""
+    reads_per_batch: int = 1
+    """How many reads TiKV's native engine sends together in a phase that only reads. Unlike with ``batch_size``, each
+    remains an operation of its own. With ``AUTOMATIC_READS_PER_BATCH``, the size of the records decides."""
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
         """Build a phase's summary from its counters and this plan."""
