@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ycsbpy.observe.health import Spread, balance, replication
+from ycsbpy.observe.health import Spread, balance, replication, with_moves_first
 from ycsbpy.observe.placement import PlacementRule
 from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
 
@@ -282,3 +282,30 @@ def test_a_balanced_cluster_says_why_its_leaders_are_uneven(leaders, schedule, r
     verdict = balance(snapshot("1,2,3", *[GOOD] * leaders, schedulers=schedulers, schedule=schedule))
     assert verdict.good
     assert [reason in warning for warning in verdict.warnings] == [True]
+
+
+@pytest.mark.parametrize(
+    ("stores", "first", "kind", "replicas"),
+    [
+        ("1,2,3,4,5", "1* 2 3 4l", "moving", "2 of about 6"),
+        ("1,2,3,4,5", "1*d 2 3 4i", "moving", "2 of about 6"),
+        ("1,2,3,4,5", "1* 2 3 4?", "moving", "2 of about 6"),
+        ("1,2,3,4,5", "1* 2 3", "moving", "1 of about 6"),
+        ("1,2,3,4,5", "1* 2 4l", "missing peer", "2 of about 6"),
+        ("1,2,3,4,5", "1* 2! 3 4l", "down peer", "2 of about 6"),
+        ("1,2,3,4 Down,5", "1* 2 3 5l", "store not up", "2 of about 4"),
+    ],
+)
+def test_progress_counts_the_new_stores_replicas_unless_something_is_wrong(stores, first, kind, replicas):
+    moving = snapshot(stores, first, "1* 2 5", GOOD, GOOD, GOOD, operators=("balance-region",))
+    verdict = balance(moving, new_stores=(4, 5))
+    shown = with_moves_first(verdict, moving, (4, 5)).findings
+    assert shown[0].kind == kind
+    [added] = set(shown) - set(verdict.findings)
+    assert replicas in added.text
+    assert with_moves_first(verdict, moving, ()) == verdict
+
+
+def test_progress_adds_no_finding_to_a_check_that_passes():
+    done = snapshot("1,2,3,4", GOOD, "1* 2 4")
+    assert with_moves_first(balance(done, new_stores=(4,)), done, (4,)).good

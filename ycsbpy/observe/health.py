@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.snapshot import RegionFacts, Snapshot, StoreFacts
 
-__all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replication", "with_reads"]
+__all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replication", "with_moves_first", "with_reads"]
 
 MAX_EMPTY_REGION_SIZE_MIB = 1
 LARGE_CLUSTER_MIN_REGIONS = 100
@@ -46,6 +46,10 @@ MAX_IDS_PER_MESSAGE = 5
 SCHEDULING_HALTED_MESSAGE = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
 """The age at which a heartbeat counts as late. Stores send one every 10 s, and stay Up until they have missed two."""
+_SYMPTOMS_OF_MOVES = frozenset(
+    ("learner left over", "joint state", "extra peer", "pending peer", "empty store", "operators running")
+)
+"""The kinds of findings that are normal while PD moves Regions to new stores."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -389,6 +393,35 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
         return Verdict((), (), (*warnings, *low_space, *_explain_accepted_differences(snapshot, spreads)), spreads)
     hints = tuple(dict.fromkeys([*base.hints, *low_space, *_imbalance_hints(snapshot, stores, tolerance)]))
     return Verdict(tuple(findings), hints, warnings, spreads)
+
+
+def with_moves_first(verdict: Verdict, snapshot: Snapshot, new_stores: Collection[int]) -> Verdict:
+    """Return a verdict for a progress display, which shows only the first finding.
+
+    While Regions move to ``new_stores``, the number of their replicas comes before the normal symptoms of the moves.
+    All other problems come before that.
+    """
+    changing = {region for each in verdict.findings if each.kind == "joint state" for region in each.regions}
+
+    def is_symptom(finding: Finding) -> bool:
+        if finding.kind in ("missing peer", "no leader"):  # in a joint state, some voters have other roles
+            return changing.issuperset(finding.regions)
+        return finding.kind in _SYMPTOMS_OF_MOVES or (finding.kind == "outside tolerance" and bool(snapshot.operators))
+
+    symptoms = [finding for finding in verdict.findings if is_symptom(finding)]
+    problems = [finding for finding in verdict.findings if not is_symptom(finding)]
+    stores = [store for store in snapshot.tikv_stores if store.up]
+    new = [store for store in stores if store.id in new_stores]
+    if not new or not symptoms:
+        return verdict
+    replicas = sum(store.regions for store in stores)
+    if snapshot.max_replicas:  # the stores' counts include the extra replica of each unfinished move
+        replicas = len(snapshot.regions) * min(snapshot.max_replicas, len(stores))
+    share = format_count(round(replicas * len(new) / len(stores)), "replica")
+    subject = "the new store has" if len(new) == 1 else "the new stores have"
+    text = f"{subject} {sum(store.regions for store in new):,} of about {share}"
+    moves = Finding("moving", text, stores=tuple(store.id for store in new))
+    return replace(verdict, findings=(*problems, moves, *symptoms))
 
 
 def _explain_accepted_differences(snapshot: Snapshot, spreads: Mapping[str, Spread]) -> Iterator[str]:

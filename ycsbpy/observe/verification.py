@@ -21,7 +21,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.observe.health import balance, replication, with_reads
+from ycsbpy.observe.health import balance, replication, with_moves_first, with_reads
 from ycsbpy.observe.leader_reads import probe_region_leaders
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import fetch_topology_of_key_range, take_snapshot, with_current_stores
@@ -101,7 +101,7 @@ def verify_balance(
         timeout_s=max(timeout_s, stable_s),
         stable_s=stable_s,
         rest_s=rest_s,
-        progress=progress,
+        progress=lambda snapshot, verdict: progress(snapshot, with_moves_first(verdict, snapshot, new_stores)),
         glance=partial(with_current_stores, http),
     )
     if not result.good:
