@@ -45,6 +45,20 @@ def test_the_table_has_the_replicas_that_were_checked_and_not_later_ones() -> No
     assert '<td>store 1</td><td class="number" data-step="replication">7,000</td></tr></table>' in html
 
 
+@pytest.mark.parametrize(
+    ("conncount", "used", "text"),
+    [
+        (0, [], "16 clients; then"),
+        (4, [], "16 clients on 4 connections per store"),
+        (0, [1, 1], "16 clients on 1 connection per store"),
+        (1, [3, 2], "16 clients on 2 to 3 connections per store"),
+    ],
+)
+def test_the_connections_that_were_used(conncount, used, text):
+    steps = [Step("load", "", facts={"connections": count}) for count in used]
+    assert text in render_tutorial_report_html(Proof(Plan(conncount=conncount), steps))
+
+
 def test_before_anything_was_done() -> None:
     assert "Failed at the step" in render_tutorial_report_html(Proof(Plan(), error=ClusterError("no room")))
 

@@ -21,7 +21,7 @@ import threading
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from statistics import median
 from typing import TYPE_CHECKING, Any
@@ -47,6 +47,7 @@ from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.observe.timeline import ClusterStateSample, PdSampler, Timeline
 from ycsbpy.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
+from ycsbpy.runner.plan import AUTOMATIC_READS_PER_BATCH
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.wording import format_count
 
@@ -69,6 +70,10 @@ WORKLOAD_STALL_TIMEOUT_S = 60.0
 MIN_SAMPLING_INTERVAL_S = 0.5
 """The minimum duration of a throughput and latency sample, in seconds. Shorter samples have too few operations to be
 reliable, and are dropped."""
+MAX_LOAD_BATCH_SIZE = 100
+MIN_LOAD_OPERATIONS = 10_000
+"""A larger load writes batches, which is several times faster. Every load still takes long enough for Regions to
+split."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +82,8 @@ class Plan:
 
     - ``spec``: the initial cluster.
     - ``records``, ``more_records``: the sizes of the small and the large data set. Both start at the first key.
-    - ``threads``, ``conncount``: the number of clients, and of connections per store.
+    - ``threads``, ``conncount``: the number of clients, and of connections per store. With 0, the driver chooses the
+      connections.
     - ``add``: the number of stores to add.
     - ``tolerance``: the allowed difference between the stores' Region counts, as a fraction of their mean.
     - ``timeout_s``: the time limit for balancing.
@@ -89,7 +95,7 @@ class Plan:
     records: int = 1_000
     more_records: int = 1_000_000
     threads: int = 16
-    conncount: int = 16
+    conncount: int = 0
     add: int = 2
     tolerance: float | None = None
     timeout_s: float = 600.0
@@ -274,10 +280,18 @@ class _TutorialRunner:
         step.saw = f"{format_count(len(snapshot.stores), 'store')}, {_format_region_count(snapshot)}"
 
     def _load_records(self, step: Step, records: int) -> None:
-        document = self._run_job("load", {"recordcount": records})
+        batch_size = max(1, min(MAX_LOAD_BATCH_SIZE, records // MIN_LOAD_OPERATIONS))
+        document = self._run_job("load", {"recordcount": records, "batch.size": batch_size})
         phase = document.phases[-1]
-        step.facts = {"records": phase.accounting.ok, "seconds": phase.seconds, "per_second": phase.throughput}
-        step.saw = f"{phase.accounting.ok:,} records, {phase.throughput:,.0f} per second"
+        step.facts = {
+            "records": phase.records,
+            "seconds": phase.seconds,
+            "per_second": phase.throughput,
+            "batch_size": batch_size,
+        }
+        batches = f" in batches of {batch_size}" if batch_size > 1 else ""
+        step.saw = f"{phase.records:,} records{batches}, {phase.throughput:,.0f} per second"
+        _add_connections(step, phase)
 
     def _verify_replication(self, step: Step) -> None:
         result = verify_replication(self._pd_client, timeout_s=REPLICATION_TIMEOUT_S, progress=self._show_region_status)
@@ -312,14 +326,15 @@ class _TutorialRunner:
         step.saw = f"stores {', '.join(map(str, added))} hold {held} replicas; {ended.ok:,} operations, none failed"
         if ended.unknown:  # this can happen when a leader changes and is not a failure
             step.saw += f", {ended.unknown} writes with unknown outcome"
+        _add_connections(step, during)
 
     def _verify_data(self, step: Step) -> None:
-        document = self._run_job("run", {
-            "recordcount": self.plan.all_records, "operationcount": self.plan.all_records, **FULL_TABLE_READ_PROPERTIES,
-        })  # fmt: skip
+        sizes = {"recordcount": self.plan.all_records, "operationcount": self.plan.all_records}
+        document = self._run_job("run", {**sizes, **FULL_TABLE_READ_PROPERTIES}, AUTOMATIC_READS_PER_BATCH)
         count = check_all_records_read(document, self.plan.all_records)
         step.facts = {"records": count}
         step.saw = f"{count:,} of {self.plan.all_records:,} records"
+        _add_connections(step, document.phases[-1])
 
     def _clean_up(self, step: Step) -> None:
         if self.plan.keep:
@@ -361,9 +376,10 @@ class _TutorialRunner:
             "giveupafter": WORKLOAD_STALL_TIMEOUT_S,
         }
 
-    def _run_job(self, command: Command, values: dict[str, object]) -> Document:
-        config = load_config(("workloada",), arguments={**self._common_job_properties(), **values})
-        job = Job.from_config(command, "tikv", config)
+    def _run_job(self, command: Command, values: dict[str, object], reads_per_batch: int = 1) -> Document:
+        values = {**self._common_job_properties(), "diagnosis": "false", **values}  # no step would show it
+        config = load_config(("workloada",), arguments=values)
+        job = replace(Job.from_config(command, "tikv", config), reads_per_batch=reads_per_batch)
         with self._make_observer() as observer:
             document = run_job(job, observer=observer, notify=self._notify)
         problem = most_severe_error(document)
@@ -410,6 +426,13 @@ def _deduplicate_messages(notify: Callable[[str], None]) -> Callable[[str], None
             notify(line)
 
     return once
+
+
+def _add_connections(step: Step, phase: Summary) -> None:
+    """Add the number of connections that the clients used to the step's result, if the driver has reported it."""
+    if connections := phase.connections_per_store:
+        step.facts["connections"] = connections
+        step.saw += f"; {format_count(connections, 'connection')} per store"
 
 
 def _format_region_count(snapshot: Snapshot) -> str:

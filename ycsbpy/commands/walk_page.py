@@ -71,10 +71,20 @@ def _render_html_report_header(result: Proof) -> str:
     backend = f"{facts['backend']}: {facts['why']}" if "backend" in facts else plan.spec.backend
     sentence = (
         f"{format_count(plan.spec.kv, 'store')}; {plan.records:,} records, then {plan.more_records:,} with "
-        f"{plan.threads} clients on {plan.conncount} connections per store; then {plan.add} more under load. "
+        f"{plan.threads} clients{_format_connections(result)}; then {plan.add} more under load. "
         f"Backend {backend}."
     )
     return f'<h1>{_page_title(result)}</h1>\n{outcome}\n<p class="soft">{escape(sentence)}</p>'
+
+
+def _format_connections(result: Proof) -> str:
+    """Return the connections that the steps used, as in `` on 2 connections per store``; empty if they are unknown."""
+    used = [step.facts["connections"] for step in result.steps if "connections" in step.facts]
+    counts = used or [result.plan.conncount]
+    if not max(counts):
+        return ""
+    fewest = f"{min(counts)} to " if min(counts) < max(counts) else ""
+    return f" on {fewest}{format_count(max(counts), 'connection')} per store"
 
 
 def _render_tutorial_steps_table(result: Proof) -> str:

@@ -105,6 +105,8 @@ def test_all_steps_and_the_cluster_is_as_they_say(tmp_path: Path, playground_fla
         assert all(snapshot.stores[one].regions for one in added)
         assert facts["replication again"]["regions"] > facts["replication"]["regions"]
         assert facts["data"]["records"] == 8000
+        assert proof["plan"]["conncount"] == 0
+        assert all(facts[step]["connections"] for step in ("load", "load more", "scale out", "data"))
         during = facts["scale out"]["during"]
         assert during["ok"] > 0
         assert (during["failed"], during["not_found"]) == (0, 0)
@@ -273,7 +275,8 @@ def test_a_walk_of_many_records(records: int) -> None:
     proof = walk(Plan(spec=spec, more_records=records, threads=64))
     assert proof.good, proof.error
     facts = {step.name: step.facts for step in proof.steps}
-    assert facts["data"]["records"] == records
+    assert facts["data"]["records"] == facts["load more"]["records"] == records
+    assert (facts["load"]["batch_size"], facts["load more"]["batch_size"]) == (1, records // 10_000)
     added = facts["scale out"]["added"]
     events = [event.text for event in proof.timeline.events if event.kind != "step"]
     assert any("split into" in text for text in events)

@@ -61,7 +61,11 @@ POSITIVE_INT = click.IntRange(1)
     "--threads", type=POSITIVE_INT, default=16, show_default=True, metavar="N", help="Number of concurrent clients."
 )
 @click.option(
-    "--conncount", type=POSITIVE_INT, default=16, show_default=True, metavar="N", help="Connections per store."
+    "--conncount",
+    type=click.IntRange(0),
+    default=0,
+    metavar="N",
+    help="Connections per store. [default: 0, chosen automatically]",
 )
 @click.option("--tolerance", type=FRACTION_TYPE, metavar="SHARE",
               help="Largest allowed difference of Region counts, as a share of their mean. [default: what PD "
