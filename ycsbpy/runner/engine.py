@@ -267,6 +267,7 @@ def _make_engine(
         transient=TRANSIENT_ERRORS,
         transient_from_start=plan.insert_retries.transient_from_start,
         batch_size=plan.batch_size,
+        reads_per_batch=plan.reads_per_batch,
         recorded_as=_recorded_operation_kinds(plan.batch_size),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,
         samples=sinks.samples,
