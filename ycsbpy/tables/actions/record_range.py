@@ -64,6 +64,8 @@ def _no_records_error(
 ) -> RunError:
     if gaps:
         reason = _format_unacknowledged_inserts(gaps)
+    elif table is not None and table.dataset_manifest is not None and table.dataset_manifest.ttl:
+        reason = f"they were loaded with tikv.ttl={table.dataset_manifest.ttl}"
     elif not deleted:
         reason = "it was not loaded, or with other keys"
     elif deleted.undeleted_subranges(wanted):

@@ -8,7 +8,7 @@ from processes import until
 
 import ycsbpy
 from ycsbpy.databases.tikv.catalog import METADATA_TABLE, TikvCatalog
-from ycsbpy.errors import DataIntegrityError
+from ycsbpy.errors import DataIntegrityError, RunError
 from ycsbpy.jobs.table_queries import query_table
 from ycsbpy.runner.stop import StopSignal
 
@@ -50,12 +50,15 @@ def live_past_the_expiry(table):
     stored = metadata(table)
     wait_for_expiry(table)
     assert metadata(table) == stored
-    for workload, more in [("workloada", TTL), ("workloadc", {}), ("workloadd", TTL), ("workloade", {})]:
+    for workload, more in [("workloada", TTL), ("workloadc", {}), ("workloadd", TTL), ("workloade", TTL)]:
         summary = ycsbpy.run(workload, properties=table | more, operationcount=40)
         assert summary.accounting.done == 40
         assert not kinds(summary)
+    wait_for_expiry(table)
     strict = ycsbpy.run("workloadc", properties=table, operationcount=40, allowmisses=0)
     assert kinds(strict) == {"records_not_found"}
+    with pytest.raises(RunError, match=r"loaded with tikv\.ttl=1"):
+        ycsbpy.run("workloadc", properties=table | TTL, operationcount=5, readproportion=0, deleteproportion=1)
     with pytest.raises(DataIntegrityError, match="may have expired"):
         ycsbpy.verify_data(properties=table)
     assert ycsbpy.drop(properties=table | TTL).was_described
