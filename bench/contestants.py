@@ -27,7 +27,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
 __all__ = [
     "PHASES",
@@ -197,14 +197,20 @@ def ycsbpy(
 
 
 def go_ycsb(
-    binary: str, phase: str, properties: dict[str, object], database: str = "tikv", server: ServerMeter | None = None
+    binary: str,
+    phase: str,
+    properties: dict[str, object],
+    database: str = "tikv",
+    server: ServerMeter | None = None,
+    environment: Mapping[str, object] | None = None,
 ) -> Result:
-    """Measure a command of go-ycsb."""
+    """Measure a command of go-ycsb. ``environment`` has settings of Go's runtime."""
     verb, workload = PHASES[phase]
     clients = int(str(properties.get("threadcount", 1)))
     best: dict[str, object] = {"tikv.conncount": 1, "tikv.batchsize": max(128, clients)}
     best["debug.pprof"] = "127.0.0.1:0"  # by default, its profiler listens on all interfaces
-    command = [binary, verb, database, "-P", ROOT / "workloads" / workload]
+    variables = [f"{name}={value}" for name, value in (environment or {}).items()]
+    command = ["env", *variables, binary, verb, database, "-P", ROOT / "workloads" / workload]
     result, output = _of_workload(command, phase, {**best, **properties}, server, twice=True)
     lines = re.findall(r"^TOTAL\s.*OPS: ([\d.]+).*50th\(us\): (\d+).*99th\(us\): (\d+)", output, re.MULTILINE)
     if not lines or "_ERROR" in output:
