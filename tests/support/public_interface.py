@@ -57,8 +57,7 @@ def breaks(name, old, new, *, positions=True):
     """What a caller of ``old`` notices in ``new``, which is None if the name is gone."""
     if new is None:
         return [f"{name} is gone"]
-    public = [word for word in old if word != "*" and not word.startswith("_")]  # positions are compared below
-    found = [f"{name} lost {word}" for word in public if word not in new and f"{word}=" not in new]
+    found = [f"{name} lost {word}" for word in old if word != "*" and word not in new and f"{word}=" not in new]
     if name.startswith("python"):
         found += [f"{name} requires {word}" for word in new if word[-1] not in "=*" and word not in old]
         before, now = (" ".join(words).replace("=", "").partition("*")[0].split() for words in (old, new))

@@ -13,6 +13,8 @@ import pytest
 
 import ycsbpy
 from ycsbpy import Fields, Operation, OpKind, Phase
+from ycsbpy.databases.sql.settings import max_value_length
+from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.jobs.job import Job
 from ycsbpy.workload import field_sample
 
@@ -51,9 +53,9 @@ def stored():
         return [key for key, *_ in rows], [name.lower() for name, *_ in rows.description[2:]]
 
 
-def columns_of(workload, command="load", **values):
+def config_for(workload, command="load", **values):
     config = ycsbpy.make_config({"recordcount": 20, **values})
-    return Job.from_config(command, "sqlite", config, workload=workload).config._columns
+    return Job.from_config(command, "sqlite", config, workload=workload).config
 
 
 def program(*arguments, stdin=""):
@@ -124,15 +126,15 @@ def test_an_object_keeps_its_state_and_its_resources():
         workload = Resourceful()
         vars(workload).update(lock=threading.Lock(), calls=0, keys=keys, log=log, temporary=temporary)
         next(keys)
-        assert columns_of(workload).names == ("k",)
+        assert field_names(config_for(workload)) == ["k"]
         assert (workload.calls, next(workload.total), next(keys)) == (0, 0, "k001\n")
         assert (Path("log").read_text(), Path(temporary.name).exists()) == ("", True)
 
 
 def test_the_sample_sees_what_the_program_has_changed_in_an_importable_class(monkeypatch):
     monkeypatch.setattr(Writes, "values", {"changed": "x" * 300})
-    columns = columns_of(Writes())
-    assert (columns.names, columns.length) == (("changed",), 1024)
+    config = config_for(Writes())
+    assert (field_names(config), max_value_length(config)) == (["changed"], 1024)
 
 
 def test_both_phases_give_columns_and_each_needs_only_its_own_characters():
@@ -141,9 +143,9 @@ def test_both_phases_give_columns_and_each_needs_only_its_own_characters():
             self.values = {"field0": "é" * 80} if phase == Phase.LOAD or number < 900 else {"note": "x" * 500}
             return super().draw(phase, number)
 
-    columns = columns_of(Grows())
-    assert (columns.names, columns.length) == (("field0", "note"), 1024)
-    assert columns.needed_lengths == {"field0": 80, "note": 0}
+    config = config_for(Grows())
+    assert (field_names(config), max_value_length(config)) == (["field0", "note"], 1024)
+    assert config._columns.needed_lengths == {"field0": 80, "note": 0}
 
 
 @pytest.mark.parametrize("where", ["class", "object"])
@@ -159,7 +161,7 @@ def test_nothing_is_called_on_trial_if_the_fields_are_declared(where, monkeypatc
 def test_other_content_of_the_attribute_is_no_declaration(content, monkeypatch):
     monkeypatch.setattr(field_sample, "sample_fields", lambda *_: field_sample.FieldSample({"owner": {}}))
     monkeypatch.setattr(Writes, "fields", content, raising=False)
-    assert columns_of(Writes()).names == ("owner",)
+    assert field_names(config_for(Writes())) == ["owner"]
 
 
 def test_nothing_is_sampled_without_need(monkeypatch):

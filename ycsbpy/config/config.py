@@ -129,6 +129,8 @@ class Config:
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
+    _own_field_names: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
+    """The fields of a user's workload, which replace the numbered ones in an SQL table."""
     _columns: WorkloadColumns | None = dataclasses.field(default=None, compare=False, repr=False, kw_only=True)
     """The columns that a user's ``Workload`` needs; ``None`` for other workloads, and for databases without columns."""
 
@@ -290,7 +292,6 @@ def load_config(
     lenient: bool = False,
     extra: Sequence[Property] = (),
     as_go_ycsb: bool = False,
-    _tolerates: Callable[[str], bool] | None = None,
 ) -> Config:
     """Build the configuration of a command from property files, overrides and flags.
 
@@ -308,6 +309,31 @@ def load_config(
     Raises ``UsageError`` (or its subclasses ``PropertyError`` and ``NotSupportedError``) for the first invalid input.
     Raises ``DriverError`` if `extra` conflicts with known properties.
     """
+    return read_config(
+        files,
+        overrides,
+        flags,
+        arguments=arguments,
+        user_file=user_file,
+        lenient=lenient,
+        extra=extra,
+        as_go_ycsb=as_go_ycsb,
+    )
+
+
+def read_config(
+    files: Sequence[str] = (),
+    overrides: Sequence[str] = (),
+    flags: Mapping[str, str] | None = None,
+    *,
+    arguments: Mapping[str, object] | None = None,
+    user_file: Path | None = None,
+    lenient: bool = False,
+    extra: Sequence[Property] = (),
+    as_go_ycsb: bool = False,
+    tolerates: Callable[[str], bool] | None = None,
+) -> Config:
+    """Implement ``load_config``. ``tolerates`` says whether to ignore an unknown property, named in lower case."""
     warnings: list[str] = []
     hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHostProperty)}
     in_url = {name for name, text in (flags or {}).items() if _setting_source_label(text, "") is Origin.URL}
@@ -327,7 +353,7 @@ def load_config(
         *_settings_from_flags(set_flags),
     ]
     paths = [user_file, *(path for path, _ in _resolve_property_files(files))]
-    config = _build_config(raw, warnings, lenient=lenient, extra=extra, tolerates=_tolerates)
+    config = _build_config(raw, warnings, lenient=lenient, extra=extra, tolerates=tolerates)
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
     for host in hosts.values():
         config = host.apply_client_defaults(config, is_url=bool(in_url))

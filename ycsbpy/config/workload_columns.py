@@ -28,8 +28,8 @@ _ADVICE_TO_DECLARE_FIELDS = (
 class WorkloadColumns:
     """What a workload needs from a new table, and from an existing one."""
 
-    names: tuple[str, ...]
-    """The fields of a new table; empty if it gets YCSB's, ``field0`` and so on."""
+    has_own_names: bool
+    """Whether a new table gets the fields of ``needed_lengths``, instead of YCSB's ``field0`` and so on."""
     length: int
     """The length of a new table's columns, unless ``fieldlength`` is greater."""
     needed_lengths: Mapping[str, int]

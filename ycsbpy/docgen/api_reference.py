@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from copy import deepcopy
 from importlib import import_module
 from typing import TYPE_CHECKING
@@ -191,7 +192,7 @@ def _format_attributes(body: Iterable[ast.stmt]) -> Iterator[str]:
             following = nodes[index + 1] if index + 1 < len(nodes) else None
             if isinstance(following, ast.Expr) and isinstance(following.value, ast.Constant):
                 text = str(following.value.value)
-            signature = ast.unparse(node)
+            signature = _without_work_declaration(ast.unparse(node))
         elif isinstance(node, Function) and _has_decorator(node, "property"):
             text = ast.get_docstring(node)
             signature = f"{node.name}: {ast.unparse(node.returns) if node.returns else None}"
@@ -218,3 +219,9 @@ def _one_parameter_per_line(arguments: str) -> str:
         depth += {"[": 1, "(": 1, "]": -1, ")": -1}.get(character, 0)
         text += ",\n   " if character == "," and not depth else character
     return text
+
+
+def _without_work_declaration(field: str) -> str:
+    """Show a counter's default value, instead of the internal declaration of whether it describes work."""
+    field = re.sub(r"make_counter_field\(work=\w+\)", "0", field)
+    return re.sub(r"make_counter_field\(work=\w+, ", "field(", field)

@@ -9,9 +9,9 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from ycsbpy.config import Placed, load_config, written_value
+from ycsbpy.config import Placed, written_value
 from ycsbpy.config.builtin_workloads import is_scenario_script
-from ycsbpy.config.config import to_property_text
+from ycsbpy.config.config import read_config, to_property_text
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.user_code import IS_SAMPLING_PROCESS
 from ycsbpy.drivers.registry import driver_properties, driver_specific_properties
@@ -21,7 +21,7 @@ from ycsbpy.workload.base import Workload
 from ycsbpy.workload.registry import properties_of_named_workload, properties_of_workload
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
     from ycsbpy.config import Config
@@ -55,16 +55,14 @@ def read_command_config(
     *,
     arguments: Mapping[str, object] | None = None,
     user_file: Path | None = None,
-    tolerates: Callable[[str], bool] | None = None,
     **options: Any,
 ) -> Config:
     """Read the configuration for a database and a workload. Raises ``UsageError`` or ``DriverError``.
 
     - ``database``: a database's name, or an open driver.
     - ``sources``: property files, and at most one scenario or workload, or its file.
-    - ``tolerates``: whether an unknown property, named in lower case, is ignored without an error or a warning.
 
-    The other arguments are those of ``load_config``.
+    The other arguments are those of ``read_config``.
     """
     if IS_SAMPLING_PROCESS.is_set():
         raise UsageError("no command can start while a workload is sampled")
@@ -89,7 +87,7 @@ def read_command_config(
     for workload in objects:
         reason = f"this {type(workload).__name__} exists already; pass its class instead"
         extra += [replace(entry, ignored=reason) for entry in properties_of_workload(type(workload))]
-    options |= {"arguments": arguments, "user_file": user_file, "_tolerates": tolerates}
+    options |= {"arguments": arguments, "user_file": user_file}
 
     if len(files) < len(definitions):
         from ycsbpy.scenario.config import load_config_with_scenario
@@ -102,6 +100,6 @@ def read_command_config(
     except UsageError as error:  # commands such as drop do not need the workload
         import_error = error
     try:
-        return load_config(files, overrides, flags, extra=extra, **options)
+        return read_config(files, overrides, flags, extra=extra, **options)
     except PropertyError as error:  # perhaps the workload would have declared the property
         raise import_error or error from None

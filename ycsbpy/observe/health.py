@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.snapshot import RegionFacts, Snapshot, StoreFacts
 
-__all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replication", "with_moves_first", "with_reads"]
+__all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replication", "with_reads"]
 
 MAX_EMPTY_REGION_SIZE_MIB = 1
 LARGE_CLUSTER_MIN_REGIONS = 100

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, is_scenario_script
-from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
+from ycsbpy.config.config import Config, Rank, Setting, make_config, read_config
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import Origin, is_setting_source_one_of
 from ycsbpy.config.property_class import Property, Section
@@ -205,12 +205,12 @@ def load_config_with_scenario(
     """Load a configuration from property files and at most one scenario or ``Workload`` class.
 
     Pass the scenario in ``files``, as an object, a Python file or a built-in name. For safety, property files cannot
-    refer to scenarios, so they never run code. Other arguments go to ``load_config``.
+    refer to scenarios, so they never run code. Other arguments go to ``read_config``.
     """
     others = [file for file in files if isinstance(file, str) and not is_scenario_script(file)]
     named = [file for file in files if file not in others]
     if not named:
-        return load_config(others, *more, extra=extra, **options)
+        return read_config(others, *more, extra=extra, **options)
     raise_if_importing_user_script()
     if len(named) > 1:
         raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
@@ -219,12 +219,12 @@ def load_config_with_scenario(
     if isinstance(scenario, type):
         checksum = _checksum_property(source.checksum if isinstance(source, ScenarioSourceFile) else None)
         extra = [*extra, checksum, *properties_of_workload(scenario)]
-        return _with_workload_class(load_config(others, *more, extra=extra, **options), scenario, source)
+        return _with_workload_class(read_config(others, *more, extra=extra, **options), scenario, source)
     assert not isinstance(source, type)
     extra = [*extra, *_scenario_properties(scenario, _checksum_of(source))]
     if all(entry.name != WORKERS_PROPERTY for entry in extra):
         extra.append(make_worker_count_property(is_stateless=scenario._traits.uses_no_global_state))  # noqa: SLF001  ours
-    config = _with_scenario_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
+    config = _with_scenario_defaults(read_config(others, *more, extra=extra, **options), scenario, extra)
     if named[0] in OLTP_TEST_BY_SYSBENCH_NAME and config.rank("test") < Rank.OPTION:
         test = Setting(OLTP_TEST_BY_SYSBENCH_NAME[str(named[0])], f"-P {named[0]}", Rank.OPTION)
         config = replace(config, settings={**config.settings, "test": test})

@@ -44,25 +44,29 @@ def with_columns_of_workload(
     if inspect.ismemberdescriptor(declared):  # it has __slots__
         declared = getattr(own, "fields", None)
     if isinstance(declared, Fields):
-        return replace(config, _columns=_declared_columns(declared, phase))
+        return _with_columns(config, _declared_columns(declared, phase))
 
     from ycsbpy.workload.field_sample import sample_fields
 
     phases = [each for each in (Phase.LOAD, Phase.RUN) if workload.operation_names(each)]
     sample = sample_fields(own, phases, None if seed is None else partial(make_workload, config, seed))
-    has_own_names = not sample.characters.keys() <= set(field_names(config))
     columns = WorkloadColumns(
-        names=tuple(sample.characters) if has_own_names else (),
+        has_own_names=not sample.characters.keys() <= set(field_names(config)),
         length=_length_with_headroom(sample.longest_bytes, config),
         needed_lengths={name: lengths.get(phase.name, 0) for name, lengths in sample.characters.items()},
         reads_other_columns=phase == Phase.RUN,
     )
-    return replace(config, _columns=columns)
+    return _with_columns(config, columns)
+
+
+def _with_columns(config: Config, columns: WorkloadColumns) -> Config:
+    names = tuple(columns.needed_lengths) if columns.has_own_names else ()
+    return replace(config, _columns=columns, _own_field_names=names)
 
 
 def _declared_columns(fields: Fields, phase: Phase) -> WorkloadColumns:
     return WorkloadColumns(
-        names=fields.names,
+        has_own_names=bool(fields.names),
         length=fields.length,
         needed_lengths=dict.fromkeys(fields.names, fields.length),
         reads_other_columns=phase == Phase.RUN and not fields.names,

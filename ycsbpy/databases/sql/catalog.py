@@ -228,7 +228,7 @@ class SqlTableAdmin(Catalog):
         """Make a table's text columns the fields of a record, unless the workload and the table both have YCSB's."""
         fold = self._dialect.fold_column_case
         has_all_fields = layout.columns.keys() >= set(map(fold, self._statements.fields))
-        if KEY_COLUMN.lower() not in layout.columns or (has_all_fields and not workload.names):
+        if KEY_COLUMN.lower() not in layout.columns or (has_all_fields and not workload.has_own_names):
             return
         known = {fold(name) for name in (KEY_COLUMN, *workload.needed_lengths)}
         others = [name for name, column in layout.columns.items() if column.holds_text and name == fold(name)]
