@@ -175,7 +175,7 @@ def race(stores: Stores, options: argparse.Namespace) -> bool:
     for case in (Case(phase, max(options.clients)) for phase in options.only or ("C", "A")):
         rounds = Rounds(stores, case, options.seconds)
         best = rounds.fastest(tuned)
-        sides = {"ycsbpy": DEFAULT, best: tuned[best], "go-ycsb, tikv.conncount=16": tutorial}
+        sides: dict[str, Contestant] = {"ycsbpy": DEFAULT, best: tuned[best], "go-ycsb, tikv.conncount=16": tutorial}
         results = rounds.run(sides, options.rounds)
         for name, runs in results.items():
             rate, p99, cpu, server = (median(figures(runs, each)) for each in ("rate", "p99_us", "cpu_us", "server_us"))

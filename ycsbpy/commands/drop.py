@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError, YcsbpyError
@@ -47,7 +48,8 @@ def drop(
     if is_custom and not all_keys and driver is None and has_columns(name):
         with suppress(YcsbpyError):  # the class may need properties that only a load has
             sized = config if config.was_set("recordcount") else config.with_value("recordcount", "1000", "drop")
-            config = with_columns_of_workload(sized, make_workload(sized, 0), name, Phase.LOAD, 0)
+            sized = with_columns_of_workload(sized, make_workload(sized, 0), name, Phase.LOAD, 0)
+            config = replace(sized, settings=config.settings)
     database = make_database(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.can_manage_tables:
         raise _make_cannot_drop_error(database)

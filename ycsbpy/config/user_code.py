@@ -16,7 +16,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from types import ModuleType
 
 __all__ = [
@@ -59,12 +59,13 @@ def hint_if_shadowed(module: ModuleType) -> str:
     return f"; Python has found an installed module named {module.__name__} first, so rename your {own.name}"
 
 
-def call_from_config(plugin: type[Any], base: type[PluginT], **arguments: object) -> PluginT:
+def call_from_config(plugin: type[PluginT], base: type, **arguments: object) -> PluginT:
     """Create a driver or a workload. Raises ``UsageError`` if its ``from_config`` is declared wrongly."""
     declared = inspect.getattr_static(plugin, "from_config")
+    create: Callable[..., PluginT] = plugin.from_config  # type: ignore[attr-defined]
     usage = f"write @classmethod above def from_config(cls, {', '.join(arguments)})"
     if inspect.isfunction(function := getattr(declared, "__func__", declared)):
-        signature = inspect.signature(plugin.from_config, follow_wrapped=False)
+        signature = inspect.signature(create, follow_wrapped=False)
         if inspect.iscoroutinefunction(function):
             raise UsageError(f"{location_of(function)}: from_config only reads settings, so it is not async; {usage}")
         if function is declared and next(iter(signature.parameters), "") in ("cls", "self"):
@@ -73,7 +74,7 @@ def call_from_config(plugin: type[Any], base: type[PluginT], **arguments: object
             signature.bind(*arguments.values())
         except TypeError:
             raise UsageError(f"{location_of(function)}: from_config has the wrong arguments; {usage}") from None
-    created = plugin.from_config(*arguments.values())
+    created = create(*arguments.values())
     if not isinstance(created, base):
         raise UsageError(f"{location_of(function)}: from_config must return a {plugin.__name__}, not {created!r:.40}")
     return created

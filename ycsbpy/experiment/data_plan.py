@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
@@ -316,7 +316,7 @@ def _table_location_settings(case: SweepCase) -> list[object]:
     return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.settings_that_identify_table]
 
 
-def _dataset_settings(config: Config) -> tuple[Manifest, *tuple[object, ...]]:
-    """Return all settings that determine which records a load writes."""
+def _dataset_settings(config: Config) -> tuple[Any, ...]:
+    """Return all settings that determine which records a load writes, beginning with the ``Manifest``."""
     own = [config.value(name) for name in workload_property_names(config)]
     return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM_PROPERTY), *own

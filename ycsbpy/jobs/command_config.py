@@ -38,7 +38,9 @@ def list_workload_sources(files: Files, workload: object = None) -> list[str | S
     """Combine the library's arguments ``files`` and ``workload``. Raises ``UsageError`` for a class of another kind."""
     from ycsbpy.scenario.definition import Scenario
 
-    given = list(files) if isinstance(files, Iterable) and not isinstance(files, str | Workload) else [files]
+    given: list[object] = (
+        list(files) if isinstance(files, Iterable) and not isinstance(files, str | Workload) else [files]
+    )
     if workload is not None:
         given.append(workload)
     for source in given:
