@@ -387,7 +387,7 @@ class _BenchmarkRequest:
     def __post_init__(self) -> None:
         driver, workload = self.driver, self.workload
         if driver is not None and not isinstance(driver, Driver | SyncDriver):
-            to_name = 'for a name or a class, write database="memory" or database=MyStore'
+            to_name = 'to name one, write database="memory", or database=MyStore for a class'
             raise UsageError(f"driver: pass an open driver, not {driver!r:.80}; {to_name}")
         if workload is not None and not isinstance(workload, Workload | Scenario | type):
             to_name = 'write properties={"workload": "closedeconomy"}'

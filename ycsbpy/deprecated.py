@@ -136,7 +136,7 @@ def install_deprecated_aliases(path: str) -> None:
     module = sys.modules[path]
     vars(module).update({old: getattr(module, new) for old, new in _PICKLED_NAMES.get(path, {}).items()})
     for value in vars(module).values():
-        if isinstance(value, type) and {"__dataclass_fields__", "__setstate__"} <= vars(value).keys():
+        if isinstance(value, type) and {"__dataclass_fields__", "__setstate__", "__slots__"} <= vars(value).keys():
             value.__setstate__ = _unpickle_with_defaults  # type: ignore[attr-defined]
     for qualified_name, (old, new) in _RENAMED_KEYWORD_ARGUMENTS.get(path, {}).items():
         owner, name = _resolve_dotted_name(module, qualified_name)

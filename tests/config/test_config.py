@@ -467,7 +467,9 @@ def test_a_driver_adds_properties() -> None:
 
 
 def test_a_driver_may_not_change_what_a_property_means() -> None:
-    with pytest.raises(DriverError, match=r"^a driver declares the property table, which exists already$"):
+    with pytest.raises(
+        DriverError, match=r"^a driver or a workload declares the property table, which exists already$"
+    ):
         load_config(extra=[Property("table", Kind.INT, "1", "Mine.")])
     assert load_config(extra=[PORT, PORT]).integer("mydb.port") == 1234
 

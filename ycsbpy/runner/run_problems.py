@@ -245,8 +245,8 @@ def _detect_load_without_writes(plan: PhasePlan, summary: Summary) -> Problem | 
     """Return a warning if a load only read, deleted, or changed records that do not exist."""
     kinds = {kind: outcomes for kind, outcomes in summary.by_kind.items() if outcomes.done}
     has_written = any(outcomes.ok for kind, outcomes in kinds.items() if kind not in _KINDS_THAT_STORE_NOTHING)
-    has_failures = summary.accounting.failed or summary.accounting.unknown
-    if plan.phase != Phase.LOAD or not kinds or has_written or has_failures:
+    has_other_problem = summary.stopped_by or summary.accounting.failed or summary.accounting.unknown
+    if plan.phase != Phase.LOAD or not kinds or has_written or has_other_problem:
         return None
     text = f"the load sent only {' and '.join(kinds)}; draw must return inserts if phase == ycsbpy.Phase.LOAD"
     return make_problem(ProblemKind.NOTHING_WRITTEN, text)
