@@ -25,7 +25,7 @@ def counts(*pairs):
     return made
 
 
-def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, debts=(), operations=0, **more):
+def findings(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, debts=(), operations=0, **more):
     """``parts`` are in ms. ``every`` and ``first`` are figures per second of all stores and of the first one."""
     parts = {"read": 0.2, "rest": 0.3, **(parts or {})}
     leaders, keys, is_whole = more.pop("leaders", (9, 9, 9)), more.pop("keys", None), more.pop("is_whole", True)
@@ -43,10 +43,12 @@ def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, deb
     summary = Summary("run", 0, SECONDS * 10**9, 0, 1000, RATE, done, {"READ": done}, series, attempts=Attempts(count))
     summary = replace(summary, windows=[Window(0, summary.elapsed_ns, {}, served)], **more)
     breakdown = Breakdown("READ", operations or count, {name: ms * MS for name, ms in parts.items()})
-    return [
-        cause.finding.rule
-        for cause in find_tikv_bottlenecks(PhaseMetrics(summary, [breakdown], stores, keys, is_whole))
-    ]
+    causes = find_tikv_bottlenecks(PhaseMetrics(summary, [breakdown], stores, keys, is_whole))
+    return [cause.finding for cause in causes]
+
+
+def rules(*args, **figures):
+    return [finding.rule for finding in findings(*args, **figures)]
 
 
 def sampled(key, region):
@@ -57,6 +59,10 @@ def missing(objective):
     return (Verdict(Objective.parse(objective), 9000, met=False, text=""),)
 
 
+def retried(**failed):
+    return Attempts(RATE * SECONDS + sum(failed.values()), failed=failed)
+
+
 def timer(name, rate, ms):
     return {f"{name}.count": rate, f"{name}.sum": rate * ms / 1000}
 
@@ -65,6 +71,7 @@ QUEUED = {"parts": {"read_queue": 9}, "first": {"cpu.read": 3.9}, "shares": (18,
 MISSES = {"cache_misses": 2900, "cache_hits": 100, "cpu.read": 0.6}
 LOAD = {"phase": "load", "clients": 1, "target": None, "elapsed_ns": 500 * MS}
 ALL_BUSY = {"clients": 5, "target": None}
+REJECTED = {"parts": {"retries": 5}, "attempts": retried(server_is_busy=900, not_leader=5)}
 CASES = {
     "healthy": ({}, []),
     "clients without a target": ({"clients": 5, "target": None}, ["few_clients"]),
@@ -136,6 +143,9 @@ CASES = {
     "debt that grows": ({"debts": (1, 3, 2, 5, 7, 9)}, ["compaction_debt"]),
     "debt that is paid": ({"debts": (3, 0, 2, 4, 0, 3)}, []),
     "flow control": ({"parts": {"throttle": 5}}, ["compaction_debt"]),
+    "rejected writes": ({**REJECTED, **ALL_BUSY}, ["busy_stores"]),
+    "a few rejected writes": ({**REJECTED, "parts": {"retries": 0.01}}, []),
+    "retries after a change of leader": ({**REJECTED, "attempts": retried(server_is_busy=5, not_leader=900)}, []),
     "timestamps": ({"parts": {"timestamps": 5}}, ["slow_timestamps"]),
     "usual timestamps": ({"parts": {"timestamps": 0.6}}, []),
     "others fill the hosts": (
@@ -154,3 +164,16 @@ CASES = {
 def test_findings(case):
     figures, expected = CASES[case]
     assert rules(**figures) == expected
+
+
+@pytest.mark.parametrize(
+    ("counted", "title", "stores"),
+    [
+        ({"rejected": 15, "discarding": 1}, "Flow control", (1,)),
+        ({"rejected": 15}, "Full scheduler", (1,)),
+        ({}, "Busy stores", ()),
+    ],
+)
+def test_the_stores_counters_tell_why_they_reject_requests(counted, title, stores):
+    (finding,) = findings(**REJECTED, first=counted)
+    assert (finding.title, finding.stores) == (title, stores)

@@ -71,7 +71,10 @@ _DOMINANT_CAUSE_TIME_FRACTION = 0.4
 
 The diagnosis then does not suggest adding clients, because they would not help.
 """
-_CAUSES_NOT_FIXED_BY_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
+_CAUSES_NOT_FIXED_BY_MORE_CLIENTS = (
+    *("large_results", "round_trips", "client_cpu"),
+    *("full_host", "one_stream", "busy_stores"),
+)
 _SYMPTOM_CAUSE_PAIRS = {
     ("round_trips", "conflicts"),
     ("large_results", "conflicts"),
@@ -410,9 +413,8 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
         f"busy on {format_stores(run, stores)}, while all of "
         f"them use {worst.rate('cpu.grpc'):.1f} cores"
     )
-    advice = (
-        f"One thread serves a whole connection: try -p tikv.conncount={max(16, 4 * thread_pool_size(worst, 'grpc'))}"
-    )
+    connections = max(thread_pool_size(worst, "grpc"), 2 * (run.summary.connections_per_store or 1))
+    advice = f"One thread serves a whole connection: try -p tikv.conncount={connections}"
     ns = time.mean_ns * run.fraction_of_latency_from(stores)
     return Finding("one_stream", "Too few connections", evidence, advice, ns, tuple(stores))
 
@@ -493,6 +495,32 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
     return Finding("compaction_debt", "Compaction debt", "; ".join(evidence), advice, time.mean_ns, stores)
 
 
+def detect_busy_stores(run: PhaseMetrics) -> Finding | None:
+    """Detect stores that reject requests with ``ServerIsBusy``, so that the clients pause before they retry.
+
+    The cause is flow control, which rejects writes while too much data waits for compaction, or else a full queue.
+    """
+    failed = run.summary.attempts.failed if run.summary.attempts else {}
+    rejected, time = failed.get("server_is_busy", 0), run.time_spent_on("retries")
+    other_retries = sum(failed.values()) - rejected - count_conflicts(run.summary)
+    if rejected <= max(0, other_retries) or time.service_time_fraction < MIN_BOTTLENECK_TIME_FRACTION:
+        return None
+    stores = [store.id for store in run.stores if store.figures.get("rejected")]
+    evidence = (
+        f"{format_stores(run, stores) if stores else 'the stores'} rejected {format_count(rejected, 'request')} "
+        f"as busy, and the pauses before the retries take {format_percent_of_latency(time)}"
+    )
+    if any(store.figures.get("discarding") for store in run.stores):
+        title = "Flow control"
+        advice = "Too much data waits for compaction: use faster disks, or raise rocksdb.max-background-jobs"
+    elif stores:
+        title = "Full scheduler"
+        advice = "Use fewer clients or smaller batches, or raise storage.scheduler-pending-write-threshold"
+    else:  # the read pool and raftstore reject requests too, and the scheduler does not count those
+        title, advice = "Busy stores", "Use fewer clients or smaller batches, or add stores"
+    return Finding("busy_stores", title, evidence, advice, time.mean_ns, tuple(stores))
+
+
 TIKV_DIAGNOSIS_RULES = (
     *(
         detect_conflicts,
@@ -502,6 +530,7 @@ TIKV_DIAGNOSIS_RULES = (
         detect_slow_syncs,
         detect_cache_misses,
         detect_compaction_debt,
+        detect_busy_stores,
     ),
     *(
         detect_saturated_host,

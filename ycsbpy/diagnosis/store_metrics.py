@@ -111,13 +111,15 @@ _METRIC_BY_PROMETHEUS_NAME = {
     "tikv_engine_sst_read_micros": "block_read_us",
     "tikv_engine_stall_micro_seconds": "stall_us",
     "tikv_engine_pending_compaction_bytes": "debt",
+    "tikv_scheduler_too_busy_total": "rejected",
+    "tikv_scheduler_discard_ratio": "discarding",  # above 0 while flow control rejects a share of the writes
     "tikv_threads_io_bytes_total": "io",  # the kernel's count for each thread, read at the scrape
     "tikv_raftstore_apply_key_size_sum": "applied",  # of each put, since TiKV 8.0
     "tikv_raftstore_apply_value_size_sum": "applied",
     "tikv_engine_compaction_flow_bytes": "compacted",
     "tikv_engine_size_bytes": "data",  # SST files, Titan's blob files and memtables, measured every 10 s
 }
-_GAUGE_METRICS = ("cores", "started", "debt", "block_read_us", "data")
+_GAUGE_METRICS = ("cores", "started", "debt", "block_read_us", "data", "discarding")
 _ROCKSDB_METRICS_REFRESH_S = 10.0
 _ROCKSDB_COUNTERS = ("cache_hits", "cache_misses", "stall_us", "compacted")
 """The RocksDB counters, which TiKV updates only every ``_ROCKSDB_METRICS_REFRESH_S``."""
@@ -264,6 +266,7 @@ class MetricDeltas:
         if self._totals and at_s - self._totals[-1].scraped_at_s < self.MIN_SCRAPE_INTERVAL_S:
             return
         self._deltas["doubt_s"] = max(self._deltas["doubt_s"], uncertainty_s)
+        self._deltas["discarding"] = max(self._deltas["discarding"], scraped.get("discarding", 0.0))
         last, self._last = self._last, scraped
         restarted = scraped.get("started") != last.get("started") or scraped.get("cpu", 0) < last.get("cpu", 0)
         if last and scraped and not restarted:
