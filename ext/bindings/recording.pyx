@@ -39,6 +39,7 @@ from cxx_recording cimport (
     kMaxTrackableNs,
     kMinTrackableNs,
     kSignificantDigits,
+    kSuccessSlotNs,
 )
 
 
@@ -341,6 +342,9 @@ cdef class LatencySampleQueue:
         return PyCapsule_New(self._queue.get(), "ycsbpy.SampleQueue", NULL)
 
 
+SUCCESS_SLOT_NS = kSuccessSlotNs
+
+
 @cython.final
 cdef class LatencyRecorder:
     cdef unique_ptr[CxxLatencyRecorder] _recorder
@@ -405,6 +409,9 @@ cdef class LatencyRecorder:
                         counts._counts = move(taken)
                         taken_counts[kind, outcome, response] = counts
         return taken_counts
+
+    def take_success_slots(self):
+        return [dereference(self._recorder).take_success_slots(kind) for kind in range(self._kinds)]
 
     @property
     def operation_count(self):

@@ -153,6 +153,8 @@ class LatencySampleQueue:
     def producer_wait_ns(self) -> int:
         """The total time for which recorders were blocked because the queue was full."""
 
+SUCCESS_SLOT_NS: int
+
 @final
 class LatencyRecorder:
     """Records the latencies of one event loop or thread, by kind of operation and outcome.
@@ -187,6 +189,12 @@ class LatencyRecorder:
         """Return the non-empty latency histograms, and reset the recorder.
 
         Each key is (operation type, outcome, whether the histogram holds response times instead of service times).
+        """
+
+    def take_success_slots(self) -> list[int]:
+        """Return when each operation type has succeeded since the last call, as a mask of 64 bits.
+
+        Bit ``n`` is set if one ended at a time for which ``end_ns // SUCCESS_SLOT_NS % 64 == n``.
         """
 
     @property

@@ -15,8 +15,9 @@ from ycsbpy.measure.collector import make_time_series_entry
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
 from ycsbpy.measure.stage_metrics import mean_target_rate
+from ycsbpy.measure.success_gaps import WindowActivity
 from ycsbpy.measure.summary import Interval
-from ycsbpy.measure.window_index import get_time_series_cache
+from ycsbpy.measure.window_index import append_window
 from ycsbpy.measure.windows import Window, WindowLog, added
 from ycsbpy.runner.slo_monitor import SloMonitor
 
@@ -132,12 +133,14 @@ class CombinedProgress:
     def _publish_window(self, end_ns: int) -> None:
         start_ns, self._published_until_ns = self._published_until_ns, end_ns
         whole, steps, by_store = LatencySeriesAccumulator(), LatencySeriesAccumulator(), []
+        activity = WindowActivity()
         for worker, queue in self._unpublished.items():
             while queue and queue[0].start_ns + queue[0].histograms.end_ns <= 2 * end_ns:
                 _, histograms, progress = queue.popleft()
                 whole.add(histograms.series)
                 steps.add(histograms.read_modify_write_series)
                 by_store.append(progress.window.stores if progress.window else {})
+                activity += progress._activity  # noqa: SLF001  ours
                 self._published_progress[worker] = progress
         series, inner, stores = whole.series(), steps.series(), added(by_store)
         progress = reduce(merge_fields, filter(None, map(self._published_progress.get, self._workers)))
@@ -148,13 +151,9 @@ class CombinedProgress:
         for sink in (*self._request.sinks.histogram_sinks, self.slos):
             sink.add_window_latencies(start_ns, end_ns, with_sum, inner)
         window, verdicts = make_time_series_entry(start_ns, end_ns, series, stores), self.slos.verdicts
-        self.windows.append(window)
-        get_time_series_cache(self.windows)
-        self._request.observer.progress(
-            replace(
-                progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._request.plan.batch_size
-            )
-        )
+        append_window(self.windows, window, activity)
+        progress = replace(progress, elapsed_ns=end_ns, window=window, _activity=activity)
+        self._request.observer.progress(replace(progress, objectives=verdicts, batch=self._request.plan.batch_size))
         if self._request.plan.report_interval_s:
             self._accumulate_for_periodic_report(end_ns, with_sum, inner, records_by_kind)
 

@@ -326,6 +326,7 @@ class _ProgressSender(NullObserver):
         if not self.sends_statement_counts:
             calls = {name: replace(each, statements={}, key_calls={}) for name, each in calls.items()}
         histograms, self._histograms = self._histograms, None
+        progress = replace(progress, _activity=progress._activity.shifted(self._offset_ns))  # noqa: SLF001  ours
         self._send(
             messages.ProgressUpdate(
                 replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), histograms

@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.recording import LatencyCounts, LatencyRecorder
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.measure.success_gaps import WindowActivity, success_spans
 from ycsbpy.measure.summary import TOTAL, Accounting, ErrorCount, Interval, Series, series_name
-from ycsbpy.measure.window_index import get_time_series_cache
+from ycsbpy.measure.window_index import append_window
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
 from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
 
@@ -119,9 +120,16 @@ class LatencyCollector:
         self._last_window_end_ns = 0
         self.windows: WindowLog | list[Window] = WindowLog() if keeps_all_windows else []
         """All windows so far. Without ``keeps_all_windows``, only the earliest and the latest ones."""
+        self.activity = WindowActivity()
+        """When operations succeeded in the latest window."""
 
     def close_window(
-        self, now_ns: int, dropped: Iterable[tuple[int, int]] = (), stores: Mapping[int, StoreWindow] | None = None
+        self,
+        now_ns: int,
+        dropped: Iterable[tuple[int, int]] = (),
+        stores: Mapping[int, StoreWindow] | None = None,
+        *,
+        is_sending: bool = True,
     ) -> Window:
         """End the current time window (usually a second), and return the latencies recorded in it.
 
@@ -133,6 +141,7 @@ class LatencyCollector:
         for recorder in self._recorders:
             _merge_histograms(fresh, recorder.take_histograms())
             recorder.flush_samples()
+        self.activity = WindowActivity(self._take_success_times(now_ns), is_sending).shifted(-self._phase_start_ns)
         waited = _latencies_of_unsent_operations(dropped, (self._totals, fresh))
         _merge_histograms(fresh, waited)
         _merge_histograms(self._totals, fresh)
@@ -145,12 +154,22 @@ class LatencyCollector:
                 sink.add_window_latencies(self._last_window_end_ns, end, series, inner)
         window = make_time_series_entry(self._last_window_end_ns, end, self._latencies_by_name(fresh), stores)
         self._last_window_end_ns = end
-        self.windows.append(window)
         if isinstance(self.windows, list):
+            self.windows.append(window)
             del self.windows[_EARLIEST_TIME_WINDOWS_TO_KEEP:-2]
         else:
-            get_time_series_cache(self.windows)
+            append_window(self.windows, window, self.activity)
         return window
+
+    def _take_success_times(self, now_ns: int) -> tuple[tuple[str, int, int], ...]:
+        start_ns = self._phase_start_ns + self._last_window_end_ns
+        return tuple(
+            (self._names[kind], *span)
+            for recorder in self._recorders
+            for kind, slots in enumerate(recorder.take_success_slots())
+            if slots
+            for span in success_spans(slots, start_ns, now_ns)
+        )
 
     def _collect_read_modify_write_steps(self, dropped_operation_waits: HistogramsByKey) -> HistogramsByKey:
         """Collect the newly recorded latencies of the read step and the update step of read-modify-writes.

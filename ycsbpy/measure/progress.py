@@ -17,6 +17,7 @@ from ycsbpy.measure.merge_rules import (
 )
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.sql_throughput import count_queries
+from ycsbpy.measure.success_gaps import WindowActivity
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -78,6 +79,9 @@ class PhaseProgress:
     """The number of records that each data-loading function wrote in the latest measurement interval."""
     queries: int = make_summed_field(default=0)
     """An SQL scenario's queries so far. This is a field, because workers do not send the counts of each statement."""
+    _activity: WindowActivity = make_summed_field(default=WindowActivity(), repr=False)
+    _period: str = ""
+    """In a run with ``--during``, the period that is being measured. Its time limit then says nothing about its end."""
 
     def __post_init__(self) -> None:
         if self.counts.sql_scenario and not self.queries:

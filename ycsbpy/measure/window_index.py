@@ -13,14 +13,23 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import denotes_successful_operations
+from ycsbpy.measure.success_gaps import SuccessGaps
 from ycsbpy.measure.windows import WindowLog, added
+from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ycsbpy.measure.success_gaps import WindowActivity
     from ycsbpy.measure.windows import StoreWindow, Window
 
-__all__ = ["FAILED_SERIES_SUFFIXES", "TimeSeriesCache", "get_time_series_cache", "has_non_error_responses"]
+__all__ = [
+    "FAILED_SERIES_SUFFIXES",
+    "TimeSeriesCache",
+    "append_window",
+    "get_time_series_cache",
+    "has_non_error_responses",
+]
 
 FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _NO_LATENCY_SENTINEL = -1
@@ -47,9 +56,17 @@ class TimeSeriesCache:
         """How long the operations of each window waited for a free client, which shows an open loop's backlog."""
         self.failed = self.unknown = 0
         self.stores: dict[int, StoreWindow] = {}
+        self.success_gaps: dict[str, SuccessGaps] = {}
+        """By operation, and ``TOTAL`` for all. It is empty for a time line that was read from a report."""
+        self.sending_window_count = 0
+        """The number of windows, without the last ones in which the phase only waited for operations in flight."""
         self._p99_ns: dict[tuple[str, bool], array[int]] = {}
 
-    def add(self, window: Window) -> None:
+    def add(self, window: Window, activity: WindowActivity | None = None) -> None:
+        if activity is None or activity.is_sending or not self.ends_ns:
+            self.sending_window_count = len(self.ends_ns) + 1
+        if activity is not None:
+            self._add_success_times(window, activity)
         successes, failures_before, parts = 0, self.failed + self.unknown, window.series.values()
         for name, part in window.series.items():
             if name.endswith("-FAILED"):
@@ -71,10 +88,19 @@ class TimeSeriesCache:
         self.mean_waits_ns.append(waited_ns / max(1, sum(part.latencies().total for part in parts)))
         self.stores = added((self.stores, window.stores))
 
+    def _add_success_times(self, window: Window, activity: WindowActivity) -> None:
+        counts = {name: part.count for name, part in window.series.items() if denotes_successful_operations(name)}
+        for name, count in {**counts, TOTAL: sum(counts.values())}.items():
+            if count:
+                spans = [(first, last) for each, first, last in activity.successes if name in (each, TOTAL)]
+                gaps = self.success_gaps.setdefault(name, SuccessGaps())
+                gaps.add(len(self.ends_ns), count, spans or [(window.start_ns, window.end_ns)])
+
     @property
     def whole_window_count(self) -> int:
-        """The number of windows, without a last one that is too short for a reliable rate."""
-        return len(self.ends_ns) - (self.ends_ns[-1] - self.starts_ns[-1] < min(self.ends_ns[0], NS_PER_SECOND) * 0.9)
+        """The number of windows in which operations were sent, without a last one too short for a reliable rate."""
+        last = self.sending_window_count - 1
+        return last + (self.ends_ns[last] - self.starts_ns[last] >= min(self.ends_ns[0], NS_PER_SECOND) * 0.9)
 
     def window_at(self, second: float) -> int:
         """Return the number of the window that contains a time since the phase began, or of the nearest one."""
@@ -103,6 +129,14 @@ class TimeSeriesCache:
         values = self._p99_ns.setdefault((name, service), array("q"))
         values.extend(repeat(_NO_LATENCY_SENTINEL, len(self.ends_ns) - len(values)))
         return values
+
+
+def append_window(log: WindowLog, window: Window, activity: WindowActivity) -> None:
+    """Add a window that was just measured to a time series, and with its activity to the in-memory summary."""
+    index = get_time_series_cache(log)
+    log.append(window)
+    if len(log) > len(index.ends_ns):  # a full log takes no more
+        index.add(window, activity)
 
 
 def get_time_series_cache(windows: Sequence[Window]) -> TimeSeriesCache:

@@ -204,7 +204,9 @@ class _BenchmarkPhaseExecutor:
             with suppress(asyncio.CancelledError):
                 await ticker
         self._fetch_engine_counters()
-        self._collector.close_window(self._state.clock.now_ns(), self._dispenser.backlog_wait_histogram(), self._stores)
+        now = self._state.clock.now_ns()
+        backlog = self._dispenser.backlog_wait_histogram()
+        self._collector.close_window(now, backlog, self._stores, is_sending=self._is_sending(now))
         return self._build_summary(result)
 
     async def _run_clients(self) -> FinalClientStats:
@@ -301,7 +303,7 @@ class _BenchmarkPhaseExecutor:
         """Close the current measurement window and report progress. Warns about stalls, errors, or too few clients to
         reach the target rate."""
         self._fetch_engine_counters()
-        window = self._collector.close_window(now, stores=self._stores)
+        window = self._collector.close_window(now, stores=self._stores, is_sending=self._is_sending(now))
         if self._dispenser.schedule:
             self._client_count_check.warn_if_too_few_clients(window)
         counts = self._snapshot_counters()
@@ -326,8 +328,16 @@ class _BenchmarkPhaseExecutor:
                 steps=self._plan.load_step_sizes,
                 records_in_window=self._window_records.count_newly_loaded_records(counts.records_by_kind),
                 keys=tuple(self._sampled_keys),
+                _activity=self._collector.activity,
             )
         )
+
+    def _is_sending(self, now: int) -> bool:
+        """Whether the phase still starts operations, or has done so until just before ``now``."""
+        deadline_ns, planned = self._dispenser.deadline_ns, self._plan.shard_operation_count
+        if deadline_ns is not None and now > deadline_ns + NS_PER_SECOND // 10:
+            return False
+        return not self._state.stop.reason and (not planned or self._dispenser.operations_begun < planned)
 
     def _record_counts_by_load_function(self) -> Mapping[str, int]:
         return self._state.workload._ycsbpy_loaded_record_counts()  # noqa: SLF001  ours

@@ -27,7 +27,11 @@ class LatencyRecorder {
           _outcomes(outcomes),
           _response(response),
           _samples(samples),
-          _histograms(kinds * outcomes * 2) {}
+          _histograms(kinds * outcomes * 2),
+          _success_slots(kinds) {}
+
+    /// The length of the time slots of `take_success_slots`: about 34 ms, so that 64 of them cover two seconds.
+    static constexpr std::uint64_t kSuccessSlotNs = std::uint64_t{1} << 25;
 
     /// Record one operation's latency. Times are nanoseconds on the same clock, with intended ≤ start ≤ end. Allocates
     /// memory only when a histogram is first used.
@@ -39,6 +43,9 @@ class LatencyRecorder {
         histogram(index).record(elapsed(start, end));
         if (_response) {
             histogram(index + 1).record(elapsed(intended, end));
+        }
+        if (outcome == 0) {
+            _success_slots[kind] |= std::uint64_t{1} << (static_cast<std::uint64_t>(end) / kSuccessSlotNs % 64);
         }
         ++_recorded;
         if (_samples != nullptr) {
@@ -67,9 +74,18 @@ class LatencyRecorder {
         return std::move(_histograms[histogram_index(kind, outcome) + (response ? 1 : 0)]);
     }
 
+    /// Remove and return the time slots in which an operation type has succeeded. Bit n stands for the slots whose
+    /// number on the clock is n modulo 64. They show gaps that lie within a second, or across its edges.
+    [[nodiscard]] std::uint64_t take_success_slots(std::size_t kind) noexcept {
+        return std::exchange(_success_slots[kind], 0);
+    }
+
     /// Swap all histograms with another recorder, which must have the same numbers of operation types and outcomes. The
     /// lifetime counter `operation_count()` is not swapped.
-    void swap(LatencyRecorder& other) noexcept { _histograms.swap(other._histograms); }
+    void swap(LatencyRecorder& other) noexcept {
+        _histograms.swap(other._histograms);
+        _success_slots.swap(other._success_slots);
+    }
 
     /// Merge another recorder's histograms into this one. Both must distinguish the same outcomes (success, failure and
     /// so on). Operation types that this recorder lacks are skipped.
@@ -82,6 +98,9 @@ class LatencyRecorder {
                     _recorded += other._histograms[index]->total_count();
                 }
             }
+        }
+        for (std::size_t kind = 0; kind < std::min(_kinds, other._kinds); ++kind) {
+            _success_slots[kind] |= other._success_slots[kind];
         }
     }
 
@@ -123,6 +142,7 @@ class LatencyRecorder {
     LatencySampleQueue* _samples;
     LatencySampleQueue::Block _block;
     std::vector<std::unique_ptr<HdrCounts>> _histograms;
+    std::vector<std::uint64_t> _success_slots;
 };
 
 }  // namespace ycsbpy

@@ -113,7 +113,8 @@ class LiveProgress:
 def format_progress(progress: PhaseProgress) -> str:
     """Format the progress metrics, such as ``25%   4,012 ops/s   p99 1.2 ms   0 errors   0:21 left``."""
     fraction = _fraction_done(progress)
-    parts = [f"{progress.ended:,} done" if fraction is None else f"{fraction:4.0%}"]
+    done = f"{progress.ended:,} done" if fraction is None else f"{fraction:4.0%}"
+    parts = [progress._period or done]  # noqa: SLF001  ours
     if progress.window is not None:
         now = in_records(progress.window.glance(block_sizes=progress.block_sizes), progress.batch)
         target = f" of {progress.target:,.0f}" if progress.target is not None else ""
@@ -161,7 +162,7 @@ def _fraction_done(progress: PhaseProgress) -> float | None:
         )
     elif progress.planned:
         shares.append(progress.ended / progress.planned)
-    if progress.seconds:
+    if progress.seconds and not progress._period:  # noqa: SLF001  ours
         shares.append(progress.elapsed_ns / NS_PER_SECOND / progress.seconds)
     return min(1.0, max(shares)) if shares else None
 
