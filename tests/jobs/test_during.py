@@ -4,7 +4,7 @@ import asyncio
 from dataclasses import replace
 
 import pytest
-from simulated_timelines import ORIGIN_S, SECOND, queue
+from simulated_timelines import ORIGIN_S, SECOND, TimeLine, queue
 
 import ycsbpy
 from ycsbpy.config import load_config
@@ -15,7 +15,9 @@ from ycsbpy.jobs.during import DuringRun
 from ycsbpy.jobs.during_plan import plan_during
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
-from ycsbpy.ops import Phase
+from ycsbpy.observe.events import with_recovery_stats
+from ycsbpy.ops import OpKind, Phase
+from ycsbpy.report.terminal.live_progress import format_progress
 from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.stop import StopSignal
 
@@ -23,7 +25,11 @@ from ycsbpy.runner.stop import StopSignal
 @pytest.fixture
 def steer(monkeypatch):
     """Replay a time line. A command is its duration, optionally followed by its failure."""
-    seen = []
+    seen, shown = TimeLine(), []
+
+    class Observer(NullObserver):
+        def progress(self, progress):
+            shown.append(format_progress(progress).split()[0])
 
     class Command:
         log, whereabouts = "", "process 77"
@@ -41,18 +47,20 @@ def steer(monkeypatch):
     def run(timeline, *commands, **properties):
         async def replay(request):
             request.sinks.on_phase_start(ORIGIN_S * SECOND, 0, paced=False)
-            for window in timeline.windows:
+            for window, activity in zip(timeline.windows, timeline.windows.activities, strict=True):
                 if not running.stop.reason:
-                    seen.append(window)
-                    request.observer.progress(PhaseProgress(Phase.RUN, window=window))
+                    seen.add(window, activity)
+                    request.observer.progress(PhaseProgress(Phase.RUN, seconds=999, window=window, _activity=activity))
             return replace(timeline, windows=seen, stopped_by=running.stop.reason or "time limit")
 
         config = load_config(["workloadc"], arguments={"maxexecutiontime": len(timeline.windows), **properties})
         job = build_job("run", "memory", config, during=plan_during(commands, 10))
         running = RunningJob(job, NullObserver(), lambda _: None, StopSignal())
-        return asyncio.run(DuringRun(job.during, running, None).run(replay, RunPhaseArguments(None, None, None, None)))
+        request = RunPhaseArguments(None, None, None, None, observer=Observer())
+        return with_recovery_stats(asyncio.run(DuringRun(job.during, running, None).run(replay, request)), ())
 
     monkeypatch.setattr("ycsbpy.jobs.during.UserCommand", Command)
+    run.shown = shown
     return run
 
 
@@ -94,6 +102,54 @@ def test_the_wait_for_a_rate_that_never_returns_ends(steer, target, expected):
     summary = steer(queue(150, target=target, service_s=lambda at: 0.01 if at < 12 else 0.02), "1")
     assert (failures(summary), summary.impacts[0].recovered_s) == (expected, None)
     assert len(summary.windows) < 80
+
+
+def test_a_stall_after_a_command_that_returned_at_once_is_its_cost(steer):
+    summary = steer(queue(99, [(19, 5)], target=50), "0.1", slo="during.downtime<4s,after.p99<1s")
+    (impact,) = summary.impacts
+    assert impact.during.downtime_s == pytest.approx(5, abs=0.1)
+    assert impact.after.seconds == 10
+    assert [verdict.met for verdict in summary.objectives] == [False, True]
+    assert list(dict.fromkeys(steer.shown)) == ["before", "during", "after"]
+
+
+def writes_fail_for_good(seconds, share=1):
+    def fails(kind, at):
+        return kind == OpKind.UPDATE and at > 12 and at * 10 % 1 < share
+
+    return queue(
+        seconds, service_s=lambda at: 0.02 if at < 12 else 0.01, fails=fails, kinds=(OpKind.READ, OpKind.UPDATE)
+    )
+
+
+def test_lasting_errors_are_no_new_level(steer):
+    summary = steer(writes_fail_for_good(150, share=0.5), "1", slo="during.time<10s", allowerrors="100%")
+    assert (failures(summary), summary.impacts[0].has_ended) == (["not_settled", "objective_missed"], False)
+    assert len(summary.windows) < 80
+
+
+@pytest.mark.parametrize(
+    ("timeline", "settings", "seconds"),
+    [
+        (lambda: queue(700, [(12, 999)], service_s=lambda _: 0.05), {"maxexecutiontime": 0}, 612),
+        (lambda: queue(99, [(12, 999)], target=2), {"giveupafter": 20}, 33),
+        (lambda: writes_fail_for_good(99), {"giveupafter": 20}, 33),
+    ],
+)
+def test_a_run_gives_up_if_the_database_stays_down(steer, timeline, settings, seconds):
+    summary = steer(timeline(), "1", **settings)
+    assert failures(summary) == ["gave_up"]
+    assert len(summary.windows) == pytest.approx(seconds, abs=1)
+
+
+def test_the_time_of_a_running_command_does_not_count_towards_giving_up(steer):
+    assert failures(steer(queue(99, [(12, 40)]), "39", giveupafter=5)) == []
+
+
+@pytest.mark.parametrize(("target", "warnings"), [(None, ["stall_omitted"]), (50, [])])
+def test_a_closed_loop_warns_that_its_percentiles_omit_a_standstill(steer, target, warnings):
+    summary = steer(queue(60, [(12, 5)], target), "7", slo="during.p99<9s")
+    assert [problem.kind for problem in summary.problems] == warnings
 
 
 def test_an_slo_for_errors_allows_them_only_in_its_period(steer):

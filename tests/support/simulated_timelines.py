@@ -5,11 +5,14 @@ from collections import defaultdict
 from random import Random
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.measure.count_types import Accounting, Series
+from ycsbpy.measure.collector import LatencyCollector, new_latency_recorder
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.period_metrics import measure_impacts
 from ycsbpy.measure.summary import Summary
-from ycsbpy.measure.windows import Window, WindowSeries
+from ycsbpy.measure.window_index import append_window
+from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
+from ycsbpy.ops import OpKind, Outcome
 
 SECOND = 10**9
 ORIGIN_S = 1_000_000
@@ -24,31 +27,50 @@ def counts_of(latencies):
 
 def summary_of(windows, target=None, series=None):
     done = sum(part.count for window in windows for part in window.series.values())
-    ended, length = Accounting(done, done), windows[-1].end_ns
+    failed = sum(part.count for window in windows for name, part in window.series.items() if name.endswith("-FAILED"))
+    ended, length = Accounting(done, done - failed, failed=failed), windows[-1].end_ns
     return Summary(
         "run", ORIGIN_S * SECOND, length, 0, 1, target, ended, {"READ": ended}, series or {}, windows=windows
     )
 
 
-def queue(seconds, stalls=(), target=None, service_s=lambda _: 0.01):
-    """One client on a server that stands still in each (start, length) of ``stalls``."""
-    by_second, now, number = defaultdict(list), 0.0, 0
+class TimeLine(WindowLog):
+    """Windows together with their activity, so that they can be replayed."""
+
+    def __init__(self):
+        super().__init__()
+        self.activities = []
+
+    def add(self, window, activity):
+        append_window(self, window, activity)
+        self.activities.append(activity)
+
+
+def record(ended, seconds, target=None, sends_until=math.inf):
+    """Measure operations as a run does. Each is (kind, outcome, due, sent, ended), with times in seconds."""
+    recorder = new_latency_recorder(paced=bool(target))
+    collector = LatencyCollector([recorder], 0, paced=bool(target), keeps_all_windows=False)
+    by_second, windows = defaultdict(list), TimeLine()
+    for kind, outcome, *times in ended:
+        by_second[int(times[-1])].append((kind, outcome, *(round(at * SECOND) for at in times)))
+    for second in range(seconds):
+        for operation in by_second[second]:
+            recorder.record(*operation)
+        window = collector.close_window((second + 1) * SECOND, is_sending=second < sends_until)
+        windows.add(window, collector.activity)
+    return summary_of(windows, target, collector.cumulative_latencies())
+
+
+def queue(seconds, stalls=(), target=None, service_s=lambda _: 0.01, fails=lambda *_: False, kinds=(OpKind.READ,)):
+    """One client on a server that stands still in each (start, length) of ``stalls``, and ``fails(kind, time)``."""
+    ended, now, number = [], 0.0, 0
     while now < seconds:
         due = number / target if target else now
-        sent = max(now, due)
+        sent, kind = max(now, due), kinds[number % len(kinds)]
         now, number = sent + service_s(sent), number + 1
         now = max([now, *(start + length for start, length in stalls if start <= now < start + length)])
-        by_second[int(now)].append((now - sent, now - due))
-
-    def histograms(pairs):
-        return [counts_of((pair[side], 1) for pair in pairs) for side in range(2 if target else 1)]
-
-    windows = []
-    for second in range(seconds):
-        part = WindowSeries(*(one.coarse() for one in histograms(by_second[second])))
-        windows.append(Window(second * SECOND, (second + 1) * SECOND, {"READ": part} if part.count else {}))
-    whole = Series(*histograms([pair for second in range(seconds) for pair in by_second[second]]))
-    return summary_of(windows, target, {"READ": whole, "TOTAL": whole})
+        ended.append((kind, Outcome.FAILED if fails(kind, sent) else Outcome.OK, due, sent, now))
+    return record(ended, seconds, target)
 
 
 def command(start_s, returned_s, **more):

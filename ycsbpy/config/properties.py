@@ -663,7 +663,8 @@ _RUN_PROPERTIES = (
         "60",
         "A phase ends with exit code 1 after this many seconds without a successful operation; 0 means never. Unless "
         "you set this, a load waits for 10 minutes in an outage and for 3 seconds after permanent errors, and a timed "
-        "run that allows all errors waits until its end.",
+        "run that allows all errors waits until its end. With --during, it counts from the command's return, and is "
+        "10 minutes unless you set it or --duration.",
         _RUN_DOC_SECTION,
         minimum=0,
         maximum=1e9,

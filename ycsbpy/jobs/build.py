@@ -54,7 +54,7 @@ def build_job(
     the database."""
     if during is not None:
         job = build_job(command, database, during.configure(config), driver=driver, workload=workload)
-        return replace(job, during=during)
+        return replace(job, during=during.with_patience(config))
     make = partial(Job.from_config, command, database, driver=driver, workload=workload)
     return (
         build_job_for_run_command(make, database, config, driver)

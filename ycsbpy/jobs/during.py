@@ -11,13 +11,15 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.jobs.user_command import UserCommand, describe_action
 from ycsbpy.measure.disturbance import STEADY_PERIODS_TO_RECOVER, NormalLevel, find_end_of_disturbance
+from ycsbpy.measure.downtime import Downtime
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.objectives import PeriodObjective
-from ycsbpy.measure.period_metrics import judge_period, measure_impacts, steady_windows_before, windows_of_operation
+from ycsbpy.measure.period_metrics import judge_period, measure_impacts, windows_of_operation
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import select_user_script_errors
 from ycsbpy.measure.window_index import TimeSeriesCache
+from ycsbpy.ops import TOTAL
 from ycsbpy.runner.stop import MEASURED, clear_stop_after_measurement
 from ycsbpy.wording import format_seconds
 
@@ -28,8 +30,8 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.progress import PhaseProgress
-    from ycsbpy.measure.summary import Summary
+    from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
+    from ycsbpy.measure.summary import Interval, Summary
     from ycsbpy.observe.settling import ClusterChange, SettlingWatcher
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
@@ -40,7 +42,7 @@ _LAST_RESPONSES_TIMEOUT_S = 60.0
 _END_WITHOUT_PD = "so the command's return and the clients' recovery mark the end"
 
 
-class DuringRun(NullObserver):
+class DuringRun:
     """Runs the user's commands during a phase, stops the phase after the last one, and adds their figures.
 
     The steps are a generator, which advances with each second's measurements and yields what it waits for.
@@ -53,20 +55,24 @@ class DuringRun(NullObserver):
         self._commands: list[UserCommand] = []
         self._impacts: list[Impact] = []
         self._problems: list[Problem] = []
+        self._observer: ProgressObserver = NullObserver()
+        self._period = "before"
+        self._normal = NormalLevel(self._index, range(0))
         self._change = watcher.begin_change() if watcher else None
         self._steps, self._awaited, self._shown_s = self._run_steps(), "the first steady period was not over", 0.0
 
     async def run(self, run_phase: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run the phase, and return its summary with the impact of each command."""
         sinks = replace(request.sinks, histogram_sinks=(*request.sinks.histogram_sinks, self))
-        summary = await run_phase(replace(request.with_observer(self), sinks=sinks))
+        self._observer = request.observer
+        summary = await run_phase(replace(request, observer=self, sinks=sinks))
         clear_stop_after_measurement(self._running.stop)
         if not self._commands and select_user_script_errors(summary.problems):
             return summary
         for command in self._commands:
             command.mask_log()
         impacts = measure_impacts(summary, [(impact, 0.0) for impact in self._impacts], self._plan.steady_s)
-        verdicts = tuple(self._judge(summary, impacts))
+        verdicts = tuple(self._judge(summary, impacts[: len(self._impacts)]))
         missed = filter(None, (verdict.problem for verdict in verdicts))
         return replace(
             summary,
@@ -84,15 +90,23 @@ class DuringRun(NullObserver):
     def add_window_latencies(self, *_: object, **__: object) -> None:
         """Do nothing. ``HistogramSink`` requires this method."""
 
+    def interval(self, interval: Interval) -> None:
+        self._observer.interval(interval)
+
+    def problem(self, problem: Problem) -> None:
+        self._observer.problem(problem)
+
     def progress(self, progress: PhaseProgress) -> None:
         if progress.window is None or not self._origin_wall_ns:
+            self._observer.progress(progress)
             return
+        self._observer.progress(replace(progress, _period=self._period))
         if self._running.stop.reason or self._now_s >= self._time_limit_s:
             if progress.window.end_ns / NS_PER_SECOND > self._now_s + _LAST_RESPONSES_TIMEOUT_S:
                 self._running.stop.request(MEASURED)  # a second request abandons the operations in flight
             return
-        self._index.add(progress.window)
-        self._awaited = next(self._steps, "")
+        self._index.add(progress.window, progress._activity)  # noqa: SLF001  ours
+        self._awaited = "" if self._gives_up() else next(self._steps, "")
         if not self._awaited:
             self._running.stop.request(MEASURED)
         elif self._now_s - self._shown_s >= _STATUS_INTERVAL_S:
@@ -109,6 +123,27 @@ class DuringRun(NullObserver):
     def _fail(self, kind: ProblemKind, text: str) -> bool:
         self._problems.append(make_problem(kind, text, RunError.exit_code))
         return False
+
+    def _time_without_success(self) -> Downtime:
+        """Return how long the worst operation has not succeeded. If none is frequent, whole seconds count."""
+        if (down := self._normal.downtime.ongoing()).seconds is not None:
+            return down
+        index = self._index
+        return Downtime(index.seconds(range(index.has_responses.rfind(True) + 1, len(index.ends_ns))))
+
+    def _gives_up(self) -> bool:
+        """Fail the run if the database has stayed down for too long since the last command returned."""
+        returned_s = self._commands[-1].returned_s if self._commands else None
+        if returned_s is None or not self._plan.give_up_s:
+            return False
+        seconds, operation = self._time_without_success()
+        since_return_s = self._origin_wall_ns / NS_PER_SECOND + self._now_s - returned_s
+        if min(seconds or 0, since_return_s) < self._plan.give_up_s:
+            return False
+        what = "nothing" if operation == TOTAL else f"no {operation}"
+        patience = format_seconds(self._plan.give_up_s)
+        self._fail(ProblemKind.GAVE_UP, f"{what} succeeded for {patience} after the command; see --give-up-after")
+        return True
 
     def _run_steps(self) -> Iterator[str]:
         steady_s = self._plan.steady_s
@@ -127,7 +162,8 @@ class DuringRun(NullObserver):
     def _begin_cluster_change(self) -> tuple[ClusterChange | None, str]:
         """Begin to follow PD for a new command. Also return the note for the case that PD shows nothing."""
         if self._watcher is None or self._change is None:
-            return None, f"PD was not asked, {_END_WITHOUT_PD}"
+            has_pd = self._running.job.database == "tikv" or "TiDB" in self._running.driver_info.get("server", "")
+            return None, f"PD was not asked, {_END_WITHOUT_PD}" if has_pd else ""
         if not self._watcher.stores:
             self._running.warn_once(f"--during: cannot wait for the cluster: {self._change.obstacle}")
             return None, f"PD could not be read, {_END_WITHOUT_PD}"
@@ -138,6 +174,9 @@ class DuringRun(NullObserver):
     def _run_command(self, action: Action) -> Generator[str, None, bool]:
         """Start a command, and wait until it has returned and the cluster has settled. Return whether it succeeded."""
         change, note = self._begin_cluster_change()
+        count = len(self._index.ends_ns)
+        self._normal = NormalLevel(self._index, range(max(1, count - round(self._plan.steady_s)), count))
+        self._period = "during"
         command = UserCommand(action)
         self._commands.append(command)
         self._notify(f"started {command.title} ({command.whereabouts})")
@@ -155,33 +194,41 @@ class DuringRun(NullObserver):
                 awaited = "; ".join(filter(None, ("the command is running", change.obstacle if change else "")))
             elif not awaited and not command.failure:
                 is_seen = not self._plan.waits_for_pd or (change and change.active_s)
-                impact = replace(impact, has_ended=True, notes=() if is_seen else (note,))
+                impact = replace(impact, has_ended=True, notes=(note,) if note and not is_seen else ())
             self._impacts[-1] = change.add_to(impact) if change else impact
             if returned_s is not None and command.failure:
                 return False
         return True
 
     def _wait_for_clients(self) -> Generator[str, None, bool]:
-        """Wait for a steady period after the clients' recovery. Return false if their backlog only grows."""
-        index, steady_s = self._index, self._plan.steady_s
+        """Wait for a steady period after the clients' recovery. Return false if waiting longer would not help."""
+        index, normal, steady_s = self._index, self._normal, self._plan.steady_s
         while True:
             span, count = windows_of_operation(index, self._impacts[-1], self._origin_wall_ns), len(index.ends_ns)
-            normal = NormalLevel(index, steady_windows_before(index, span.start, steady_s))
             end = find_end_of_disturbance(index, normal, range(span.start, count), span.stop, steady_s)
             left_s = steady_s - index.seconds(range(end.after or count, count))
             if left_s < 0.5:
                 return True
-            if (
-                index.seconds(range(span.stop, count)) >= STEADY_PERIODS_TO_RECOVER * steady_s
-                and normal.has_backlog(earlier := index.window_at(self._now_s - steady_s - 0.5))
-                and index.mean_waits_ns[-1] >= index.mean_waits_ns[earlier]
-            ):
-                text = "the clients' backlog does not shrink: the database no longer sustains the target rate"
-                return self._fail(ProblemKind.NOT_SETTLED, text)
+            is_overdue = index.seconds(range(span.stop, count)) >= STEADY_PERIODS_TO_RECOVER * steady_s
+            if is_overdue and end.after is None and (reason := self._why_waiting_is_futile()):
+                return self._fail(ProblemKind.NOT_SETTLED, reason)
             is_calm = end.after is not None or span.stop >= count
+            self._period = "after" if is_calm else "during"
             until_s = self._now_s + min(left_s, _STATUS_INTERVAL_S) - 0.5
             while self._now_s <= until_s:
                 yield "the steady period after the command is not over" if is_calm else "the clients have not recovered"
+
+    def _why_waiting_is_futile(self) -> str:
+        """Say why the clients will not recover, although the database serves them; empty if they still may."""
+        index, normal, steady_s = self._index, self._normal, self._plan.steady_s
+        latest = range(index.window_at(self._now_s - steady_s - 0.5), len(index.ends_ns))
+        if not index.has_responses[-1] or normal.downtime.down_windows(latest[-1:]):
+            return ""  # an outage has a limit of its own
+        if normal.has_backlog(latest[0]) and index.mean_waits_ns[-1] >= index.mean_waits_ns[latest[0]]:
+            return "the clients' backlog does not shrink: the database no longer sustains the target rate"
+        half = len(latest) // 2
+        is_failing = all(any(map(normal.has_new_errors, part)) for part in (latest[:half], latest[half:]))
+        return "operations keep failing since the command" if is_failing else ""
 
     def _unfinished_work(self, summary: Summary) -> Iterator[Problem]:
         parts = []

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
@@ -24,6 +24,7 @@ Action = str | Callable[[], object]
 
 _FLAG = "--during"
 _DEFAULT_TIME_LIMIT = "24h"
+_DEFAULT_GIVE_UP_S = 600.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +37,14 @@ class DuringPlan:
     actions: tuple[Action, ...]
     steady_s: float = DEFAULT_STEADY_S
     waits_for_pd: bool = True
+    give_up_s: float = 0.0
+    """How long an operation may go without a success once a command has returned; 0 for no limit."""
+
+    def with_patience(self, config: Config) -> DuringPlan:
+        """Return the plan with the user's ``giveupafter``, or with a default if the run has no time limit either."""
+        if config.was_set("giveupafter"):
+            return replace(self, give_up_s=config.number("giveupafter"))
+        return self if _has_time_limit(config) else replace(self, give_up_s=_DEFAULT_GIVE_UP_S)
 
     def configure(self, config: Config) -> Config:
         """Return the properties of a run that lasts until its commands are measured. Raises ``UsageError``."""
@@ -45,14 +54,11 @@ class DuringPlan:
         if config.rank("operationcount") > Rank.FILE and config.integer("operationcount"):
             raise config.error("operationcount", f"cannot be combined with {_FLAG}; --duration sets a time limit")
         limit_s, needed_s = config.number("maxexecutiontime"), (len(self.actions) + 1) * (self.steady_s + 1)
-        if not limit_s or config.is_example("maxexecutiontime"):
+        if not _has_time_limit(config):
             config = config.with_value("maxexecutiontime", _DEFAULT_TIME_LIMIT, _FLAG)
         elif limit_s <= needed_s:
             reason = f"is the time limit for {_FLAG}, whose steady periods alone need {format_seconds(needed_s)}"
             raise config.error("maxexecutiontime", f"{reason}; raise --duration, or lower --steady")
-        if config.was_set("giveupafter") and config.number("giveupafter"):
-            unused = config.error("giveupafter", f"has no effect with {_FLAG}; --duration sets a time limit")
-            config = config.with_warning(str(unused))
         limited = {slo.name.lower() for slo in parse_slos(config)}
         if "during.errors" in limited and "errors" not in limited and not config.was_set("allowerrors"):
             # The SLO allows errors, but only in its period.
@@ -60,6 +66,10 @@ class DuringPlan:
             config = config.with_value("slo", ",".join([*config.items("slo"), *others]), _FLAG)
             config = config.with_value("allowerrors", "100%", _FLAG)
         return config.with_value("operationcount", "0", _FLAG).with_value("giveupafter", "0", _FLAG)
+
+
+def _has_time_limit(config: Config) -> bool:
+    return bool(config.number("maxexecutiontime")) and not config.is_example("maxexecutiontime")
 
 
 def plan_during(during: object, steady: object) -> DuringPlan | None:

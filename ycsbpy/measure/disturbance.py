@@ -1,14 +1,17 @@
-"""Finds the seconds of a run in which the clients were disturbed, and when they had recovered.
+"""Finds the spans of a run in which the clients were disturbed, and decides which of them an operation has caused.
 
 Only the time line's index is read, so this is cheap enough to steer a run. Ranges hold the numbers of windows.
 """
 
 from __future__ import annotations
 
+import math
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.downtime import DowntimeMeter
+from ycsbpy.measure.impacts import LOW_SHARE
 from ycsbpy.statistics.noise import Noise
 
 if TYPE_CHECKING:
@@ -16,15 +19,15 @@ if TYPE_CHECKING:
 
 __all__ = ["LOW_SHARE", "STEADY_PERIODS_TO_RECOVER", "DisturbanceEnd", "NormalLevel", "find_end_of_disturbance"]
 
-LOW_SHARE = 0.9
-"""The throughput is low if it is below this fraction of normal."""
 STEADY_PERIODS_TO_RECOVER = 5
 """A throughput that stays low for this many steady periods after an operation counts as its new level."""
 _CALM_S = 10.0
-"""The clients have recovered once they are undisturbed for this long."""
+"""A disturbed span has ended once the clients are undisturbed for this long."""
 _MIN_BACKLOG_NS = 100_000_000
 _MIN_STALL_NS = 500_000_000
 _MIN_RATE_WITHOUT_GAPS = 10
+_MAX_BLIP_WINDOWS = 3
+_MAX_BLIP_DOWNTIME_S = 1.0
 _SEARCHED_SECONDS = 600
 """A dip must be deeper than the worst that chance produces in this time, or in the whole period if that is longer."""
 
@@ -37,30 +40,58 @@ class NormalLevel:
 
     def __init__(self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True) -> None:
         self._index = index
+        self.downtime = DowntimeMeter(index, steady if has_one_rate else range(0))
         rates = [index.rate(number) for number in steady]
         self._rate, self._noise = index.mean_rate(steady), Noise.of(rates if has_one_rate else ())
         lowest = min(rates, default=0.0)
         self._surely_low_rate = 0.0 if lowest < _MIN_RATE_WITHOUT_GAPS else lowest / 4 if has_one_rate else 1.0
         self._backlog_ns = max([_MIN_BACKLOG_NS, *(2 * index.mean_waits_ns[number] for number in steady)])
         self._slow_ns = 3 * max(index.max_latencies_ns[steady.start : steady.stop], default=0)
-        self._has_failures = any(index.failures[number] for number in steady)
+        failures = sum(index.failures[steady.start : steady.stop])
+        self._failed_share = failures / max(1, failures + sum(index.successes[steady.start : steady.stop]))
 
     def has_backlog(self, number: int) -> bool:
         """Whether the operations of a window waited unusually long for a free client."""
         return self._index.mean_waits_ns[number] > self._backlog_ns
 
-    def disturbed_windows(self, span: range) -> list[int]:
-        """Return the windows with low throughput, a backlog, new errors, or operations that were stalled."""
-        index, low = self._index, {number for dip in self._find_dips(span) for number in dip}
-        return [
-            number
+    def has_new_errors(self, number: int) -> bool:
+        """Whether far more operations failed in a window than usual. Without errors before, one is enough."""
+        failures = self._index.failures[number]
+        if not self._failed_share:
+            return failures > 0
+        usual = self._failed_share * (failures + self._index.successes[number])
+        return failures > 2 * usual + 6 * math.sqrt(usual + 1)
+
+    def find_spans(self, searched: range, calm_s: float) -> list[range]:
+        """Return the disturbed spans: low throughput, downtime, a backlog, new errors, or operations that stalled."""
+        low = {number for dip in self._find_dips(searched) for number in dip} | self.downtime.down_windows(searched)
+        spans: list[range] = []
+        for number in searched:
+            if number in low or self._is_delayed(number) or self.has_new_errors(number):
+                is_continued = spans and self._index.seconds(range(spans[-1].stop, number)) < calm_s
+                spans.append(range(spans.pop().start if is_continued else number, number + 1))
+        return spans
+
+    def is_blip(self, span: range) -> bool:
+        """Whether a disturbed span was short, and had neither errors nor a second of standstill."""
+        return (
+            len(span) <= _MAX_BLIP_WINDOWS
+            and all(self._index.has_responses[number] and not self.has_new_errors(number) for number in span)
+            and (self.downtime.measure(span).seconds or 0) < _MAX_BLIP_DOWNTIME_S
+        )
+
+    def is_mild_dip(self, span: range) -> bool:
+        """Whether a disturbed span only lost up to half of the throughput, as a noisy machine sometimes does."""
+        return not self.downtime.down_windows(span) and not any(
+            self._index.rate(number) < self._rate / 2 or self._is_delayed(number) or self.has_new_errors(number)
             for number in span
-            if number in low
-            or self.has_backlog(number)
-            or index.max_latencies_ns[number] > max(_MIN_STALL_NS, self._slow_ns)
-            or (index.max_latencies_ns[number] > self._slow_ns and self.has_backlog(max(0, number - 1)))  # its rest
-            or (index.failures[number] and not self._has_failures)
-        ]
+        )
+
+    def describe(self, span: range) -> str:
+        """Name the worst symptom of a disturbed span."""
+        if any(map(self.has_new_errors, span)):
+            return "operations failed"
+        return "no responses" if self.downtime.down_windows(span) else "slow responses"
 
     def low_seconds(self, span: range) -> float:
         """Return how long the throughput was low. A second at the edge of a dip counts in part."""
@@ -78,6 +109,14 @@ class NormalLevel:
             total += seconds
         return total
 
+    def _is_delayed(self, number: int) -> bool:
+        longest_ns = self._index.max_latencies_ns[number]
+        return (
+            self.has_backlog(number)
+            or longest_ns > max(_MIN_STALL_NS, self._slow_ns)
+            or (longest_ns > self._slow_ns and self.has_backlog(max(0, number - 1)))  # the rest of a backlog
+        )
+
     def _find_dips(self, span: range) -> list[range]:
         index, dips = self._index, []
         span = range(span.start, min(span.stop, index.whole_window_count))
@@ -93,37 +132,69 @@ class NormalLevel:
 
 
 class DisturbanceEnd(NamedTuple):
-    """The numbers of the first window after an operation and its effects, and of the first after the effects alone.
+    """Where the effects of an operation end, as numbers of windows.
 
-    ``after`` is ``None`` while the effects last. ``recovered`` is also ``None`` if the clients have found a new level.
+    - ``after``: the first window after the operation and its effects; ``None`` while they last.
+    - ``recovered``: the first window in which the clients were back to normal; ``None`` if they found a new level.
+    - ``blips``: the short spans between these two windows, which are no part of the time to recover.
+    - ``others``: the later spans, which are not put down to the operation.
     """
 
     after: int | None = None
     recovered: int | None = None
+    blips: tuple[range, ...] = ()
+    others: tuple[range, ...] = ()
 
 
 def find_end_of_disturbance(
-    index: TimeSeriesCache, normal: NormalLevel, span: range, operation_end: int, steady_s: float
+    index: TimeSeriesCache, normal: NormalLevel, searched: range, operation_end: int, steady_s: float
 ) -> DisturbanceEnd:
-    """Find where the effects of an operation end, which lasted from the start of ``span`` until ``operation_end``."""
-    calm_s = min(_CALM_S, steady_s)
-
-    def first_calm_window(level: NormalLevel) -> int:
-        calm = span.start
-        for number in level.disturbed_windows(span):
-            if index.seconds(range(max(calm, operation_end), number)) >= calm_s:
-                break
-            calm = number + 1
-        return calm
-
-    last, recovered = min(span.stop, index.whole_window_count), first_calm_window(normal)
+    """Assign the disturbed spans in ``searched`` to an operation that lasted from its start until ``operation_end``."""
+    last = min(searched.stop, index.whole_window_count)
     if operation_end >= last:
         return DisturbanceEnd()
+    calm_s, searched = min(_CALM_S, steady_s), range(searched.start, last)
+    own, others = _assign_spans(index, normal, searched, operation_end, steady_s)
+    calm = own[-1].stop if own else searched.start
     is_overdue = index.seconds(range(operation_end, last)) >= STEADY_PERIODS_TO_RECOVER * steady_s
-    if recovered < last and (not is_overdue or index.seconds(range(recovered, last)) >= calm_s):
-        return DisturbanceEnd(max(recovered, operation_end), recovered)
+    if calm < last and (not is_overdue or index.seconds(range(calm, last)) >= calm_s):
+        major = [span for span in own if not normal.is_blip(span)] or own[:1]
+        recovered = major[-1].stop if major else searched.start
+        blips = tuple(span for span in own if span.start > recovered)
+        return DisturbanceEnd(max(calm, operation_end), recovered, blips, others)
     latest = range(index.window_at(index.ends_ns[last - 1] / NS_PER_SECOND - steady_s), last)
-    is_serving = index.has_responses[latest[0]] and index.has_responses[latest[-1]]
-    if not is_overdue or not is_serving or all(map(normal.has_backlog, latest[: len(latest) // 2 + 1])):
+    if not is_overdue or not _is_new_level(index, normal, latest):
         return DisturbanceEnd()
-    return DisturbanceEnd(min(latest.start, max(first_calm_window(NormalLevel(index, latest)), operation_end)))
+    own, _ = _assign_spans(index, NormalLevel(index, latest), searched, operation_end, steady_s)
+    return DisturbanceEnd(min(latest.start, max([operation_end, *(span.stop for span in own)])))
+
+
+def _assign_spans(
+    index: TimeSeriesCache, normal: NormalLevel, searched: range, operation_end: int, steady_s: float
+) -> tuple[list[range], tuple[range, ...]]:
+    """Return the spans that an operation has caused, and the later ones that are worth a report of their own.
+
+    Many commands only ask for a failover, and return at once. So if an operation has caused at most blips, it also
+    gets the first span of the steady period after it.
+    """
+    calm_s = min(_CALM_S, steady_s)
+    spans = normal.find_spans(searched, calm_s)
+    own = [span for span in spans if index.seconds(range(operation_end, span.start)) < calm_s]
+    later = [span for span in spans[len(own) :] if not normal.is_mild_dip(span)]
+    if all(map(normal.is_blip, own)):
+        soon = [span for span in later if index.seconds(range(operation_end, span.start)) < steady_s]
+        major = [span for span in soon if not normal.is_blip(span)]
+        own += major[:1] or ([] if own else soon[:1])
+    end = own[-1].stop if own else 0
+    return own, tuple(span for span in later if span.start >= end and not normal.is_blip(span))
+
+
+def _is_new_level(index: TimeSeriesCache, normal: NormalLevel, latest: range) -> bool:
+    """Whether the clients work steadily in the latest windows, although more slowly. Lasting errors are no level."""
+    return bool(
+        index.has_responses[latest[0]]
+        and index.has_responses[latest[-1]]
+        and not all(map(normal.has_backlog, latest[: len(latest) // 2 + 1]))
+        and not any(map(normal.has_new_errors, latest))
+        and (normal.downtime.ongoing().seconds or 0) < index.seconds(latest) / 2
+    )

@@ -5,13 +5,18 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING
 
+from ycsbpy.deprecated import install_deprecated_aliases
+from ycsbpy.ops import TOTAL
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = ["BUCKET_WIDTH", "DEFAULT_STEADY_S", "PERIOD_NAMES", "Impact", "Period", "period_rows"]
+__all__ = ["BUCKET_WIDTH", "DEFAULT_STEADY_S", "LOW_SHARE", "PERIOD_NAMES", "Impact", "Period", "period_rows"]
 
 PERIOD_NAMES = ("before", "during", "after")
 DEFAULT_STEADY_S = 60.0
+LOW_SHARE = 0.9
+"""The throughput is low if it is below this fraction of normal."""
 BUCKET_WIDTH = 1 / 16
 """The greatest relative width of a bucket in the histograms of single seconds."""
 
@@ -27,6 +32,9 @@ class Period:
     - ``worst_rate``, ``worst_p99_ns``: the lowest rate and the highest p99 over ten seconds.
     - ``changes``: the relative change from the period before, by field, such as ``{"rate": -0.2}``. A change within
       the noise is 0. A field is missing if it cannot be compared.
+    - ``max_ns``: the longest latency of a successful operation.
+    - ``downtime_s``: the sum of the stretches without a success, for the worst of the operations that were frequent
+      before; ``None`` if it is unknown. ``down_operation`` names that operation, or is ``TOTAL`` for all.
     """
 
     start_s: float
@@ -39,6 +47,9 @@ class Period:
     worst_rate: float
     worst_p99_ns: int
     changes: Mapping[str, float] = field(default_factory=dict)
+    max_ns: int = 0
+    downtime_s: float | None = None
+    down_operation: str = TOTAL
 
     @property
     def seconds(self) -> float:
@@ -61,6 +72,7 @@ class Impact:
     - ``replicas``, ``leaders``: PD's counts before and after, by store id.
     - ``notes``: sentences on how the end was determined, and on what set the pace.
     - ``log``: the file with the command's output.
+    - ``requests``: each store's share of the requests before and after, if the native TiKV driver sent them.
     """
 
     kind: str
@@ -78,6 +90,7 @@ class Impact:
     leaders: Mapping[int, tuple[int, int]] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
     log: str = ""
+    requests: Mapping[int, tuple[float, float]] = field(default_factory=dict)
 
     @property
     def periods(self) -> dict[str, Period]:
@@ -99,3 +112,6 @@ def period_rows(impacts: Iterable[Impact]) -> list[dict[str, object]]:
                 row |= {key: getattr(impact, key) for key in ("returned_s", "settled_s", "recovered_s", "low_s")}
             rows.append(row)
     return rows
+
+
+install_deprecated_aliases(__name__)

@@ -43,10 +43,11 @@ _SLO_PATTERN = re.compile(
     r"\s*(?P<sign><=|>=|<|>|≤|≥)\s*(?P<value>[0-9]+(?:\.[0-9]+)?|\.[0-9]+)\s*(?P<unit>[^\s0-9.]*)"
 )
 _PERIOD_SLO_PATTERN = re.compile(
-    rf"({'|'.join(PERIOD_NAMES)})\.((?:time|rate)\b.*|(?!p[0-9.]+\s*[<≤])[\w-]+\..*)", re.IGNORECASE
+    rf"({'|'.join(PERIOD_NAMES)})\.((?:time|downtime|rate)\b.*|(?!p[0-9.]+\s*[<≤])[\w-]+\..*)", re.IGNORECASE
 )
 """Matches the SLOs that surely name a period. In ``during.p99``, the first word could also be a user's operation."""
-_TIME_SLO_PATTERN = re.compile(r"time\s*(<=|<|≤)\s*(.*[a-z])", re.IGNORECASE)
+_TIME_SLO_PATTERN = re.compile(r"(time|downtime)\s*(<=|<|≤)\s*(.*[a-z])", re.IGNORECASE)
+_TIME_FIGURES = ("time", "downtime")
 _NS_PER_UNIT = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
 _TIME_UNITS_LARGEST_FIRST = (("s", 10**9), ("ms", 10**6), ("us", 10**3), ("ns", 1))
 _METRIC_ALIASES = {"mean": "mean", "avg": "mean", "median": "p50", "max": "max", "errors": "errors", "rate": "rate"}
@@ -300,7 +301,8 @@ class Objective:
 class PeriodObjective(Objective):
     """An SLO on the ``period`` before, during or after each command of ``--during``, such as ``during.p99 < 20ms``.
 
-    Its ``figure`` can also be ``time``, the period's length. A rate in percent refers to the rate before the command.
+    Its ``figure`` can also be ``time``, the period's length, or ``downtime``. A rate in percent refers to the rate
+    before the command.
     """
 
     period: str = "during"
@@ -324,8 +326,8 @@ class PeriodObjective(Objective):
         return self._judge_value(value)
 
     def _format_limit(self) -> str:
-        for unit, size in (("h", 3600e9), ("m", 60e9)) if self.figure == "time" else ():
-            if not self.limit % size:
+        for unit, size in (("h", 3600e9), ("m", 60e9)) if self.figure in _TIME_FIGURES else ():
+            if self.limit and not self.limit % size:
                 return f"{self.limit / size:.0f}{unit}"
         return super()._format_limit()
 
@@ -333,18 +335,20 @@ class PeriodObjective(Objective):
         if self.figure == "rate":
             rate = f"{self._format_percent(value)} of the rate before" if self.of_target else f"{value:,.0f} ops/s"
             return f"{self.name} was {rate}" + " in its worst 10 s" * (self.period == "during")
-        if self.figure == "time":
+        if self.figure in _TIME_FIGURES:
             return f"{self.name} was {format_seconds(value / 1e9)}"
         return super()._describe_value(value)
 
 
 def _parse_period_slo(period: str, text: str) -> PeriodObjective:
-    if period == "during" and (time := _TIME_SLO_PATTERN.fullmatch(text)):
-        return PeriodObjective("time", round(parse_duration(time[2]) * 1e9), inclusive=time[1] != "<")
+    time = _TIME_SLO_PATTERN.fullmatch(text)
+    if time and (period == "during" or time[1].lower() == "downtime"):
+        limit_ns = round(parse_duration(time[3]) * 1e9)
+        return PeriodObjective(time[1].lower(), limit_ns, inclusive=time[2] != "<", period=period)
     with suppress(ValueError):
         if type(slo := Objective.parse(text)) is Objective:
             return PeriodObjective(slo.figure, slo.limit, slo.kind, slo.inclusive, slo.of_target, period)
-    examples = "during.READ.p99<20ms, during.time<2h or after.rate>=95%"
+    examples = "during.READ.p99<20ms, during.downtime<10s, during.time<2h or after.rate>=95%"
     raise ValueError(f'"{period}.{printable(text, 60)}" is not an SLO; write for example {examples}')
 
 

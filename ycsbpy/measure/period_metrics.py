@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from dataclasses import replace
 from functools import reduce
 from itertools import pairwise
@@ -11,18 +12,19 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.disturbance import DisturbanceEnd, NormalLevel, find_end_of_disturbance
-from ycsbpy.measure.impacts import BUCKET_WIDTH, DEFAULT_STEADY_S, Period
+from ycsbpy.measure.downtime import MIN_FREQUENT_RATE, shortest_downtime_ns
+from ycsbpy.measure.impacts import BUCKET_WIDTH, DEFAULT_STEADY_S, LOW_SHARE, PERIOD_NAMES, Impact, Period
 from ycsbpy.measure.objectives import TimeSpanMetrics, Verdict
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.statistics.noise import MIN_SECONDS_FOR_NOISE, Noise
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_count, format_elapsed_hms, format_seconds
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
-    from ycsbpy.measure.impacts import Impact
+    from ycsbpy.measure.downtime import Downtime
     from ycsbpy.measure.objectives import PeriodObjective
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.window_index import TimeSeriesCache
@@ -54,13 +56,18 @@ def steady_windows_before(index: TimeSeriesCache, number: int, steady_s: float, 
 def measure_impacts(
     summary: Summary, operations: Iterable[tuple[Impact, float]], steady_s: float = DEFAULT_STEADY_S
 ) -> tuple[Impact, ...]:
-    """Add the periods to each operation or outage. Each comes with the seconds that it is known to have lasted."""
+    """Add the periods to each operation or outage. Each comes with the seconds that it is known to have lasted.
+
+    The disturbances that follow a command, but are not put down to it, become further outages at the end of the result.
+    """
     index = get_time_series_cache(summary.windows)
     spans = [
         (impact, windows_of_operation(index, impact, summary.started_wall_ns, min_s))
         for impact, min_s in sorted(operations, key=lambda each: each[0].started_wall_ns)
     ]
-    measured, calm_from, before = [], 1, range(0)
+    measured: list[Impact] = []
+    unassigned: list[Impact] = []
+    calm_from, before = 1, range(0)
     for impact, span in spans:
         steady = steady_windows_before(index, span.start, steady_s, calm_from)
         if len(steady) >= min(len(before), MIN_SECONDS_FOR_NOISE):  # otherwise it follows the previous one too closely
@@ -68,57 +75,105 @@ def measure_impacts(
         # It ends where a later one begins that outlasts it. Other outages are part of it.
         later = [(one, other) for one, other in spans if other.start > span.start]
         ends = (other.start for one, other in later if other.stop >= span.stop or one.kind == "stores")
-        limit = next(ends, len(summary.windows))
+        limit = next(ends, max(span.start + 1, index.sending_window_count))
         notes = ["the figures end where the next operation or outage begins"] * (limit < span.stop and bool(later))
         if inner := sum(other.start < limit for _, other in later):
             notes.append(f"the figures include {format_count(inner, 'outage')}, which may have another cause")
-        normal = NormalLevel(index, before, has_one_rate=has_one_rate(summary))
-        end = find_end_of_disturbance(index, normal, range(span.start, limit), span.stop, steady_s)
+        meter = _ImpactMeter(summary, before, steady_s)
+        timed, end = meter.measure(replace(impact, notes=(*impact.notes, *notes)), span, limit)
+        measured.append(timed)
+        if impact.kind == "command":
+            unassigned += meter.measure_outages(end.others, limit)
+        calm_from = max([calm_from, limit if end.after is None else end.after, *(one.stop for one in end.others)])
+    return (*measured, *unassigned)
+
+
+class _ImpactMeter:
+    """Measures operations and outages against the steady windows ``before`` them."""
+
+    def __init__(self, summary: Summary, before: range, steady_s: float) -> None:
+        self._summary, self._before, self._steady_s = summary, before, steady_s
+        self._index = get_time_series_cache(summary.windows)
+        self._normal = NormalLevel(self._index, before, has_one_rate=has_one_rate(summary))
+
+    def measure(self, impact: Impact, span: range, limit: int) -> tuple[Impact, DisturbanceEnd]:
+        """Add the periods to an operation that lasted for ``span``. They end before the window ``limit``."""
+        index, steady_s = self._index, self._steady_s
+        end = find_end_of_disturbance(index, self._normal, range(span.start, limit), span.stop, steady_s)
         during = range(span.start, limit if end.after is None else end.after)
         last = index.window_at(index.ends_ns[during[-1]] / NS_PER_SECOND + steady_s - 0.5)
         after = range(during.stop, limit if impact.kind == "command" else min(limit, last + 1))
+        recovered_s = None
+        if end.recovered is not None:
+            start_ns = impact.started_wall_ns - self._summary.started_wall_ns
+            recovered_s = max(0, index.starts_ns[end.recovered] - start_ns) / NS_PER_SECOND
+        notes = list(impact.notes)
+        if end.blips:
+            last_at = format_elapsed_hms(index.starts_ns[end.blips[-1].start] / NS_PER_SECOND)
+            notes.append(
+                f"the time to recover leaves out {format_count(len(end.blips), 'later blip')}, until {last_at}"
+            )
+        if end.others and impact.kind == "command":
+            notes.append(f'"after" includes {format_count(len(end.others), "outage")}, which may have another cause')
         timed = replace(
             impact,
             has_ended=end.after is not None,
-            recovered_s=_seconds_to_recover(index, end, impact.started_wall_ns - summary.started_wall_ns),
-            low_s=normal.low_seconds(during),
-            notes=tuple(dict.fromkeys((*impact.notes, *notes))),
+            recovered_s=recovered_s,
+            low_s=self._normal.low_seconds(during),
+            notes=tuple(dict.fromkeys(notes)),
         )
-        measured.append(_with_periods(timed, summary, index, (before, during, after)))
-        calm_from = max(calm_from, during.stop)
-    return tuple(measured)
+        return self._with_periods(timed, during, after), end
+
+    def measure_outages(self, spans: Sequence[range], limit: int) -> Iterator[Impact]:
+        """Yield an outage for each disturbed span."""
+        for span, following in pairwise([*spans, range(limit, limit)]):
+            start_ns = self._summary.started_wall_ns + self._index.starts_ns[span.start]
+            yield self.measure(Impact("outage", self._normal.describe(span), start_ns), span, following.start)[0]
+
+    def _with_periods(self, impact: Impact, during: range, after: range) -> Impact:
+        summary, periods = self._summary, {}
+        for name, span in zip(PERIOD_NAMES, (self._before, during, after), strict=True):
+            if span:
+                # The signs of an outage can come a second after its last success.
+                starts_early = name == "during" and impact.kind == "outage" and span.start > 0
+                downtime = self._normal.downtime.measure(range(span.start - starts_early, span.stop))
+                periods[name] = _MeasuredPeriod(summary, span, downtime, looks_back=name == "during")
+        before, *others = map(periods.get, PERIOD_NAMES)
+        if before and has_one_rate(summary):
+            for other in filter(None, others):
+                other.compare_with(before, periods.get("after", before), has_fixed_rate=summary.target is not None)
+        first, second, third = (one.period if one else None for one in (before, *others))
+        requests = {}
+        if before and (latest := periods.get("after") or periods.get("during")) and before.store_shares:
+            stores = sorted({*impact.replicas, *before.store_shares, *latest.store_shares})
+            requests = {one: (before.store_shares.get(one, 0.0), latest.store_shares.get(one, 0.0)) for one in stores}
+        return replace(impact, before=first, during=second, after=third, requests=requests)
 
 
-def _seconds_to_recover(index: TimeSeriesCache, end: DisturbanceEnd, start_ns: int) -> float | None:
-    return None if end.recovered is None else max(0, index.starts_ns[end.recovered] - start_ns) / NS_PER_SECOND
-
-
-def _with_periods(impact: Impact, summary: Summary, index: TimeSeriesCache, spans: Sequence[range]) -> Impact:
-    before, during, after = (
-        _MeasuredPeriod(summary, index, span, looks_back=span is spans[1]) if span else None for span in spans
-    )
-    if before and has_one_rate(summary):
-        for other in filter(None, (during, after)):
-            other.compare_with(before, after or before, has_fixed_rate=summary.target is not None)
-    first, second, third = (one.period if one else None for one in (before, during, after))
-    return replace(impact, before=first, during=second, after=third)
+def _with_last_responses(index: TimeSeriesCache, span: range) -> range:
+    """Extend the run's last period by the windows in which it only waited, so that no late error is left out."""
+    return range(span.start, len(index.ends_ns)) if span.stop == index.sending_window_count else span
 
 
 class _MeasuredPeriod:
     """A period with the values of its single seconds, which show its noise. Latencies are kept as logarithms."""
 
-    def __init__(self, summary: Summary, index: TimeSeriesCache, span: range, *, looks_back: bool) -> None:
+    def __init__(self, summary: Summary, span: range, downtime: Downtime, *, looks_back: bool) -> None:
         """Read the windows of ``span``.
 
         With ``looks_back``, the worst ten seconds may begin before the period. Otherwise, an open loop would hide a
         short stall at its start by catching up.
         """
+        index = get_time_series_cache(summary.windows)
         whole = range(span.start, min(span.stop, max(span.start + 1, index.whole_window_count)))
         self.values = {"rate": [summary.batch * index.rate(number) for number in whole], "p50_ns": [], "p99_ns": []}
         block_count = max(1, min(len(span), int(index.seconds(span) + 0.5) // _WORST_S))
         edges = [span.start + len(span) * number // block_count for number in range(block_count + 1)]
-        total, worst_p99_ns = Window(index.starts_ns[span.start], 0), 0
+        edges[-1] = _with_last_responses(index, span).stop
+        total, worst_p99_ns, requests = Window(index.starts_ns[span.start], 0), 0, Counter[int]()
         for windows in (summary.windows[first:last] for first, last in pairwise(edges)):
+            for window in windows:
+                requests.update({store: part.service.total for store, part in window.stores.items()})
             for latencies in (part.latencies() for window in windows if (part := window.get())):
                 for name, rank in _PERCENTILES.items():
                     self.values[name].append(math.log1p(latencies.value_at_percentile(rank)))
@@ -129,9 +184,10 @@ class _MeasuredPeriod:
         )
         rates = (index.mean_rate(one) for one in stretches if looks_back or one.start >= span.start)
         rate, glance = index.mean_rate(whole), total.glance()
+        self.store_shares = {store: count / requests.total() for store, count in requests.items() if count}
         self.period = Period(
             start_s=total.start_ns / NS_PER_SECOND,
-            end_s=total.end_ns / NS_PER_SECOND,
+            end_s=index.ends_ns[span[-1]] / NS_PER_SECOND,
             rate=summary.batch * rate,
             p50_ns=glance.p50_ns,
             p99_ns=glance.p99_ns,
@@ -139,17 +195,24 @@ class _MeasuredPeriod:
             errors=glance.failed,
             worst_rate=summary.batch * min([rate, *rates]),
             worst_p99_ns=max(worst_p99_ns, glance.p99_ns),
+            max_ns=glance.max_ns,
+            downtime_s=downtime.seconds,
+            down_operation=downtime.operation,
         )
 
     def compare_with(self, before: _MeasuredPeriod, after: _MeasuredPeriod, *, has_fixed_rate: bool) -> None:
         """Add the changes from ``before`` to this period. The seconds of ``before`` and ``after`` show the noise."""
         changes, length = {}, len(self.values["rate"])
+        stood_still = bool(self.period.downtime_s) or (before.period.worst_rate >= 1 and 0 in self.values["rate"])
         for name in ("rate", "p50_ns", "p99_ns", "worst_rate", "worst_p99_ns"):
             metric = name.removeprefix("worst_")
             seconds = length if name == metric else min(length, _WORST_S)
             first, second = (Noise.of(one.values[metric]).margin(seconds, length) for one in (before, after))
             margin = math.sqrt(fmean((first**2, min(second, 2 * first) ** 2)))  # the operation may have added noise
             old, new = getattr(before.period, name), getattr(self.period, name)
+            if metric == "rate" and stood_still and new < LOW_SHARE * old:  # a standstill is never noise
+                changes[name] = new / old - 1
+                continue
             if not old or math.isinf(margin) or not (new or metric == "rate"):
                 continue
             if metric == "rate":
@@ -158,6 +221,10 @@ class _MeasuredPeriod:
                     continue
             else:
                 is_real = abs(math.log(new / old)) > max(margin, BUCKET_WIDTH)
+                if (
+                    not is_real and stood_still and not has_fixed_rate
+                ):  # a closed loop's percentiles omit the standstill
+                    continue
             changes[name] = new / old - 1 if is_real else 0.0
         self.period = replace(self.period, changes=changes)
 
@@ -173,15 +240,30 @@ def judge_period(slo: PeriodObjective, impact: Impact | None, summary: Summary) 
         return unknown
     if slo.figure == "time":
         verdict = slo.judge_value(period.seconds * NS_PER_SECOND)
+    elif slo.figure == "downtime":
+        verdict = _judge_downtime(slo, period, impact.before.rate / summary.batch)
     elif slo.figure == "rate":
         rate = period.worst_rate if slo.period == "during" else period.rate
         verdict = slo.judge_value(100 * rate / (impact.before.rate or math.inf) if slo.of_target else rate)
     else:
         index = get_time_series_cache(summary.windows)
         span = range(index.window_at(period.start_s + 1e-6), index.window_at(period.end_s - 1e-6) + 1)
-        whole = _add_windows(summary.windows[number] for number in span)
+        whole = _add_windows(summary.windows[number] for number in _with_last_responses(index, span))
         series = {**whole.series, **({TOTAL: total} if (total := whole.get()) else {})}
         verdict = slo.judge(TimeSpanMetrics(series, period.rate, None))
         if slo.figure.startswith("p") and verdict.value and abs(verdict.value - slo.limit) < BUCKET_WIDTH * slo.limit:
             verdict = replace(verdict, text=f"{verdict.text}, but the difference is within a bucket of the histogram")
-    return unknown if verdict.met and slo.period == "during" and not impact.has_ended else verdict
+    if verdict.met and slo.period == "during" and not impact.has_ended:
+        return replace(unknown, text=f"{slo} is not met, because the period had not ended when the run did")
+    return verdict
+
+
+def _judge_downtime(slo: PeriodObjective, period: Period, rate_before: float) -> Verdict:
+    if period.downtime_s is not None:
+        verdict = slo.judge_value(period.downtime_s * NS_PER_SECOND)
+        if not verdict.met or period.downtime_s or shortest_downtime_ns(rate_before) <= slo.limit:
+            return verdict
+        reason = f"only stretches of {format_seconds(shortest_downtime_ns(rate_before) / NS_PER_SECOND)} or more show"
+    else:
+        reason = f"no operation succeeded steadily {MIN_FREQUENT_RATE} times a second before"
+    return Verdict(slo, None, met=False, text=f"{slo} cannot be judged, because {reason}")

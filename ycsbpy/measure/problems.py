@@ -58,6 +58,8 @@ class ProblemKind(StrEnum):
     STOPPED = "stopped", "The run missed an SLO for the time of --slo-abort."
     COMMAND_FAILED = "command_failed", "A command of --during has failed."
     NOT_SETTLED = "not_settled", "The run ended before the commands of --during and their effects were over."
+    STALL_OMITTED = "stall_omitted", "Without a target rate, a period's percentiles leave out its standstill."
+    NOT_AFFECTED = "not_affected", "A store that joined, left or failed served none of the run's requests."
     WRITE_CONFLICTS = "write_conflicts", "Transactions had conflicts, which are allowed when run as go-ycsb."
     EQUAL_VALUES = "equal_values", "Updates write unchanged values, and the database skips such writes."
     SLOWER_UPDATES = "slower_updates", "After a miss, updates in Redis first checked that their record exists."

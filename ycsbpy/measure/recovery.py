@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.windows import Window
 
-__all__ = ["PD_RECOVERED_TEXT", "REPLICAS_RESTORED_TEXT", "Recovery", "measure_recovery"]
+__all__ = ["PD_RECOVERED_TEXT", "REPLICAS_RESTORED_TEXT", "Recovery", "describe_replicas", "measure_recovery"]
 
 REPLICAS_RESTORED_TEXT = "all replicas are complete"
 """The text of the cluster event that marks all missing replicas as restored."""
@@ -80,11 +80,16 @@ class Recovery:
             parts.append(f"{format_count(self.failed, 'operation')} failed, {self.unknown:,} with an unknown outcome")
         else:
             parts.append("no operation failed")
-        if self.replicas_ns is not None:
-            parts.append(f"all replicas complete after {_format_seconds(self.replicas_ns)}")
-        if self.replicas_missing:
-            parts.append("replicas were still missing at the end")
-        return "; ".join(parts)
+        return "; ".join(filter(None, (*parts, describe_replicas(self))))
+
+
+def describe_replicas(recovery: Recovery) -> str:
+    """Say when the Regions had all their replicas again; empty if that was not observed."""
+    if recovery.replicas_missing:
+        return "replicas were still missing at the end"
+    return (
+        "" if recovery.replicas_ns is None else f"all replicas complete after {_format_seconds(recovery.replicas_ns)}"
+    )
 
 
 def _format_seconds(ns: int) -> str:

@@ -297,7 +297,8 @@ class Summary(_WithReport):
     tpmc_operation: str = ""
     """The name of the operation counted for TPC-C's tpmC metric, such as ``new_order``; empty if there is none."""
     impacts: tuple[Impact, ...] = ()
-    """The cost of each command of ``during``. In other runs, that of each outage and each change of TiKV's stores."""
+    """The cost of each command of ``during``, or else of each change of TiKV's stores, and of each other outage. The
+    commands come first."""
     region_counts: tuple[RegionCounts, ...] = field(default=(), repr=False)
     """The replicas and leaders of each TiKV store over time, if ``impacts`` has a change of the cluster."""
     connections_per_store: int = 0

@@ -7,13 +7,11 @@ from itertools import compress, count
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.values import printable
-from ycsbpy.measure.diagnosis import FEW_CLIENTS, SLOW_STORES_RULE_ID, UNEXPLAINED_TIME_RULE_ID, Finding
+from ycsbpy.measure.impact_consequences import with_consequences
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.period_metrics import measure_impacts
 from ycsbpy.measure.stalls import find_stalls
 from ycsbpy.measure.window_index import get_time_series_cache
-from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -26,12 +24,6 @@ __all__ = ["with_impacts"]
 _MAX_OUTAGES = 100
 _MIN_FAILED_SHARE = 0.1
 _SAME_OUTAGE_NS = 2 * NS_PER_SECOND
-_RULE_ID = "disruption"
-_RULES_THAT_ASSUME_A_STEADY_RUN = (
-    *(FEW_CLIENTS, SLOW_STORES_RULE_ID, UNEXPLAINED_TIME_RULE_ID, "slow_store", "slow_statement", "slow_timestamps"),
-    *("full_host", "full_pool", "full_tidb", "other_programs", "one_stream", "uneven_leaders", "hot_region"),
-)
-"""These findings spread the whole run's latency over a standing cause, so they are wrong if a disruption made it."""
 
 
 @dataclass(order=True, slots=True)
@@ -43,25 +35,44 @@ class _Outage:
 
 
 def with_impacts(summary: Summary, events: Sequence[ClusterEvent], *, has_conflicts: bool) -> Summary:
-    """Return the summary with figures for its outages and its changes of stores, and name them in its diagnosis.
+    """Return the summary with figures for its outages and its changes of stores, and with what follows from them.
 
-    A run with commands already has its figures, which include the outages that the commands have caused.
+    A run with commands already has their figures, which include the outages that the commands have caused.
     """
     if not summary.windows or not summary.windows[0].has_histograms:
         return summary
-    if not any(impact.kind == "command" for impact in summary.impacts):
-        operations = [(impact, 0.0) for impact in summary.impacts if impact.kind == "stores"]
-        outages = _find_outages(summary, events, has_conflicts=has_conflicts)
-        notes = (f"only the {_MAX_OUTAGES} longest of {len(outages):,} outages have figures",)
-        for outage in sorted(outages, key=lambda one: one.start_ns - one.end_ns)[:_MAX_OUTAGES]:
-            start_ns = summary.started_wall_ns + outage.start_ns
-            title = _describe_outage(outage, start_ns, events)
-            impact = Impact("outage", title, start_ns, notes=notes if len(outages) > _MAX_OUTAGES else ())
-            operations.append((impact, max(0, outage.end_ns - outage.start_ns - 1000) / NS_PER_SECOND))
-        if not operations:
-            return summary
-        summary = replace(summary, impacts=measure_impacts(summary, operations))
-    return _with_finding(summary)
+    outages = _find_outages(summary, events, has_conflicts=has_conflicts)
+    commands = [(impact, 0.0) for impact in summary.impacts if impact.kind == "command"]
+    if not commands:
+        changes = [(impact, 0.0) for impact in summary.impacts if impact.kind == "stores"]
+        impacts = measure_impacts(summary, [*changes, *_as_operations(summary, outages, events)])
+    elif others := [one for one in outages if not _is_accounted_for(one, summary.impacts)]:
+        operations = _as_operations(summary, others, events)
+        starts = {impact.started_wall_ns for impact, _ in operations}
+        measured = measure_impacts(summary, [*commands, *operations])
+        impacts = (*summary.impacts, *(one for one in measured if one.started_wall_ns in starts))
+    else:
+        impacts = summary.impacts
+    return with_consequences(replace(summary, impacts=impacts), events) if impacts else summary
+
+
+def _is_accounted_for(outage: _Outage, impacts: Sequence[Impact]) -> bool:
+    start_s, end_s = outage.start_ns / NS_PER_SECOND, outage.end_ns / NS_PER_SECOND
+    return any(one.during and one.during.start_s <= end_s and start_s <= one.during.end_s for one in impacts)
+
+
+def _as_operations(
+    summary: Summary, outages: Sequence[_Outage], events: Sequence[ClusterEvent]
+) -> list[tuple[Impact, float]]:
+    """Return the longest outages in the form that ``measure_impacts`` takes."""
+    operations = []
+    notes = (f"only the {_MAX_OUTAGES} longest of {len(outages):,} outages have figures",)
+    for outage in sorted(outages, key=lambda one: one.start_ns - one.end_ns)[:_MAX_OUTAGES]:
+        start_ns = summary.started_wall_ns + outage.start_ns
+        title = _describe_outage(outage, start_ns, events)
+        impact = Impact("outage", title, start_ns, notes=notes if len(outages) > _MAX_OUTAGES else ())
+        operations.append((impact, max(0, outage.end_ns - outage.start_ns - 1000) / NS_PER_SECOND))
+    return operations
 
 
 def _find_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_conflicts: bool) -> list[_Outage]:
@@ -74,7 +85,9 @@ def _find_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_confl
             last.end_ns, last.stores = max(last.end_ns, sign.end_ns), last.stores | sign.stores
         else:
             outages.append(sign)
-    return [outage for outage in outages if 0 < outage.start_ns < summary.elapsed_ns]
+    index = get_time_series_cache(summary.windows)
+    last_start_ns = min(summary.elapsed_ns, index.ends_ns[index.sending_window_count - 1])
+    return [outage for outage in outages if 0 < outage.start_ns < last_start_ns]
 
 
 def _signs_of_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_conflicts: bool) -> Iterator[_Outage]:
@@ -86,7 +99,8 @@ def _signs_of_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_c
         elif event.kind == "lost":
             yield _Outage(at_ns, back_ns.get(event.store_id, at_ns), "", {event.store_id})
     for stall in find_stalls(summary):  # its last responses were in the second before
-        yield _Outage(stall.start_ns - NS_PER_SECOND // 2, stall.end_ns, "no responses")
+        if index.window_at(stall.start_ns / NS_PER_SECOND) < index.sending_window_count:
+            yield _Outage(stall.start_ns - NS_PER_SECOND // 2, stall.end_ns, "no responses")
     for number in compress(count(), index.failures):
         if number < index.whole_window_count and (
             not index.has_responses[number]
@@ -100,38 +114,3 @@ def _describe_outage(outage: _Outage, start_wall_ns: int, events: Sequence[Clust
     if faults := [event.text for event in events if event.kind == "fault" and event.wall_ns in span]:
         return "; ".join(faults)
     return ", ".join(f"store {store} did not respond" for store in sorted(outage.stores)) or outage.symptom
-
-
-def _with_finding(summary: Summary) -> Summary:
-    """Name the disruptions under "Why" if they explain a quarter of the mean latency, or have doubled the p99."""
-    whole, until_s = summary.glance(records=True), 0.0
-    causes = [
-        (impact, impact.before, impact.during)
-        for impact in summary.impacts
-        if impact.before and impact.during and (impact.low_s or impact.during.changes.get("p99_ns", 0) > 0)
-    ]
-    if summary.diagnosis is None or not causes or not whole.mean_ns or not whole.count:
-        return summary
-    costs_ns, outer = list[float](), 0
-    for number, (_, before, during) in enumerate(causes):
-        costs_ns.append((during.mean_ns - before.mean_ns) * during.rate * during.seconds / whole.count)
-        if during.start_s >= until_s:
-            outer, until_s = number, during.end_s
-        else:  # an operation is not blamed for an outage within it
-            costs_ns[outer] -= costs_ns[-1]
-    impact, before, during = causes[costs_ns.index(max(costs_ns))]
-    added_ns = sum(costs_ns)
-    share = min(1.0, added_ns / whole.mean_ns)
-    if share < 1 / 4 and not (share > 0 and 2 * before.p99_ns < whole.p99_ns <= during.p99_ns):
-        return summary
-    others = f" and {format_count(len(causes) - 1, 'other')}" if causes[1:] else ""
-    evidence = (
-        f'"{printable(impact.title, 60)}" at {format_elapsed_hms(during.start_s)}'
-        f"{others} caused {share:.0%} of the mean "
-        f"latency; the p99 went from {format_latency(before.p99_ns)} to {format_latency(during.p99_ns)}"
-    )
-    title = "Outage" if impact.kind == "outage" else "Operation"
-    finding = Finding(_RULE_ID, title, evidence, 'The column "before" has the undisturbed figures', added_ns)
-    outdated = (_RULE_ID, *(_RULES_THAT_ASSUME_A_STEADY_RUN if share > 1 / 2 else ()))
-    findings = (finding, *(one for one in summary.findings if one.rule not in outdated))
-    return replace(summary, diagnosis=replace(summary.diagnosis, findings=findings[:3]))

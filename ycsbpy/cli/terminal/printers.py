@@ -21,7 +21,7 @@ from ycsbpy.report.export.go_ycsb_output import format_end_of_run_banner, format
 from ycsbpy.report.export.measurement_writers import format_final_metrics
 from ycsbpy.report.formatting.details import format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
-from ycsbpy.report.formatting.impacts import format_impacts
+from ycsbpy.report.formatting.impacts import format_costs, format_impacts
 from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.runner.run_problems import reword_to_cite_earlier_warning
 from ycsbpy.runner.stop import MISTAKE
@@ -278,7 +278,8 @@ class MachineReadablePrinter(ResultPrinter):
             return
         for phase in document.phases:
             self._print_metrics(phase)
-            for line in (*format_rate_stage_table(phase, service=show is Latency.OP), *format_impacts(phase)):
+            stages = format_rate_stage_table(phase, service=show is Latency.OP)
+            for line in (*format_costs(phase), *stages, *format_impacts(phase)):
                 click.echo(line, err=True)
             for title, text in [*phase_details(phase, show), *format_report_footer(document)]:
                 click.echo(wrap_for_terminal(f"{title}: {text}", sys.stderr), err=True)

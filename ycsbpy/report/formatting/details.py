@@ -22,6 +22,7 @@ from ycsbpy.report.formatting.durability import (
     get_server_settings,
     has_writes,
 )
+from ycsbpy.report.formatting.impacts import describe_first_recovery
 from ycsbpy.report.formatting.plan_cache import describe_plan_cache_misses
 from ycsbpy.report.formatting.store_cost import describe_store_cost
 from ycsbpy.report.formatting.table_regions import describe_regions_per_store
@@ -71,8 +72,8 @@ def phase_details(
         most_first = sorted(failed, key=lambda name: (-failed[name], name))
         reasons = ", ".join(f"{failed[name]:,} x {name}" for name in most_first)
         lines.append(("Requests", f"{summary.attempts.requests:,}, some retried after {reasons}"))
-    if summary.recovery is not None:
-        lines.append(("Recovery", summary.recovery.text))
+    if recovery := describe_first_recovery(summary):
+        lines.append(("Recovery", recovery))
     if has_writes(summary) and (writes := describe_durability(get_server_settings(summary))):
         lines.append(("Writes", writes))
     if layout := describe_table_layout(get_server_settings(summary)):

@@ -5,7 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.disturbance import LOW_SHARE
+from ycsbpy.measure.impacts import LOW_SHARE
+from ycsbpy.measure.recovery import describe_replicas
+from ycsbpy.ops import TOTAL
 from ycsbpy.report.formatting.text_table import format_text_table, format_titled_lines, wrap_text
 from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_rate, format_seconds
 
@@ -15,7 +17,16 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Impact, Period
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["build_period_table", "describe_impact", "format_impact_title", "format_impacts"]
+__all__ = [
+    "build_period_table",
+    "describe_cost",
+    "describe_first_recovery",
+    "describe_impact",
+    "format_costs",
+    "format_impact_title",
+    "format_impacts",
+    "impacts_to_show",
+]
 
 _ROWS = {
     "rate": "ops/s",
@@ -24,25 +35,68 @@ _ROWS = {
     "worst_rate": "worst 10 s: ops/s",
     "worst_p99_ns": "worst 10 s: p99",
 }
+_ROWS_WITHOUT_CHANGE = ("longest latency", "downtime", "errors")
 _TOO_NOISY = "too noisy"
 _HEADINGS = {"command": "Command", "stores": "Scaling", "outage": "Outage"}
 _MAX_OUTAGES_SHOWN = 5
+_MAX_RAMP_S = 2.0
+"""The throughput is low a little longer than any downtime. Only a greater difference is worth a figure of its own."""
+
+
+def impacts_to_show(summary: Summary) -> list[Impact]:
+    """Return the operations and the worst outages of a phase, in the order of time."""
+    outages = [one for one in summary.impacts if one.kind == "outage"]
+    outages.sort(key=lambda one: -max(one.low_s, (one.during and one.during.downtime_s) or 0))
+    shown = [one for one in summary.impacts if one.kind != "outage"] + outages[:_MAX_OUTAGES_SHOWN]
+    return sorted(shown, key=lambda one: one.started_wall_ns)
+
+
+def format_costs(summary: Summary) -> list[str]:
+    """Return the lines with which a terminal's result begins: each operation or outage, and its cost in a sentence."""
+    lines = []
+    for impact in impacts_to_show(summary):
+        lines += wrap_text(f"  {format_impact_title(impact, summary.started_wall_ns)}")
+        lines += [*wrap_text(f"  {describe_cost(impact)}"), ""]
+    return lines
+
+
+def describe_first_recovery(summary: Summary) -> str:
+    """Return the text of ``summary.recovery``. Beside the account in ``impacts``, only the replicas remain."""
+    if summary.recovery is None:
+        return ""
+    return describe_replicas(summary.recovery) if summary.impacts else summary.recovery.text
 
 
 def format_impacts(summary: Summary) -> list[str]:
-    """Return the text for a terminal. Of many outages, only the worst are shown."""
-    outages = sorted((one for one in summary.impacts if one.kind == "outage"), key=lambda one: -one.low_s)
-    hidden, lines = outages[_MAX_OUTAGES_SHOWN:], []
-    for impact in summary.impacts:
-        if impact not in hidden:
-            rows = build_period_table(impact, summary.glance(records=True).unit)
-            details = describe_impact(impact, has_fixed_rate=summary.target is not None)
-            lines += wrap_text(f"  {format_impact_title(impact, summary.started_wall_ns)}")
-            lines += format_text_table(rows, numeric_columns=range(1, len(rows[0])))
-            lines += [*format_titled_lines([(f"  {title}", text) for title, text in details]), ""]
-    return (
-        [*lines, f"  --report and --json have {format_count(len(hidden), 'smaller outage')}.", ""] if hidden else lines
-    )
+    """Return the tables of periods for a terminal."""
+    shown, lines = impacts_to_show(summary), []
+    for impact in shown:
+        rows = build_period_table(impact, summary.glance(records=True).unit)
+        details = describe_impact(impact, has_fixed_rate=summary.target is not None)
+        lines += wrap_text(f"  {format_impact_title(impact, summary.started_wall_ns)}")
+        lines += format_text_table(rows, numeric_columns=range(1, len(rows[0])))
+        lines += [*format_titled_lines([(f"  {title}", text) for title, text in details]), ""]
+    if hidden := len(summary.impacts) - len(shown):
+        lines += [f"  --report and --json have {format_count(hidden, 'smaller outage')}.", ""]
+    return lines
+
+
+def describe_cost(impact: Impact) -> str:
+    """Say in one sentence what an operation or an outage has cost the clients."""
+    during, parts = impact.during, []
+    down_s = (during and during.downtime_s) or 0.0
+    if during and down_s:
+        subject = "nothing" if during.down_operation == TOTAL else f"no {during.down_operation}"
+        parts.append(f"{subject} succeeded for {format_seconds(down_s)}")
+    if impact.low_s > (down_s and down_s + _MAX_RAMP_S):
+        parts.append(f"the throughput was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}")
+    if during and during.errors:
+        parts.append(f"{format_count(during.errors, 'operation')} failed")
+    if impact.before and during and during.changes.get("p99_ns", 0) > 0:
+        parts.append(f"the p99 rose from {format_latency(impact.before.p99_ns)} to {format_latency(during.p99_ns)}")
+    parts.append(_describe_recovery(impact))
+    text = f"{', '.join(parts[:-1])}, and {parts[-1]}" if parts[1:] else parts[0]
+    return f"{text[0].upper()}{text[1:]}."
 
 
 def format_impact_title(impact: Impact, origin_wall_ns: int) -> str:
@@ -53,13 +107,21 @@ def format_impact_title(impact: Impact, origin_wall_ns: int) -> str:
 
 def build_period_table(impact: Impact, unit: str = "ops") -> list[list[str]]:
     """Return a header and a row for each metric. Each period has a column, and one for its change from before."""
-    columns = [["", "length", *(title.replace("ops", unit) for title in _ROWS.values()), "errors"]]
+    columns = [["", "length", *(title.replace("ops", unit) for title in _ROWS.values()), *_ROWS_WITHOUT_CHANGE]]
     for name, period in impact.periods.items():
         values = (_format_metric(period, metric) for metric in _ROWS)
-        columns.append([name, format_elapsed_hms(round(period.seconds)), *values, f"{period.errors:,}"])
+        columns.append([name, format_elapsed_hms(round(period.seconds)), *values, *_format_extremes(period)])
         if impact.before and period.changes:
-            columns.append(["change", "", *(_format_change(impact.before, period, metric) for metric in _ROWS), ""])
+            changes = (_format_change(impact.before, period, metric) for metric in _ROWS)
+            columns.append(["change", "", *changes, *("" for _ in _ROWS_WITHOUT_CHANGE)])
     return [list(row) for row in zip(*columns, strict=True)]
+
+
+def _format_extremes(period: Period) -> tuple[str, str, str]:
+    downtime = (
+        "unknown" if period.downtime_s is None else format_seconds(period.downtime_s) if period.downtime_s else "0"
+    )
+    return _format_metric(period, "max_ns"), downtime, f"{period.errors:,}"
 
 
 def _format_metric(period: Period, metric: str) -> str:
@@ -77,20 +139,22 @@ def _format_change(before: Period, period: Period, metric: str) -> str:
 
 
 def describe_impact(impact: Impact, *, has_fixed_rate: bool = False) -> list[tuple[str, str]]:
-    """Return the (title, text) pairs below the table: the three times, what has moved, and notes."""
+    """Return the (title, text) pairs below the table: when it ended, what has moved, and notes."""
     pairs = []
     if impact.kind == "command":
         pairs.append(("Command", _format_time("returned", impact.returned_s)))
     if impact.replicas:
         pairs.append(("Cluster", _format_time("settled", impact.settled_s)))
-    pairs.append(("Clients", _describe_clients(impact)))
-    if impact.replicas:
         pairs += [("Replicas", _describe_counts(impact.replicas)), ("Leaders", _describe_counts(impact.leaders))]
+    if len(impact.requests) > 1:
+        pairs.append(("Requests", _describe_shares(impact.requests)))
     notes = list(impact.notes)
     if impact.during and not impact.during.changes:
         notes.append("changes are not shown, because no steady period of at least 5 s came before")
     if any(_TOO_NOISY in row for row in build_period_table(impact)):
         notes.append(f"{_TOO_NOISY}: the steady seconds are too few, or vary too much, to tell whether it is a change")
+    if impact.during and impact.during.downtime_s and not has_fixed_rate:
+        notes.append("without --target, the percentiles leave out the downtime, because waiting clients send nothing")
     if has_fixed_rate and impact.replicas:
         notes.append("a fixed rate shows a cost, but no gain in capacity")
     return pairs + [("Note", note) for note in notes]
@@ -100,15 +164,24 @@ def _format_time(verb: str, seconds: float | None) -> str:
     return f"had not {verb} at the end" if seconds is None else f"{verb} after {format_seconds(seconds)}"
 
 
-def _describe_clients(impact: Impact) -> str:
+def _describe_recovery(impact: Impact) -> str:
     if impact.recovered_s is None:
-        text = "did not return to their earlier level" if impact.has_ended else "were not seen to recover"
-    elif impact.recovered_s:
-        text = f"recovered within {format_seconds(impact.recovered_s)}"
-    else:
-        text = "had no stall, backlog or dip beyond the noise"
-    low = f"; the throughput was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}"
-    return text + low if impact.low_s else text
+        return (
+            f"the clients {'did not return to their earlier level' if impact.has_ended else 'were not seen to recover'}"
+        )
+    if impact.recovered_s:
+        return f"the clients recovered within {format_seconds(impact.recovered_s)}"
+    return "the clients had no stall, backlog or dip beyond the noise"
+
+
+def _describe_shares(shares: Mapping[int, tuple[float, float]]) -> str:
+    return ", ".join(
+        f"store {store} {_format_share(old)} → {_format_share(new)}" for store, (old, new) in shares.items()
+    )
+
+
+def _format_share(share: float) -> str:
+    return "<1%" if 0 < share < 0.01 else f"{share:.0%}"
 
 
 def _describe_counts(counts: Mapping[int, tuple[int, int]]) -> str:

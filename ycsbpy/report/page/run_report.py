@@ -21,6 +21,7 @@ from ycsbpy.report.formatting.capacity_curve import describe_capacity
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_benchmark_setup, format_overall_metrics, phase_details
 from ycsbpy.report.formatting.durability import format_settings, get_server_settings
+from ycsbpy.report.formatting.impacts import describe_first_recovery
 from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
 from ycsbpy.report.formatting.stages import build_rate_stage_table
 from ycsbpy.report.page.capacity_chart import render_capacity_section
@@ -31,11 +32,11 @@ from ycsbpy.report.page.diagnosis_sections import (
     render_tikv_settings_section,
 )
 from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
-from ycsbpy.report.page.impact_section import render_impacts
+from ycsbpy.report.page.impact_section import render_costs, render_impacts
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import render_standalone_page
-from ycsbpy.report.page.time_charts import IMPORTANT_EVENT_KINDS, time_series_chart
+from ycsbpy.report.page.time_charts import IMPORTANT_EVENT_KINDS, impact_chart, time_series_chart
 from ycsbpy.report.sweep.run_info import describe_client_environment
 from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
 
@@ -148,6 +149,8 @@ def render_verdict_section(document: Document, title: str) -> str:
 def _render_phase_section(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
     parts = [
+        render_costs(summary),
+        impact_chart(f"cost{name}", summary, events),
         _render_operations_table(summary.glance(records=True), summary.glances(records=True)),
         render_impacts(summary),
         render_diagnosis_section(summary),
@@ -177,8 +180,8 @@ _PERCENTILE_CHART_CAPTION = (
 
 def _time_chart_captions(summary: Summary) -> str:
     notes = []
-    if summary.recovery is not None:
-        notes.append(f"<p>Recovery: {escape(summary.recovery.text)}.</p>")
+    if recovery := describe_first_recovery(summary):
+        notes.append(f"<p>Recovery: {escape(recovery)}.</p>")
     if summary.target is not None:
         notes.append('<p class="soft">Latencies include the wait for a free client (no coordinated omission).</p>')
     return "\n".join(notes)

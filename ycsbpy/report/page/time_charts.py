@@ -20,13 +20,14 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Period
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["IMPORTANT_EVENT_KINDS", "time_series_chart"]
+__all__ = ["IMPORTANT_EVENT_KINDS", "impact_chart", "time_series_chart"]
 
 _PERCENTILES = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 _MAX_CHART_VALUES = 100_000
 """The maximum number of values in a chart. Beyond it, windows are merged, so that a page stays below 1 MB."""
 IMPORTANT_EVENT_KINDS = {"store", "lost", "back", "replicas", "fault", "ddl"}
 """The kinds of cluster events that get a label in charts, because they explain most visible changes."""
+_MAX_IMPACT_CHART_POINTS = 2000
 _MAX_POINTS_DRAWN_AS_DOTS = 12
 _MIN_OPERATIONS_FOR_P999 = 1000
 """The minimum operations per window for charting the p99.9. With fewer, it is just the maximum."""
@@ -51,14 +52,31 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
         )
         if panel.lines
     ]
+    return _render_over_time(name, "Throughput and latency over time", panels, summary, events)
+
+
+def impact_chart(name: str, summary: Summary, events: Sequence[ClusterEvent] = ()) -> str:
+    """Chart the throughput and the errors around a phase's operations and outages; empty if it had none."""
+    if not summary.impacts or not summary.windows:
+        return ""
+    windows = without_short_end(
+        _merge_consecutive_windows(summary.windows, 1 + len(summary.windows) // _MAX_IMPACT_CHART_POINTS)
+    )
+    panels = [panel for panel in (_throughput_panel(summary, windows), _errors_panel(windows)) if panel.lines]
+    return _render_over_time(name, "Throughput before, during and after", panels, summary, events)
+
+
+def _render_over_time(
+    name: str, title: str, panels: list[ChartPanel], summary: Summary, events: Sequence[ClusterEvent]
+) -> str:
     return render_chart(
         name,
-        "Throughput and latency over time",
+        title,
         panels,
         _event_markers(summary, events),
         bands=[HighlightedXRange(one.start_s, one.end_s, name) for name, one in _periods_to_shade(summary)],
         begin=0,
-        end=windows[-1].end_ns / NS_PER_SECOND,
+        end=summary.windows[-1].end_ns / NS_PER_SECOND,
         wall_s=summary.started_wall_ns / NS_PER_SECOND,
     )
 
@@ -66,7 +84,7 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
 def _periods_to_shade(summary: Summary) -> Iterator[tuple[str, Period]]:
     """Yield the periods of all operations and outages. Where steady periods overlap, only the first is shown."""
     end_s = 0.0
-    for impact in summary.impacts:
+    for impact in sorted(summary.impacts, key=lambda one: one.started_wall_ns):
         for name, period in impact.periods.items():
             if name == "during" or period.start_s >= end_s:
                 end_s = max(end_s, period.end_s)

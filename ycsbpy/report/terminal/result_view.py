@@ -18,7 +18,7 @@ from ycsbpy.measure.overview import Glance, downsample_max, format_headline_metr
 from ycsbpy.report.chart import sparkline
 from ycsbpy.report.formatting.details import phase_details, stop_reason
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
-from ycsbpy.report.formatting.impacts import format_impacts
+from ycsbpy.report.formatting.impacts import format_costs, format_impacts
 from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.wording import format_seconds
 
@@ -61,6 +61,7 @@ class ResultView:
             else _render_finished_message(self.summary)
         )
         yield ""
+        yield from (Text(line, "bold") for line in format_costs(self.summary))
         yield Text("  ").append(
             _render_headline_metrics(self.summary.glance(service=self.latency_display_mode is Latency.OP, records=True))
         )

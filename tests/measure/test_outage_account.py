@@ -1,0 +1,180 @@
+"""The account of an outage, on time lines whose truth is known: downtime, what caused it, and what is said about it."""
+
+import random
+from dataclasses import replace
+
+import pytest
+from simulated_timelines import ORIGIN_S, SECOND, TimeLine, command, counts_of, queue, record
+
+import ycsbpy
+from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.measure.events import ClusterEvent
+from ycsbpy.measure.objectives import Objective
+from ycsbpy.measure.period_metrics import judge_period, measure_impacts
+from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.windows import StoreWindow
+from ycsbpy.observe.events import with_recovery_stats
+from ycsbpy.ops import TOTAL, OpKind, Outcome
+from ycsbpy.report.formatting.impacts import describe_cost
+
+BOTH = (OpKind.READ, OpKind.UPDATE)
+
+
+def account(summary, *commands, steady_s=10, events=()):
+    impacts = measure_impacts(summary, [(one, 0) for one in commands], steady_s)
+    return with_recovery_stats(replace(summary, impacts=impacts), events)
+
+
+def judged(text, summary):
+    return judge_period(Objective.parse(text), summary.impacts[0], summary)
+
+
+@pytest.mark.parametrize("target", [None, 100])
+@pytest.mark.parametrize("stalls", [[(12.3, 0.5)], [(12.05, 1.9)], [(12.8, 0.4), (14.5, 3.3)]])
+def test_downtime_is_exact_within_and_across_seconds(target, stalls):
+    timeline = queue(40, stalls, target, service_s=lambda _: 0.002 if target else 0.01, kinds=BOTH)
+    (impact,) = account(timeline, command(11, 5)).impacts
+    assert impact.during.downtime_s == pytest.approx(sum(length for _, length in stalls), abs=0.1)
+    assert (impact.before.downtime_s, impact.after.downtime_s, impact.during.down_operation) == (0, 0, TOTAL)
+
+
+def test_a_server_that_only_refuses_writes_is_down():
+    timeline = queue(40, fails=lambda kind, at: kind == OpKind.UPDATE and 12.4 < at < 15, kinds=BOTH)
+    summary = account(timeline, command(11, 1))
+    during = summary.impacts[0].during
+    assert (during.downtime_s, during.down_operation) == (pytest.approx(2.6, abs=0.1), "UPDATE")
+    assert [judged(f"during.downtime<{limit}", summary).met for limit in ("2s", "3s")] == [False, True]
+
+
+def test_downtime_is_unknown_without_a_frequent_operation():
+    summary = account(queue(40, [(12, 5)], target=5), command(11, 1))
+    assert summary.impacts[0].during.downtime_s is None
+    assert not judged("during.downtime<1h", summary).met
+
+
+def test_a_limit_below_the_shortest_visible_downtime_is_not_met():
+    summary = account(queue(40, [(12.1, 0.6)], target=12), command(11, 1))
+    assert [judged(f"during.downtime<{limit}", summary).met for limit in ("500ms", "2s")] == [False, True]
+
+
+def test_a_partial_outage_shows_as_low_throughput():
+    (impact,) = account(queue(40, service_s=lambda at: 0.0125 if 12 < at < 20 else 0.01), command(11, 1)).impacts
+    assert (impact.during.downtime_s, round(impact.low_s)) == (0, 8)
+
+
+def test_only_the_first_late_span_extends_a_command():
+    first, other = account(queue(120, [(52, 3), (75.2, 4)]), command(31, 0.1), steady_s=30).impacts
+    assert (first.during.end_s, round(first.during.downtime_s)) == (56, 3)
+    assert (other.kind, other.during.start_s, round(other.during.downtime_s)) == ("outage", 75, 4)
+
+
+def test_a_span_after_a_disturbed_command_and_one_before_it_stand_by_themselves():
+    summary = account(queue(120, [(10, 2.5), (32, 3), (52, 4)]), command(31, 5), steady_s=30)
+    found = [(one.kind, round(one.during.downtime_s * 2)) for one in summary.impacts]
+    assert found == [("command", 6), ("outage", 8), ("outage", 5)]
+    assert with_recovery_stats(summary, ()) == summary
+
+
+def test_a_later_blip_is_no_part_of_the_recovery_time():
+    timeline = queue(130, [(12, 8), (98.2, 0.6)], target=50)
+    (impact,) = account(timeline, command(11, 25, settled_s=88)).impacts
+    assert impact.recovered_s == pytest.approx(17, abs=1)
+    assert impact.during.end_s == 100
+
+
+def test_a_standstill_is_never_noise():
+    rng = random.Random(3)
+    speeds = [rng.choice([0.004, 0.01, 0.05]) for _ in range(99)]
+    (impact,) = account(queue(40, [(11.2, 10)], service_s=lambda at: speeds[int(at) // 3]), command(11, 10)).impacts
+    assert impact.during.changes["rate"] < -0.5
+    assert impact.during.max_ns == pytest.approx(10 * SECOND, rel=0.01)
+    assert impact.during.changes.get("p99_ns") != 0
+
+
+def test_periods_end_when_the_run_stops_sending():
+    served = [(OpKind.READ, Outcome.OK, at / 50, at / 50, at / 50 + 0.01) for at in range(30 * 50)]
+    timeline = record([*served, (OpKind.READ, Outcome.FAILED, 29.5, 29.5, 38.5)], 39, sends_until=30)
+    summary = account(timeline, command(11, 1))
+    (impact,) = summary.impacts
+    assert (impact.after.end_s, impact.after.downtime_s, impact.after.errors) == (30, 0, 1)
+    assert judged("after.rate>=99%", summary).met
+    assert not judged("after.TOTAL.errors<=0%", summary).met
+    assert not with_recovery_stats(timeline, ()).impacts
+
+
+@pytest.mark.parametrize("target", [None, 50])
+def test_why_names_an_outage_that_does_not_end(target):
+    summary = account(replace(queue(40, [(12, 99)], target), diagnosis=Diagnosis(40)), command(11, 1))
+    assert [finding.rule for finding in summary.findings] == ["disruption"]
+    assert "28.0 s" in summary.findings[0].evidence
+
+
+@pytest.mark.parametrize(("stalls", "kept"), [([(12, 4)], 0), ([(12, 4), (30, 3)], 2), ([], 2)])
+def test_only_what_the_command_has_caused_needs_no_warning(stalls, kept):
+    warnings = tuple(make_problem(kind, "") for kind in (ProblemKind.SERVER_RESTARTED, ProblemKind.NO_ANSWERS))
+    assert len(account(replace(queue(50, stalls), problems=warnings), command(11, 5)).problems) == kept
+
+
+def test_the_result_begins_with_the_only_account_of_an_outage():
+    summary = account(queue(40, fails=lambda _, at: 12 < at < 16), command(11, 1))
+    text = " ".join(ycsbpy.table(summary).split())
+    assert text.index(describe_cost(summary.impacts[0])) < text.index("ops/s")
+    assert summary.recovery.first_error_ns == 12 * SECOND
+    assert summary.recovery.text[:15] not in text
+
+
+@pytest.mark.parametrize(("served_by_new_store", "warnings"), [(0, 2), (25, 1)])
+def test_a_store_that_served_nothing_is_named(served_by_new_store, warnings):
+    timeline, windows = queue(40), TimeLine()
+    for window, activity in zip(timeline.windows, timeline.windows.activities, strict=True):
+        requests = {1: 75, 4: served_by_new_store * (window.start_ns >= 16 * SECOND)}
+        stores = {store: StoreWindow(counts_of([(0.01, count)]).coarse()) for store, count in requests.items()}
+        windows.add(replace(window, stores=stores), activity)
+    scaling = command(11, 5, replicas={1: (9, 5), 2: (9, 9), 4: (0, 4)})
+    lost = ClusterEvent((ORIGIN_S + 13) * SECOND, "lost", "", 2)
+    summary = account(replace(timeline, windows=windows), scaling, events=[lost])
+    assert summary.impacts[0].requests[4] == (0, served_by_new_store / 100)
+    assert [problem.kind for problem in summary.problems] == ["not_affected"] * warnings
+
+
+def planted_run(rng, fault, start, length):
+    """Return a minute of about 100 operations a second at random times, and a command from second 21 to 23."""
+    target = rng.choice([None, 100])
+    ended, due, now = [], 0.0, 0.0
+    while now < 75:
+        due = due + rng.expovariate(target) if target else now
+        sent, kind = max(now, due), rng.choice(BOTH)
+        is_hit = start <= sent < start + length
+        now = sent + rng.expovariate(2000 if target else 100) * (3 if fault == "drop" and sent >= start else 1)
+        if fault == "stall" and start <= now < start + length:
+            now = start + length
+        is_failed = is_hit and (fault == "errors" or (fault == "read-only" and kind == OpKind.UPDATE))
+        ended.append((kind, Outcome.FAILED if is_failed else Outcome.OK, due, sent, now))
+    return account(record(ended, 75, target), command(21, 2), steady_s=20), target
+
+
+@pytest.mark.parametrize("runs", [15, pytest.param(400, marks=pytest.mark.release)])
+def test_no_figure_contradicts_a_planted_fault(runs):
+    rng = random.Random(7)
+    for _ in range(runs):
+        fault = rng.choice(["stall", "errors", "read-only", "drop", "none"])
+        start, length = rng.uniform(21.1, 60), rng.uniform(0.5, 10)
+        summary, target = planted_run(rng, fault, start, length)
+        case = (fault, start, length, target, [describe_cost(one) for one in summary.impacts])
+        first, *others = summary.impacts
+        down_s = first.during.downtime_s + (first.after.downtime_s if first.after else 0)
+        assert sum(one.errors for one in first.periods.values()) == summary.accounting.failed, case
+        if fault in ("none", "drop"):
+            assert down_s <= (0.6 if fault == "drop" else 0), case
+            assert fault == "drop" or (first.recovered_s, others) == (0, []), case
+            assert fault == "none" or target or not first.after or first.after.changes["rate"] < 0 or others, case
+            continue
+        assert down_s == pytest.approx(length, abs=0.3), case
+        if start < 43:
+            assert not others, case
+            assert first.during.downtime_s == down_s, case
+            assert start + length - 0.1 <= 21 + first.recovered_s <= start + 1.2 * length + 2, case
+            assert first.low_s <= length + 2, case
+        elif start > 44.3:
+            assert first.recovered_s == 0, case
+            assert len(others) == 1 or (fault == "stall" and length < 1.1), case

@@ -1,0 +1,105 @@
+"""Measures downtime: the sum of the stretches without a success, for the worst of the operations that were frequent.
+
+Each operation counts by itself, so that a server is also down if it only refuses writes.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.success_gaps import MIN_GAP_NS
+from ycsbpy.ops import TOTAL
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.window_index import TimeSeriesCache
+
+__all__ = ["MIN_FREQUENT_RATE", "Downtime", "DowntimeMeter", "shortest_downtime_ns"]
+
+MIN_FREQUENT_RATE = 10
+"""An operation is frequent if it succeeded this often per second in the steady period."""
+_MISSED_SUCCESSES = 15
+"""A stretch counts if so many successes were due in it. Random arrivals leave one such gap in three million."""
+_UNCERTAIN_SUCCESSES = 5
+"""The usual wait for the next success lengthens a stretch, and rarely by more than the time for so many."""
+_NEARBY_WINDOWS = 3
+_MAX_STEADY_GAP_SHARE = 0.1
+"""An operation whose gaps fill more of the steady period succeeds in bursts, so its gaps say nothing."""
+
+
+class Downtime(NamedTuple):
+    """The seconds without a success of ``operation``, which is ``TOTAL`` if none succeeded. ``None`` is unknown."""
+
+    seconds: float | None = None
+    operation: str = TOTAL
+
+
+def shortest_downtime_ns(rate: float) -> float:
+    """Return the shortest stretch without a success that counts as downtime, at this many successes per second."""
+    return max(MIN_GAP_NS, _MISSED_SUCCESSES * NS_PER_SECOND / rate)
+
+
+class DowntimeMeter:
+    """Measures the downtime in any windows, for the operations that were frequent in the ``steady`` ones."""
+
+    def __init__(self, index: TimeSeriesCache, steady: range) -> None:
+        self._index = index
+        self._rates: dict[str, float] = {}
+        for name, gaps in index.success_gaps.items() if steady else ():
+            rate = sum(gaps.counts[steady.start : steady.stop]) / index.seconds(steady)
+            if rate < MIN_FREQUENT_RATE:
+                continue
+            self._rates[name] = rate
+            if _total_s(self._gaps(name, steady)) > _MAX_STEADY_GAP_SHARE * index.seconds(steady):
+                del self._rates[name]
+
+    def measure(self, span: range) -> Downtime:
+        """Return the downtime in consecutive windows. Of operations that were down equally long, the most frequent one
+        gives the most exact time."""
+        found = []
+        for name, rate in self._rates.items():
+            gaps = self._gaps(name, span)
+            at_least_s = _total_s(gaps) - len(gaps) * _UNCERTAIN_SUCCESSES / rate
+            found.append((at_least_s if gaps else float("-inf"), name == TOTAL, Downtime(_total_s(gaps), name)))
+        return max(found)[-1] if found else Downtime()
+
+    def down_windows(self, span: range) -> set[int]:
+        """Return the numbers of the windows that have any downtime."""
+        at = self._index.window_at
+        return {
+            number
+            for name in self._rates
+            for first_ns, last_ns in self._gaps(name, span)
+            for number in range(at(first_ns / NS_PER_SECOND), at((last_ns - 1) / NS_PER_SECOND) + 1)
+        }
+
+    def ongoing(self) -> Downtime:
+        """Return how long the worst operation has gone without a success, when the last operation was sent."""
+        gaps, end_ns = self._index.success_gaps, self._index.ends_ns[self._index.sending_window_count - 1]
+        waits = {name: (end_ns - gaps[name].last_success_ns) / NS_PER_SECOND for name in self._rates}
+        if not waits:
+            return Downtime()
+        name = max(waits, key=lambda each: waits[each] - _UNCERTAIN_SUCCESSES / self._rates[each])
+        return Downtime(waits[name], name)
+
+    def _gaps(self, name: str, span: range) -> list[tuple[int, int]]:
+        if not span:
+            return []
+        start_ns, end_ns = self._index.starts_ns[span[0]], self._index.ends_ns[span[-1]]
+        return [
+            (max(start_ns, first_ns), min(end_ns, last_ns))
+            for first_ns, last_ns in self._index.success_gaps[name].overlapping(start_ns, end_ns)
+            if last_ns - first_ns >= shortest_downtime_ns(self._rate_around(name, first_ns, last_ns))
+        ]
+
+    def _rate_around(self, name: str, first_ns: int, last_ns: int) -> float:
+        """Return an operation's rate beside a gap. A slower server has longer gaps too, but is not down."""
+        index, counts = self._index, self._index.success_gaps[name].counts
+        first, last = (index.window_at(at_ns / NS_PER_SECOND) for at_ns in (first_ns, last_ns))
+        sides = (range(max(0, first - _NEARBY_WINDOWS), first), range(last + 1, len(counts))[:_NEARBY_WINDOWS])
+        nearby = (sum(counts[side.start : side.stop]) / index.seconds(side) for side in sides if side)
+        return min(self._rates[name], max([MIN_FREQUENT_RATE, *nearby]))
+
+
+def _total_s(gaps: list[tuple[int, int]]) -> float:
+    return sum(last_ns - first_ns for first_ns, last_ns in gaps) / NS_PER_SECOND
