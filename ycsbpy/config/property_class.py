@@ -134,6 +134,8 @@ class Property:
         if self.aliases:
             text = resolve_deprecated_driver_name(text.strip()) if self.name == "tikv.driver" else text.strip()
             text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)
+        if self.name == "target" and text.strip().endswith("%"):
+            raise ValueError("is a rate per second, not a share; ycsbpy capacity finds the highest one")
         return parse_value(self.kind, text, Bounds(self.choices, self.minimum, self.maximum))
 
     @property

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ObjectiveMissed, UsageError
@@ -13,13 +13,16 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_fi
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.ops import TOTAL
+from ycsbpy.report.comparison.periods import compare_periods, period_warnings
 from ycsbpy.report.comparison.rows import (
     CAPACITY_METRIC_NAME,
     OVERALL_METRICS,
     ComparisonRow,
+    PeriodRow,
     RegressionCheck,
     RegressionThreshold,
     format_percent_change,
+    format_row_change,
 )
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
 from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
@@ -76,6 +79,11 @@ It is divided equally among the compared metrics (Bonferroni's correction). It d
 _RECOMMENDED_DURATION_S = 120
 _MAX_ADVISED_RUNS = 30
 _MAX_DIFFERENCES_SHOWN = 12
+_ONE_SAMPLE_NOTE = (
+    "a run is one sample of each period, so their changes are as observed, and gates use them as they are"
+)
+
+_Row = TypeVar("_Row", bound=ComparisonRow)
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,11 +121,13 @@ class Comparison:
     them."""
     _store_costs: Mapping[str, Mapping[str, float]] = field(default_factory=dict, repr=False, hash=False)
     """The mean ``Summary.store_cost`` of the ``old`` and the ``new`` runs."""
+    periods: tuple[PeriodRow, ...] = ()
+    """The changes before, during and after the runs' commands or outages, such as ``during.downtime``."""
 
     @property
     def checks(self) -> list[RegressionCheck]:
         """Each ``--fail-on`` condition, paired with every metric that it applies to."""
-        return _pair_conditions_with_metrics(self.conditions, self.rows)
+        return _pair_conditions_with_metrics(self.conditions, self.periods + self.rows)
 
     @property
     def problems(self) -> tuple[Problem, ...]:
@@ -154,13 +164,15 @@ def compare_run_reports(
         rows = _compare_capacities(old, new, conditions)
     else:
         rows, overall = _compare_metrics(old, new, conditions, service=is_service)
+    periods = tuple(compare_periods(old, new))
     for condition in conditions:
-        if rows and not _pair_conditions_with_metrics([condition], rows):
-            raise UsageError(f"--fail-on '{condition}': the runs have only {', '.join(row.name for row in rows)}")
+        if rows and not _pair_conditions_with_metrics([condition], [*periods, *rows]):
+            raise UsageError(f"--fail-on '{condition}': {_describe_missing_metric(condition, rows)}")
     before, now = ([failure for each in side if (failure := _worst_problem_of_run(each))] for side in (old, new))
     failed = tuple(failure for failure in now if failure.exit_code)
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _capacity_search_warnings(runs) if is_search else _comparability_warnings(runs)
+    warnings += period_warnings(runs)
     warnings += changed_statement_warnings([each.settings for each in runs])
     warnings += _client_side_warnings(runs)
     warnings += _server_differences(runs)
@@ -180,12 +192,13 @@ def compare_run_reports(
         )
     notes += [*_advice_for_inconclusive(old, new, rows, conditions), too_few_runs_warning(repetitions)]
     notes.append(describe_batches(each.measured_phase.batch for each in runs))
+    period_notes = (_ONE_SAMPLE_NOTE,) if periods and repetitions == 1 else ()
     comparison = Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),
         tuple(rows),
         warnings=(*warnings, *_setting_differences(runs), *_cluster_differences(old[-1], new[-1])),
-        notes=tuple(filter(None, notes)),
+        notes=(*period_notes, *filter(None, notes)),
         failed=failed,
         behind=() if is_search else tuple(_find_target_rate_regressions(old, new)),
         labels=(old_label, new_label) if old_label != new_label else ("", ""),
@@ -194,15 +207,30 @@ def compare_run_reports(
         is_service=is_service,
         overall=tuple(overall),
         _store_costs=costs,
+        periods=periods,
     )
-    difference = find_work_difference(*([Work.from_report(each) for each in side] for side in (old, new)))
-    return comparison if difference is None else _without_winner(comparison, difference)
+    work = [[Work.from_report(each) for each in side] for side in (old, new)]
+    if (difference := find_work_difference(*work)) is None:
+        return comparison
+    unranked = _without_winner(comparison, difference)
+    if not periods or find_work_difference(*([each.without_failures() for each in side] for side in work)):
+        return unranked
+    # A longer outage fails more operations. That is its cost, and decides no gate that only limits the periods.
+    is_whole_run_gated = _pair_conditions_with_metrics(conditions, rows)
+    behind = unranked.behind if is_whole_run_gated else comparison.behind
+    return replace(unranked, periods=periods, notes=period_notes, behind=behind)
+
+
+def _describe_missing_metric(condition: RegressionThreshold, rows: Sequence[ComparisonRow]) -> str:
+    if condition.name.startswith("during."):
+        return "not every run has this figure, which needs the same --during commands, and their end within the run"
+    return f"the runs have only {', '.join(row.name for row in rows)}"
 
 
 def _without_winner(comparison: Comparison, difference: WorkDifference) -> Comparison:
     """Replace all verdicts of a comparison whose sides did different work."""
 
-    def unranked(row: ComparisonRow) -> ComparisonRow:
+    def unranked(row: _Row) -> _Row:
         change = replace(row.change, speed=PerformanceVerdict.DIFFERENT_WORK)
         if difference.at_fault == "old":  # its speed must not fail the gate of sound runs
             change = replace(change, low=-1.0, high=math.inf)
@@ -216,6 +244,7 @@ def _without_winner(comparison: Comparison, difference: WorkDifference) -> Compa
         comparison,
         rows=tuple(map(unranked, comparison.rows)),
         overall=tuple(map(unranked, comparison.overall)),
+        periods=tuple(map(unranked, comparison.periods)),
         notes=(),
         behind=behind,
         warnings=(str(difference), *comparison.warnings),
@@ -229,9 +258,9 @@ def check_regression_thresholds(comparison: Comparison, conditions: Sequence[Reg
     """
     problems = list(comparison.behind) if conditions else []
     for condition in conditions:
-        checks = _pair_conditions_with_metrics([condition], comparison.rows)
+        checks = _pair_conditions_with_metrics([condition], comparison.periods + comparison.rows)
         if slower := [check.row for check in checks if check.result == "failed"]:
-            changes = ", ".join(f"{row.name} {format_percent_change(row.change.change)}" for row in slower)
+            changes = ", ".join(f"{row.name} {format_row_change(row)}" for row in slower)
             problems.append(
                 make_problem(ProblemKind.GOT_SLOWER, f"{changes} (--fail-on '{condition}')", ObjectiveMissed.exit_code)
             )
@@ -249,9 +278,7 @@ def check_regression_thresholds(comparison: Comparison, conditions: Sequence[Reg
 def _pair_conditions_with_metrics(
     conditions: Sequence[RegressionThreshold], rows: Sequence[ComparisonRow]
 ) -> list[RegressionCheck]:
-    return [
-        RegressionCheck(each, row) for each in conditions for row in rows if each.applies_to_metric(row.kind, row.rank)
-    ]
+    return [RegressionCheck(each, row) for each in conditions for row in rows if each.applies_to_row(row)]
 
 
 def _smallest_relevant_change(conditions: Sequence[RegressionThreshold], kind: str, percentile: float | None) -> float:

@@ -6,7 +6,9 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
@@ -18,12 +20,14 @@ __all__ = [
     "CAPACITY_METRIC_NAME",
     "OVERALL_METRICS",
     "ComparisonRow",
+    "PeriodRow",
     "RegressionCheck",
     "RegressionThreshold",
     "format_change_verdict",
     "format_confidence_interval",
     "format_max_plausible_change",
     "format_percent_change",
+    "format_row_change",
 ]
 
 CAPACITY_METRIC_NAME = "capacity"
@@ -32,6 +36,9 @@ OVERALL_METRICS = ("tps", "qps", "tpmc", "mean", "p95")
 _REGRESSION_THRESHOLD_PATTERN = re.compile(
     r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
+)
+_TIME_THRESHOLD_PATTERN = re.compile(
+    r"(?P<name>during\.(down)?time)\s*\+\s*(?P<amount>[0-9]{1,6}(\.[0-9]+)?)\s*(?P<unit>[%s])"
 )
 _UNIT_BY_METRIC = {
     THROUGHPUT_METRIC_KEY: "1/s",
@@ -73,32 +80,54 @@ class ComparisonRow:
 
 
 @dataclass(frozen=True, slots=True)
+class PeriodRow(ComparisonRow):
+    """The change of a ``figure`` of a command's period, such as ``during.downtime``. Times are in nanoseconds.
+
+    ``margin`` is the uncertainty of the difference, in the figure's unit. It is 0 if a side has only one sample.
+    """
+
+    figure: str = ""
+    margin: float = 0.0
+    is_one_sample: bool = False
+
+    @property
+    def unit(self) -> str:
+        return "1/s" if self.figure.endswith(".rate") else "ns"
+
+
+@dataclass(frozen=True, slots=True)
 class RegressionThreshold:
     """A ``--fail-on`` condition: how much worse a metric may get before a comparison fails.
 
     For example, ``READ.p99 +5%`` has ``name="READ.p99"`` and ``share=0.05``. ``p99 +5%`` applies to every operation
-    type, and ``rate -5%`` limits the drop in throughput.
+    type, and ``rate -5%`` limits the drop in throughput. ``during.downtime +2s`` has ``seconds=2`` instead of a share.
     """
 
     name: str
     share: float
+    seconds: float | None = None
 
     @classmethod
     def parse(cls, text: str) -> RegressionThreshold:
         """Parse a ``--fail-on`` argument, such as ``READ.p99 +5%``. Raises ``UsageError`` if it is invalid."""
+        if time := _TIME_THRESHOLD_PATTERN.fullmatch(text.strip()):
+            amount = float(time["amount"])
+            return cls(time["name"], amount / 100) if time["unit"] == "%" else cls(time["name"], 0.0, amount)
         match = _REGRESSION_THRESHOLD_PATTERN.fullmatch(text.strip())
         if match is None or (match["sign"] == "-") != (match["name"] in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME)):
-            examples = '"p99 +5%", "READ.p99 +5%" or "rate -5%"'
+            examples = '"p99 +5%", "READ.p99 +5%", "rate -5%" or "during.downtime +2s"'
             raise UsageError(f'"{printable(text)}" is not a condition for --fail-on; write for example {examples}')
         return cls(match["name"], float(match["share"]) / 100)
 
     def __str__(self) -> str:
-        return f"{self.name} {'-' if self.percentile is None else '+'}{100 * self.share:g}%"
+        sign = "-" if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME) else "+"
+        amount = f"{100 * self.share:g}%" if self.seconds is None else f"{self.seconds:g}s"
+        return f"{self.name} {sign}{amount}"
 
     @property
     def percentile(self) -> float | None:
-        """The latency percentile to check, such as 99 for ``p99 +5%``; ``None`` for a throughput threshold."""
-        if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME):
+        """The latency percentile to check, such as 99 for ``p99 +5%``; ``None`` for any other threshold."""
+        if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME) or self.name.endswith("time"):
             return None
         _, _, digits = self.name.rpartition("p")
         return float(digits)
@@ -109,6 +138,10 @@ class RegressionThreshold:
             return self.name in (THROUGHPUT_METRIC_KEY, kind)
         condition_kind, _, _ = self.name.rpartition(".p")
         return rank == self.percentile and condition_kind.upper() in ("", kind.upper())
+
+    def applies_to_row(self, row: ComparisonRow) -> bool:
+        """Whether this regression threshold applies to a row of a comparison."""
+        return self.name == row.figure if isinstance(row, PeriodRow) else self.applies_to_metric(row.kind, row.rank)
 
 
 class RegressionCheck(NamedTuple):
@@ -124,14 +157,25 @@ class RegressionCheck(NamedTuple):
         The result is ``inconclusive`` if the limit lies inside the confidence interval of the metric's change. Runs
         that did different work never pass.
         """
-        change = self.row.change
-        min_regression, max_regression = (
-            (-change.high, -change.low) if self.row.rank is None else (change.low, change.high)
-        )
-        if min_regression > self.condition.share:
+        change, limit = self.row.change, self.condition.share
+        if isinstance(self.row, PeriodRow):  # in the figure's unit, because the old value can be 0
+            limit = limit * change.old + (self.condition.seconds or 0) * NS_PER_SECOND
+            min_regression, max_regression = (change.new - change.old + sign * self.row.margin for sign in (-1, 1))
+        elif self.row.rank is None:
+            min_regression, max_regression = -change.high, -change.low
+        else:
+            min_regression, max_regression = change.low, change.high
+        if min_regression > limit:
             return "failed"
         is_fair = change.speed is not PerformanceVerdict.DIFFERENT_WORK
-        return "passed" if is_fair and max_regression <= self.condition.share else "inconclusive"
+        return "passed" if is_fair and max_regression <= limit else "inconclusive"
+
+
+def format_row_change(row: ComparisonRow) -> str:
+    """Format a row's change in percent. The times of a period change in seconds, because they can begin at 0."""
+    if isinstance(row, PeriodRow) and row.figure.endswith("time"):
+        return f"{(row.change.new - row.change.old) / NS_PER_SECOND:+z,.1f} s"
+    return format_percent_change(row.change.change) if row.change.old else ""
 
 
 def format_percent_change(change: float) -> str:
@@ -173,3 +217,6 @@ def format_change_verdict(change: MetricChange) -> str:
         if change.speed is PerformanceVerdict.SAME
         else change.speed.value
     )
+
+
+install_deprecated_aliases(__name__)

@@ -101,6 +101,10 @@ class Work:
             records_left=Ratio(*document.environment.get("records_left", ())[:2]),
         )
 
+    def without_failures(self) -> Work:
+        """Return the work without the share of failed operations, which is a result if an outage is measured."""
+        return replace(self, ratios={check: one for check, one in self.ratios.items() if check.text != FAILURES.text})
+
     def __setstate__(self, state: dict[str, Any] | list[Any]) -> None:
         if isinstance(state, list):
             state = vars(_from_legacy_pickle(*state))

@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
+    PeriodRow,
     format_change_verdict,
     format_confidence_interval,
     format_max_plausible_change,
-    format_percent_change,
+    format_row_change,
 )
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.statistics.comparison import PerformanceVerdict
@@ -30,6 +31,7 @@ __all__ = [
     "comparison_conclusions",
     "comparison_json",
     "comparison_markdown",
+    "comparison_rows",
     "describe_regression_checks",
     "format_comparison_row",
     "format_comparison_text",
@@ -57,6 +59,11 @@ class ComparisonConclusion(NamedTuple):
         return f"{self.summary} ({self.changed_metrics})" if self.changed_metrics else self.summary
 
 
+def comparison_rows(comparison: Comparison) -> tuple[ComparisonRow, ...]:
+    """Return all rows of a comparison's table: the periods, each kind of operation, and all kinds together."""
+    return comparison.periods + comparison.rows + comparison.overall
+
+
 def format_comparison_text(comparison: Comparison) -> list[str]:
     """Format a comparison as lines of at most 80 characters."""
     above = [
@@ -70,7 +77,7 @@ def format_comparison_text(comparison: Comparison) -> list[str]:
     if max(map(len, comparison.labels)) > _MAX_COLUMN_TITLE_CHARS:
         above += [f"{side}: {label}" for side, label in zip(("old", "new"), comparison.labels, strict=True) if label]
         comparison = replace(comparison, labels=("", ""))
-    rows = [comparison_column_titles(comparison), *map(format_comparison_row, comparison.rows + comparison.overall)]
+    rows = [comparison_column_titles(comparison), *map(format_comparison_row, comparison_rows(comparison))]
     lines = [line for text in above for line in wrap_text(text)]
     if comparison.rows:
         lines += ["", *format_text_table(rows, numeric_columns=(1, 2, 3))]
@@ -85,7 +92,7 @@ def comparison_markdown(comparison: Comparison) -> str:
         f"| {' | '.join(map(_escape_markdown, comparison_column_titles(comparison)))} |",
         "| --- | ---: | ---: | ---: | --- | --- |",
     ]
-    for name, *metrics in map(format_comparison_row, comparison.rows + comparison.overall):
+    for name, *metrics in map(format_comparison_row, comparison_rows(comparison)):
         rows.append(f"| {' | '.join((_escape_markdown(name), *metrics))} |")
     below = [*(text for text, _ in describe_regression_checks(comparison)), *comparison.notes]
     warnings, notes = ([f"- {_escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
@@ -107,6 +114,7 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
         "new": {"label": new_label, "reports": list(comparison.new)},
         "figures": [_metric_change_to_json(row) for row in comparison.rows],
         "overall": [_metric_change_to_json(row) for row in comparison.overall],
+        "periods": [_metric_change_to_json(row) for row in comparison.periods],
         "store_cost": dict(comparison._store_costs),  # noqa: SLF001  ours
         "checks": [
             {"condition": str(check.condition), "figure": check.row.name, "result": check.result}
@@ -124,7 +132,7 @@ def _metric_change_to_json(row: ComparisonRow) -> dict[str, Any]:
         "unit": row.unit,
         "old": row.change.old,
         "new": row.change.new,
-        "change": row.change.change,
+        "change": row.change.change if row.change.old else None,
         "low": row.change.low if row.change.low > -1 else None,
         "high": row.change.high if math.isfinite(row.change.high) else None,
         "verdict": row.change.speed.value,
@@ -138,6 +146,8 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
     new = comparison.new
     _, new_label = comparison.labels
     names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
+    periods = list(_period_conclusions(comparison, names))
+    yield from periods
     rows = {speed: [row for row in comparison.rows if row.change.speed is speed] for speed in PerformanceVerdict}
     if rows[unranked := PerformanceVerdict.DIFFERENT_WORK]:
         yield ComparisonConclusion(f"{names}: different work, so neither side is faster", unranked)
@@ -145,9 +155,9 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
     for speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER):
         if not rows[speed]:  # otherwise the overall rows would only repeat the change
             rows[speed] = [row for row in comparison.overall if row.change.speed is speed]
-        if metrics := ", ".join(f"{row.name} {format_percent_change(row.change.change)}" for row in rows[speed]):
+        if metrics := ", ".join(f"{row.name} {format_row_change(row)}" for row in rows[speed]):
             yield ComparisonConclusion(f"{names}: {speed.value}", speed, metrics)
-    if worse or rows[PerformanceVerdict.SLOWER] or rows[PerformanceVerdict.FASTER]:
+    if worse or periods or rows[PerformanceVerdict.SLOWER] or rows[PerformanceVerdict.FASTER]:
         return
     if rows[PerformanceVerdict.UNKNOWN]:
         yield ComparisonConclusion(
@@ -158,6 +168,14 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
             f"{names}: no difference above {format_max_plausible_change(*(row.change for row in comparison.rows))}",
             PerformanceVerdict.SAME,
         )
+
+
+def _period_conclusions(comparison: Comparison, names: str) -> Iterator[ComparisonConclusion]:
+    for speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER):
+        rows = [row for row in comparison.periods if row.change.speed is speed]
+        if metrics := ", ".join(f"{row.name} {format_row_change(row)}" for row in rows):
+            sample = " in one sample" if rows[0].is_one_sample else ""
+            yield ComparisonConclusion(f"{names}: {speed.value}{sample}", speed, metrics)
 
 
 def describe_regression_checks(comparison: Comparison) -> Iterator[tuple[str, str]]:
@@ -189,14 +207,14 @@ def format_comparison_row(row: ComparisonRow) -> Sequence[str]:
     if row.unit != "ns":
         old, new = (format_rate(value) + row.unit.removeprefix("1") for value in (change.old, change.new))
     is_proven = change.speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER)
-    proven_change = format_percent_change(change.change) if is_proven else ""
+    is_one_sample = isinstance(row, PeriodRow) and row.is_one_sample
     return (
         THROUGHPUT_TITLES.get(row.name, row.name),
         old,
         new,
-        proven_change,
+        format_row_change(row) if is_proven or is_one_sample else "",
         format_confidence_interval(change),
-        format_change_verdict(change),
+        "one sample" if is_one_sample and change.speed is PerformanceVerdict.UNKNOWN else format_change_verdict(change),
     )
 
 

@@ -61,7 +61,8 @@ def comparison_junit(comparison: Comparison) -> str:
     outcomes["inconclusive"] = outcomes["different work"] = "failure" if comparison.fail_inconclusive else "skipped"
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
     cases = [_problems_to_test_case("new runs", (*comparison.failed, *comparison.behind))]
-    for name, row, result in tests or [(row.name, row, format_change_verdict(row.change)) for row in comparison.rows]:
+    rows = [*(row for row in comparison.periods if row.figure == "during.downtime"), *comparison.rows]
+    for name, row, result in tests or [(row.name, row, format_change_verdict(row.change)) for row in rows]:
         _, old, new, _, interval, _ = format_comparison_row(row)
         text = f"{result}: from {old} to {new}"
         if interval:

@@ -10,6 +10,7 @@ from ycsbpy.report.comparison.rows import format_confidence_interval
 from ycsbpy.report.export.comparison_formats import (
     comparison_column_titles,
     comparison_conclusions,
+    comparison_rows,
     describe_regression_checks,
     format_comparison_row,
 )
@@ -59,7 +60,7 @@ def comparison_report(comparison: Comparison, old: Sequence[NamedReport] = (), n
         render_verdict_list(lines + [("warn", text) for text in comparison.warnings]),
         render_table(
             [*map(escape, comparison_column_titles(comparison))],
-            map(_render_comparison_cells, comparison.rows + comparison.overall),
+            map(_render_comparison_cells, comparison_rows(comparison)),
             css_class="comparison",
         ),
         *(f'<p class="soft">{escape(note)}</p>' for note in comparison.notes),

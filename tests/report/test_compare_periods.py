@@ -1,0 +1,79 @@
+"""Comparisons and gates on what a failover has cost."""
+
+import json
+from dataclasses import replace
+
+import pytest
+from simulated_timelines import command, queue
+
+import ycsbpy
+from ycsbpy.errors import UsageError
+from ycsbpy.measure.period_metrics import measure_impacts
+from ycsbpy.report.compare_documents import NamedReport, RegressionThreshold, compare_run_reports
+from ycsbpy.report.document import read_document
+from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
+from ycsbpy.report.export.junit import comparison_junit
+from ycsbpy.report.page.comparison_report import comparison_report
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory):
+    path = tmp_path_factory.mktemp("report") / "run.json"
+    ycsbpy.run("workloadc", database="memory", operationcount=1, save=path)
+    document = read_document(str(path))
+
+    def make(down_s, *, commands=1, fails=False, target=None):
+        fault = {"fails": lambda _, at: 12 < at < 12 + down_s} if fails else {"stalls": [(12, down_s)]}
+        summary = queue(40, target=target, **fault)
+        impacts = measure_impacts(summary, [(command(11, 1), 0)] * commands, 10)
+        return NamedReport(f"{down_s}.json", replace(document, phases=(replace(summary, impacts=impacts),)))
+
+    return make
+
+
+def gate(old, new, condition):
+    return compare_run_reports(old, new, [RegressionThreshold.parse(condition)])
+
+
+@pytest.mark.parametrize("fails", [False, True])
+@pytest.mark.parametrize(
+    ("condition", "exit_code"),
+    [
+        *[("during.downtime +7s", 5), ("during.downtime +9s", 0), ("during.downtime +300%", 5)],
+        *[("during.time +5s", 5), ("during.time +400%", 0), ("during.p99 +10%", 0)],
+    ],
+)
+def test_one_run_a_side_is_gated_on_the_observed_difference(run, fails, condition, exit_code):
+    comparison = gate([run(2, fails=fails)], [run(10, fails=fails)], condition)
+    assert (comparison.exit_code, str(comparison.conditions[0])) == (exit_code, condition)
+
+
+def test_every_format_has_the_periods_even_if_the_old_run_had_no_downtime(run):
+    old, new = [run(0)], [run(10)]
+    comparison = gate(old, new, "during.downtime +50%")
+    data = json.loads(json.dumps(comparison_json(comparison), allow_nan=False))
+    row = next(row for row in data["periods"] if row["name"] == "during.downtime")
+    assert (data["verdict"], data["exit_code"], row["old"], round(row["new"] / 1e9)) == ("slower", 5, 0, 10)
+    lines = format_comparison_text(comparison)
+    assert max(map(len, lines)) <= 80
+    for text in ("\n".join(lines), comparison_report(comparison, old, new), comparison_junit(comparison)):
+        assert "during.downtime" in text
+
+
+@pytest.mark.parametrize(
+    ("new", "result"), [((9, 10, 11), "failed"), ((2, 2.1, 2.2), "passed"), ((1, 4, 9), "inconclusive")]
+)
+def test_several_runs_give_an_interval(run, new, result):
+    comparison = gate([run(one) for one in (2, 2.1, 2.2)], [run(one) for one in new], "during.downtime +1s")
+    assert [check.result for check in comparison.checks] == [result]
+
+
+@pytest.mark.parametrize("other", [{"commands": 0}, {"target": 5}, {"down_s": 99}])
+def test_a_gate_on_an_unknown_figure_is_refused(run, other):
+    with pytest.raises(UsageError, match="not every run has this figure"):
+        gate([run(2)], [run(**{"down_s": 2, **other})], "during.downtime +1s")
+
+
+def test_a_target_in_percent_points_to_capacity():
+    with pytest.raises(UsageError, match="capacity"):
+        ycsbpy.run("workloadc", database="memory", target="50%")
