@@ -86,6 +86,10 @@ cdef class NativeDbConnection:
         """Pass received bytes to the codec, and return how many it consumed."""
         raise NotImplementedError
 
+    cdef bint has_last_reply(self) except -1:
+        """Return whether the received bytes have answered the last call in flight."""
+        raise NotImplementedError
+
     cdef complete_answered_requests(self):
         """Complete the calls whose responses have arrived, and send the queued calls."""
         raise NotImplementedError
@@ -138,8 +142,9 @@ cdef class NativeDbConnection:
         cdef char[READ_SIZE] buffer
         cdef Py_ssize_t arrived = READ_SIZE
         try:
-            # The event loop reports what is left in the socket, but not what is left in TLS.
-            while self.is_open and arrived == READ_SIZE:
+            # Read until nothing is left, because the event loop does not report what is left in TLS, and uvloop
+            # reports a reset only once, even if data precede it. After the last reply, the next write finds the reset.
+            while self.is_open and (arrived == READ_SIZE or (arrived != 0 and not self.has_last_reply())):
                 arrived = self.stream.read_into(buffer, READ_SIZE)
                 if arrived < 0:
                     raise RuntimeError(self.stream.last_error().decode("utf-8", "replace"))

@@ -161,6 +161,9 @@ cdef class NativeRedisConnection(NativeDbConnection):
         parent.append(value)
         return 0
 
+    cdef bint has_last_reply(self) except -1:
+        return not self.waiting
+
     cdef complete_answered_requests(self):
         """Resume the tasks whose replies have arrived, then send all their next commands with one write."""
         cdef RedisRequest request

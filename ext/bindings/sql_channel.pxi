@@ -269,6 +269,9 @@ cdef class NativeSqlConnection(NativeDbConnection):
     cdef Py_ssize_t parse_received_bytes(self, string_view arrived) except -1:
         return self.codec.get().receive(arrived)
 
+    cdef bint has_last_reply(self) except -1:
+        return self.current is not None and self.codec.get().reply.is_complete
+
     cdef complete_answered_requests(self):
         self.outbox.process_response(self)
 
