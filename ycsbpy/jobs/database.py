@@ -193,6 +193,7 @@ class DatabaseUnderTest:
         pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and polls_pd else ((), None)
         with record_cluster_events(running.observer, pd, tls) as events:
             running.observer = events
+            running.store_poller = events.store_poller
             yield
         running.events += events.events
 

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.observe.store_poller import StorePoller
     from ycsbpy.report.document import Document
     from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.stop import StopSignal
@@ -62,6 +63,8 @@ class RunningJob:
     problems: list[Problem] = field(default_factory=list)
     passed_checks: list[str] = field(default_factory=list)
     events: list[ClusterEvent] = field(default_factory=list)
+    store_poller: StorePoller | None = None
+    """Lists PD's stores, if this process records the cluster's events."""
 
     @property
     def pre_splits_table(self) -> bool:

@@ -66,7 +66,8 @@ def with_impact_measurement(run_phase: PhaseRunner, running: RunningJob, databas
         from ycsbpy.observe.settling import SettlingWatcher
 
         with suppress(ClusterError):  # the certificates may exist only on the workers' machines
-            watcher = SettlingWatcher(PdHttp(cluster.pd, tls=cluster.tls_files), finds_changes=job.during is None)
+            pd = PdHttp(cluster.pd, tls=cluster.tls_files)
+            watcher = SettlingWatcher(pd, finds_changes=job.during is None, poller=running.store_poller)
     if job.during is not None:
         from ycsbpy.jobs.during import DuringRun
 

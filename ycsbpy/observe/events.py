@@ -1,7 +1,7 @@
 """Records cluster events during a job: splits, leader changes, moved replicas, and store failures.
 
-PD is polled once a second, for either the stores or the Regions. A list of many Regions is expensive, so it is read
-rarely while the stores' counts show no change. In a large cluster only the stores are read.
+PD's stores are listed once a second. A list of many Regions is expensive, so it is read every other second at most,
+and rarely while the stores' counts show no change. In a large cluster only the stores are read.
 
 PD needs 10 s or more to notice an unresponsive store, so the first sign of a store failure comes from the benchmark's
 own requests.
@@ -9,11 +9,11 @@ own requests.
 
 from __future__ import annotations
 
-import threading
 import time
 from collections import Counter, deque
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import CONFLICT_ERRORS
@@ -33,11 +33,12 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
+    from ycsbpy.observe.store_poller import StoreListing, StorePoller
 
 __all__ = ["ClusterChangeDetector", "EventLog", "record_cluster_events", "with_ddl_job_events", "with_recovery_stats"]
 
-POLL_INTERVAL_S = 1.0
 PD_TIMEOUT_S = 2.0
 MAX_TRACKED_REGIONS = 1000
 """In a cluster with more Regions than this, splits and leader changes are not recorded, because polling all Regions
@@ -95,6 +96,8 @@ class EventLog(CompositeProgressObserver):
 
     def __init__(self, observer: ProgressObserver, wall_ns: Callable[[], int] = time.time_ns) -> None:
         super().__init__(observer)
+        self.store_poller: StorePoller | None = None
+        """The source of PD's events, if there is one. Others can subscribe to it."""
         self._wall_ns = wall_ns
         self._events: list[ClusterEvent] = []
         self._latest: deque[ClusterEvent] = deque(maxlen=_RECENT_EVENT_COUNT)
@@ -137,37 +140,35 @@ def record_cluster_events(
     if not endpoints:
         yield log
         return
-    ended = threading.Event()
-    thread = threading.Thread(target=_poll_pd, args=(endpoints, tls, log, ended), name="events", daemon=True)
-    thread.start()
-    try:
-        yield log
-    finally:
-        ended.set()  # do not join the thread, which may be waiting for an unresponsive PD
-
-
-def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ended: threading.Event) -> None:
     from ycsbpy.observe.pd_http import PdHttp
-    from ycsbpy.observe.snapshot import regions_of, stores_of, wanted_voters
+    from ycsbpy.observe.store_poller import StorePoller
 
-    changes = ClusterChangeDetector()
     try:
         pd = PdHttp(endpoints, PD_TIMEOUT_S, tls)
     except ClusterError as error:
         log.add([ClusterEvent(time.time_ns(), "pd", str(error))])
+        yield log
         return
-    while not ended.is_set():
+    log.store_poller = StorePoller(pd)
+    with log.store_poller.subscribe(partial(_record_changes, pd, ClusterChangeDetector(), log)):
+        yield log
+
+
+def _record_changes(pd: PdHttp, changes: ClusterChangeDetector, log: EventLog, listing: StoreListing) -> None:
+    from ycsbpy.observe.snapshot import regions_of, wanted_voters
+
+    problem = listing.problem
+    if not problem:
+        reads_regions = changes.should_poll_regions
+        log.add(changes.detect_store_changes(listing.stores, time.time_ns()))
         try:
             if changes.max_replicas is None:
                 changes.max_replicas = wanted_voters(pd)
-            elif changes.should_poll_regions:
+            elif reads_regions:
                 log.add(changes.detect_region_changes(regions_of(pd.get("/regions")), time.time_ns()))
-            else:
-                log.add(changes.detect_store_changes(stores_of(pd.get("/stores")), time.time_ns()))
-            log.add(changes.pd_availability_events("", time.time_ns()))
         except ClusterError as error:
-            log.add(changes.pd_availability_events(str(error), time.time_ns()))
-        ended.wait(POLL_INTERVAL_S)
+            problem = str(error)
+    log.add(changes.pd_availability_events(problem, time.time_ns()))
 
 
 class ClusterChangeDetector:
@@ -184,7 +185,7 @@ class ClusterChangeDetector:
 
     @property
     def should_poll_regions(self) -> bool:
-        """Whether the next poll should read the Regions instead of the stores."""
+        """Whether the next poll should also read the Regions."""
         if not self._store_polls_since_regions or self.has_too_many_regions_to_poll:
             return False
         if self._under_replicated or self._counts_at_regions != self._counts_of_stores():

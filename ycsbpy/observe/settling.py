@@ -3,17 +3,18 @@
 No request lists Regions, so the cost does not grow with the cluster. Moves are read from PD's records of finished
 operators, because the list of running ones is mostly empty while the store limit admits one move at a time. Replicas
 and leaders are counted from the stores' totals, which survive a change of PD's leader.
+
+What was wrong before a change does not count, and neither does TiFlash.
 """
 
 from __future__ import annotations
 
 import re
-import threading
 import time
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ClusterError
@@ -22,7 +23,8 @@ from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.server_info import RegionCounts
 from ycsbpy.observe.downsampled import DownsampledList
 from ycsbpy.observe.health import LATE_HEARTBEAT_S, MAX_EMPTY_REGION_SIZE_MIB
-from ycsbpy.observe.snapshot import stores_of, wanted_voters
+from ycsbpy.observe.snapshot import wanted_voters
+from ycsbpy.observe.store_poller import StoreListing, StorePoller
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -37,7 +39,6 @@ __all__ = ["ClusterChange", "SettlingWatcher"]
 
 QUIET_S = 60.0
 """How long PD must move nothing. It is also the time that PD gets to notice a command's effect."""
-_POLL_INTERVAL_S = 1.0
 _REPLICA_CHECK_S = 10.0
 """The pause before PD is asked to check all Regions' replicas, and between such checks."""
 _MAX_SAMPLES = 600
@@ -45,6 +46,21 @@ _UNRELATED_OPERATOR = re.compile(r"\S*(hot|merge|split)")
 _REPLICA_STEP = re.compile(r"(add) (?:learner )?peer \d+ on store (\d+)|(remove) peer on store (\d+)")
 _SMALL_REGION_MIB, _SMALL_REGION_COST = 20, 0.2
 _MIN_SHARE_OF_STORE_LIMIT = 0.7
+_EVICTED_STORES_KEYS = (
+    "store-id-ranges",
+    "evict-stores",
+    "evicted-network-slow-stores",
+    "evicted-stores",
+    "evict-by-trend-stores",
+)
+"""Where the settings of PD's evicting schedulers list their stores."""
+
+
+class _Condition(NamedTuple):
+    """An abnormal state of a store. ``kind`` is down, leaving, joining, or the name of the scheduler that evicts it."""
+
+    store: int
+    kind: str
 
 
 @dataclass(slots=True)
@@ -54,7 +70,10 @@ class ClusterChange:
     - ``active_s``: the last move or unhealthy state; 0 if PD has seen no change.
     - ``quiet_from_s``: the start of the wait for further moves.
     - ``obstacle``: what keeps the cluster from being settled, apart from that wait.
-    - ``has_all_replicas``: whether each Region has its replicas, as far as there are stores for them.
+    - ``has_all_replicas``: whether each Region has its replicas, or ``replicas_note`` says why that is not required.
+    - ``earlier``: the stores' conditions that have lasted since before the change.
+    - ``catching_up``: the stores whose lagging replicas are due to the change.
+    - ``ignored``: what is abnormal, but is not waited for.
     - ``tokens``: how much of its store limit each store has used, by store and direction.
     """
 
@@ -66,7 +85,11 @@ class ClusterChange:
     polled_s: float = 0.0
     replicas_checked_s: float = 0.0
     has_all_replicas: bool = False
-    has_too_few_stores: bool = False
+    lacked_replicas_before: bool = False
+    replicas_note: str = ""
+    earlier: frozenset[_Condition] = frozenset()
+    catching_up: frozenset[int] = frozenset()
+    ignored: tuple[str, ...] = ()
     obstacle: str = "PD has not responded yet"
     moves: int = 0
     first_move_s: float = 0.0
@@ -94,9 +117,10 @@ class ClusterChange:
 
     def add_to(self, impact: Impact) -> Impact:
         """Return ``impact`` with the time at which the cluster settled, and with the stores' counts."""
-        if self.has_too_few_stores:
-            note = "Regions lack replicas, because the cluster has too few stores"
-            impact = replace(impact, notes=(*impact.notes, note))
+        if self.replicas_note:
+            impact = replace(impact, notes=(*impact.notes, self.replicas_note))
+        if self.ignored:
+            impact = replace(impact, notes=(*impact.notes, f"not waited for: {'; '.join(self.ignored[:3])}"))
         if not self.active_s:
             return impact
         replicas, leaders = (
@@ -112,13 +136,26 @@ class ClusterChange:
 
 
 class SettlingWatcher(NullObserver):
-    """Polls PD, and keeps a ``ClusterChange`` for each operation up to date.
+    """Follows PD, and keeps a ``ClusterChange`` for each operation up to date.
 
     With ``finds_changes``, a change begins whenever a store joins or leaves. Otherwise, call ``begin_change``.
     """
 
-    def __init__(self, pd: PdHttp, *, finds_changes: bool, now_s: Callable[[], float] = time.time) -> None:
+    def __init__(
+        self,
+        pd: PdHttp,
+        *,
+        finds_changes: bool,
+        poller: StorePoller | None = None,
+        now_s: Callable[[], float] = time.time,
+    ) -> None:
         self.stores: dict[int, StoreFacts] = {}
+        self._poller = poller or StorePoller(pd)
+        self._tiflash_stores: set[int] = set()
+        self._conditions: dict[_Condition, str] = {}
+        self._evicted: dict[str, list[int]] = {}
+        self._lacks_replicas = False
+        self._baseline_due_s = 0.0
         self._has_lost_store = False
         """Whether the clients cannot reach a store. PD is slower to tell such a failure from an earlier change."""
         self._pd, self._finds_changes, self._now_s = pd, finds_changes, now_s
@@ -131,19 +168,9 @@ class SettlingWatcher(NullObserver):
         self._had_schedulers = False
 
     async def watch_phase(self, run_phase: PhaseRunner, request: RunPhaseArguments) -> Summary:
-        """Run a phase while a thread polls PD. The thread is not joined, because PD may be unresponsive."""
-        ended = threading.Event()
-
-        def poll_until_ended() -> None:
-            while not ended.is_set():
-                self.poll()
-                ended.wait(_POLL_INTERVAL_S)
-
-        threading.Thread(target=poll_until_ended, name="settling", daemon=True).start()
-        try:
+        """Run a phase while PD is polled, and add what has changed to its summary."""
+        with self._poller.subscribe(self.update):
             summary = await run_phase(request.with_observer(self))
-        finally:
-            ended.set()
         origin_s = summary.started_wall_ns / NS_PER_SECOND
         if not any(change.active_s > origin_s for change in self._changes):
             return summary
@@ -157,8 +184,10 @@ class SettlingWatcher(NullObserver):
     def begin_change(self) -> ClusterChange:
         """Follow a new operation, which begins now."""
         now_s = self._now_s()
-        self._current = change = ClusterChange(now_s, self.stores, self.stores, now_s)
+        change = ClusterChange(now_s, self.stores, self.stores, now_s, lacked_replicas_before=self._lacks_replicas)
+        change.earlier = frozenset(self._conditions | self._evictions())
         self._changes.append(change)
+        self._current = change
         return change
 
     def found_impacts(self, since_s: float) -> Iterator[Impact]:
@@ -176,29 +205,35 @@ class SettlingWatcher(NullObserver):
                 Impact("stores", title or "stores changed", start_ns, has_ended=change.is_at_rest, notes=notes)
             )
 
-    def poll(self) -> None:
-        """Read the cluster's state once. While PD cannot be read, the cluster does not count as quiet."""
+    def update(self, listing: StoreListing) -> None:
+        """Read the rest of the cluster's state. While PD cannot be read, the cluster does not count as quiet."""
+        problem = listing.problem
         try:
-            self._poll()
-        except (ClusterError, AttributeError, KeyError, TypeError, ValueError) as error:
-            if (change := self._current) is not None:
-                change.quiet_from_s = self._now_s()
-                change.obstacle = str(error) if isinstance(error, ClusterError) else "PD sent an unexpected response"
+            if not problem:
+                self._update(listing)
+        except ClusterError as error:
+            problem = str(error)
+        except (AttributeError, KeyError, TypeError, ValueError):
+            problem = "PD sent an unexpected response"
+        if problem and (change := self._current) is not None:
+            change.quiet_from_s = self._now_s()
+            change.obstacle = problem
 
-    def _poll(self) -> None:
-        response = self._pd.get("/stores")
-        stores = {one.id: one for one in stores_of(response, self._pd.date) if one.state != "Tombstone"}
-        entries = {int(one["store"]["id"]): {**one["store"], **one.get("status", {})} for one in response["stores"]}
+    def _update(self, listing: StoreListing) -> None:
+        self._tiflash_stores.update(one.id for one in listing.stores if one.tiflash)
+        stores = {one.id: one for one in listing.stores if one.state != "Tombstone" and not one.tiflash}
+        entries = {int(one["store"]["id"]): one["store"] | one.get("status", {}) for one in listing.response["stores"]}
         start_times = {store: entries[store].get("start_timestamp") for store in stores}
         has_other_members = bool(self.stores) and _members(stores) != _members(self.stores)
-        has_restart = any(self._start_times.get(store, at) != at for store, at in start_times.items())
+        restarted = {store for store, at in start_times.items() if self._start_times.get(store, at) != at}
         if self._finds_changes:
-            is_next = has_other_members or has_restart or self._has_lost_store
+            is_next = has_other_members or restarted or self._has_lost_store
             if (change := self._current) and (
                 change.is_reversed_by(stores) or (change.is_at_rest and (is_next or not change.awaited()))
             ):
                 self._current, self._records_from_s = None, 0
             if has_other_members and self._current is None:
+                self._read_evictions()
                 self.begin_change()
         if [(one.regions, one.leaders) for one in stores.values()] != [
             (one.regions, one.leaders) for one in self.stores.values()
@@ -206,70 +241,132 @@ class SettlingWatcher(NullObserver):
             replicas = {one.id: one.regions for one in stores.values()}
             self._samples.add(RegionCounts(self._now_s(), replicas, {one.id: one.leaders for one in stores.values()}))
         self.stores, self._start_times = stores, start_times
-        if (change := self._current) is not None:
-            if has_other_members or has_restart:
-                self._mark_active(change)
-            self._follow(change, entries)
+        self._conditions = _conditions_of(stores, entries)
+        change = self._current
+        if change is not None and (has_other_members or restarted):
+            change.catching_up |= restarted
+            self._mark_active(change)
+        if change is not None or not self._finds_changes:
+            self._read_evictions()
+        if change is not None:
+            self._follow(change)
+        is_before_commands = not self._finds_changes and (change is None or not change.before)
+        if is_before_commands and self._now_s() >= self._baseline_due_s:
+            self._baseline_due_s = self._now_s() + QUIET_S
+            self._read_replication()
 
     def _mark_active(self, change: ClusterChange) -> None:
-        change.has_all_replicas = change.has_too_few_stores = False
+        change.has_all_replicas = False
+        change.replicas_note = ""
         change.active_s = change.quiet_from_s = self._now_s()
 
-    def _follow(self, change: ClusterChange, entries: dict[int, dict[str, Any]]) -> None:
-        schedulers, stores = self._pd.get("/schedulers") or [], self.stores
-        if self._had_schedulers and not schedulers:
-            raise ClusterError("PD's new leader has not begun to schedule")
-        self._had_schedulers, change.after = bool(schedulers), stores
+    def _follow(self, change: ClusterChange) -> None:
+        change.after = self.stores
         has_moved, now_s = self._count_moves(change), self._now_s()
-        faults = [
-            f"store {one.id} is {'silent' if one.up else one.state}"
-            for one in stores.values()
-            if one.regions and one.state != "Offline" and (not one.up or (one.heartbeat_age_s or 0) > LATE_HEARTBEAT_S)
-        ]
-        faults += [f"a store's leaders are evicted ({name})" for name in schedulers if self._is_evicting(name)]
-        # Under load, some replica always lags for a moment. So this counts only right after a change.
-        lagging = sum(entry.get("pending_peer_count", 0) for entry in entries.values())
-        if lagging and change.active_s and change.active_s >= change.polled_s:
+        conditions = self._conditions | self._evictions()
+        ended = change.earlier - conditions.keys()
+        change.earlier -= ended
+        faults, obstacles, ignored = [], [], []
+        for condition, text in conditions.items():
+            if condition in change.earlier:
+                ignored.append(f"{text}, as before")
+            elif condition.kind == "joining" and now_s - change.quiet_from_s >= QUIET_S and not has_moved:
+                ignored.append(f"{text}, but PD is idle")  # a small store may never get the share that PD expects
+            elif condition.kind in ("joining", "leaving"):
+                obstacles.append(text)
+            elif condition.kind != "down" or self._is_needed(change, condition.store):
+                faults.append(text)
+        returned = {one.store for one in ended if one.kind == "down"}
+        change.catching_up |= returned
+        if has_moved:
+            change.catching_up |= self.stores.keys() - change.before.keys()
+        if lagging := self._count_lagging_replicas(change):
             faults.append(f"{format_count(lagging, 'replica')} catching up")
-        if has_moved or faults:
+        if has_moved or faults or returned:
             self._mark_active(change)
-        has_node_states = any("node_state" in entry for entry in entries.values())  # PD omits 0, which is Preparing
-        obstacles = [
-            f"store {one.id} is {'leaving' if one.state == 'Offline' else 'joining'}, "
-            f"with {format_count(one.regions, 'replica')}"
-            for one in stores.values()
-            if one.state == "Offline" or (has_node_states and not entries[one.id].get("node_state"))
-        ] + faults
+        obstacles += faults
         if not obstacles and not change.has_all_replicas:
             if now_s - max(change.quiet_from_s, change.replicas_checked_s) >= min(_REPLICA_CHECK_S, QUIET_S):
-                is_replicated = self._pd.get("/regions/replicated?startKey=&endKey=") == "REPLICATED"
-                change.has_too_few_stores = not is_replicated and self._only_lacks_stores(change)
-                change.has_all_replicas = is_replicated or change.has_too_few_stores
+                self._read_replication()
+                change.replicas_note = self._excuse_for_lacking_replicas(change) if self._lacks_replicas else ""
+                change.has_all_replicas = not self._lacks_replicas or bool(change.replicas_note)
                 change.replicas_checked_s = now_s
             if not change.has_all_replicas and change.replicas_checked_s > change.quiet_from_s:
                 obstacles.append("some Regions lack replicas")
+        change.ignored = tuple(ignored)
         change.obstacle, change.polled_s = "; ".join(obstacles[:2]), now_s
 
-    def _only_lacks_stores(self, change: ClusterChange) -> bool:
-        """Whether PD cannot add replicas, because each store has all Regions. A cluster that shrank does not count."""
-        before, after = (
-            [store.regions for store in stores.values() if not store.tiflash]
-            for stores in (change.before, change.after)
-        )
-        return len(before) <= len(after) < wanted_voters(self._pd) and len(set(after)) == 1
+    def _is_needed(self, change: ClusterChange, store: int) -> bool:
+        """Whether a store has replicas, or has joined to receive some."""
+        return bool(self.stores[store].regions) or store not in change.before
 
-    def _is_evicting(self, scheduler: str) -> bool:
-        """Whether a scheduler keeps leaders off a store. Those for slow and stopping stores are listed even if idle."""
-        if scheduler.startswith("evict-leader"):
-            return True
-        if scheduler.startswith("evict-") and not all(store.leaders for store in self.stores.values()):
+    def _count_lagging_replicas(self, change: ClusterChange) -> int:
+        """Count the lagging replicas of the stores that have yet to catch up after a start or a failure.
+
+        Under load some replica always lags, so a store that has caught up once no longer counts.
+        """
+        down = {one.store for one in self._conditions.keys() - change.earlier if one.kind == "down"}
+        lagging = {}
+        for store in (change.catching_up & self.stores.keys()) - down:
+            before = change.before.get(store)
+            usual = before._pending_replicas if before and not _is_down(before) else 0  # noqa: SLF001
+            if (count := self.stores[store]._pending_replicas - usual) > 0:  # noqa: SLF001
+                lagging[store] = count
+        change.catching_up = frozenset(down | lagging.keys())
+        return sum(lagging.values())
+
+    def _read_replication(self) -> None:
+        self._lacks_replicas = self._pd.get("/regions/replicated?startKey=&endKey=") != "REPLICATED"
+
+    def _excuse_for_lacking_replicas(self, change: ClusterChange) -> str:
+        """Say why the change has settled although PD's placement rules are not met. Empty if it has not."""
+        voters = wanted_voters(self._pd)
+        if min(len(change.before), len(change.after)) < voters:
+            has_all_regions_everywhere = len({store.regions for store in change.after.values()}) == 1
+            if len(change.before) <= len(change.after) < voters and has_all_regions_everywhere:
+                return "Regions lack replicas, because the cluster has too few stores"
+            return ""
+        if _count_missing_replicas(change.after, voters) > _count_missing_replicas(change.before, voters):
+            return ""
+        if change.lacked_replicas_before:
+            return "some Regions do not meet PD's placement rules, as before"
+        if self._tiflash_stores:  # PD's verdict includes TiFlash's rules
+            return "some Regions do not meet PD's placement rules, which may be those for TiFlash"
+        return ""
+
+    def _read_evictions(self) -> None:
+        """Read which stores each scheduler keeps leaders off. Those for slow and stopping stores exist even if idle."""
+        schedulers = self._pd.get("/schedulers") or []
+        if self._had_schedulers and not schedulers:
+            raise ClusterError("PD's new leader has not begun to schedule")
+        self._had_schedulers = bool(schedulers)
+        evicted = {}
+        for name in schedulers:
+            if not name.startswith("evict-"):
+                continue
+            evicted[name] = self._evicted.get(name, [0] if name.startswith("evict-leader") else [])
             with suppress(ClusterError, AttributeError):  # older versions do not tell
-                return bool(self._pd.get(f"/scheduler-config/{scheduler}/list").get("evict-stores"))
-        return False
+                settings = self._pd.get(f"/scheduler-config/{name}/list")
+                evicted[name] = [int(store) for key in _EVICTED_STORES_KEYS for store in settings.get(key) or ()]
+        self._evicted = evicted
+
+    def _evictions(self) -> dict[_Condition, str]:
+        return {
+            _Condition(store, name): f"{f'store {store}' if store else 'a store'} has its leaders evicted ({name})"
+            for name, stores in self._evicted.items()
+            for store in stores
+            if not store or store in self.stores
+        }
+
+    def _is_related(self, operator: str) -> bool:
+        """Whether an operator may be part of a change of TiKV's stores."""
+        stores = {int(store) for store in re.findall(r"store (\d+)", operator)}
+        is_for_tiflash = bool(stores) and stores <= self._tiflash_stores
+        return not is_for_tiflash and not _UNRELATED_OPERATOR.match(operator)
 
     def _count_moves(self, change: ClusterChange) -> bool:
         """Count the operators that have finished since the last poll. Return whether any has finished or is running."""
-        running = [one for one in self._pd.get("/operators") or [] if not _UNRELATED_OPERATOR.match(one)]
+        running = [one for one in self._pd.get("/operators") or [] if self._is_related(one)]
         from_s = int(self._pd.date.timestamp() if self._pd.date else self._now_s()) - 2
         try:
             records = set(self._pd.get(f"/operators/records?from={self._records_from_s or from_s}") or [])
@@ -277,7 +374,7 @@ class SettlingWatcher(NullObserver):
             if "operator not found" not in str(error):  # PD's way to say that there are none
                 raise
             records = set()
-        moves = [one for one in records - self._records if " finished" in one and not _UNRELATED_OPERATOR.match(one)]
+        moves = [one for one in records - self._records if " finished" in one and self._is_related(one)]
         self._records, self._records_from_s = records, from_s
         change.moves += len(moves)
         if tokens := _store_limit_tokens(moves):
@@ -308,6 +405,30 @@ class SettlingWatcher(NullObserver):
 
 def _members(stores: dict[int, StoreFacts]) -> set[int]:
     return {store.id for store in stores.values() if store.state != "Offline"}
+
+
+def _is_down(store: StoreFacts) -> bool:
+    return not store.up or (store.heartbeat_age_s or 0) > LATE_HEARTBEAT_S
+
+
+def _conditions_of(stores: dict[int, StoreFacts], entries: dict[int, dict[str, Any]]) -> dict[_Condition, str]:
+    """Describe each store that is leaving, down or joining. ``entries`` has PD's JSON for each store."""
+    has_node_states = any("node_state" in entry for entry in entries.values())  # PD omits 0, which is Preparing
+    conditions = {}
+    for one in stores.values():
+        replicas = format_count(one.regions, "replica")
+        if one.state == "Offline":
+            conditions[_Condition(one.id, "leaving")] = f"store {one.id} is leaving, with {replicas}"
+        elif _is_down(one):
+            conditions[_Condition(one.id, "down")] = f"store {one.id} is {'silent' if one.up else one.state}"
+        elif has_node_states and not entries[one.id].get("node_state"):
+            conditions[_Condition(one.id, "joining")] = f"store {one.id} is joining, with {replicas}"
+    return conditions
+
+
+def _count_missing_replicas(stores: dict[int, StoreFacts], voters: int) -> int:
+    """Estimate from the stores' totals how many replicas are missing. Each Region has one leader."""
+    return max(0, sum(voters * store.leaders - store.regions for store in stores.values()))
 
 
 def _store_limit_tokens(operators: list[str]) -> dict[tuple[str, str], float]:

@@ -1,0 +1,47 @@
+"""The events and the watcher of changes share their polls of PD."""
+
+import asyncio
+import threading
+from types import SimpleNamespace
+
+from ycsbpy.jobs.watchers import with_impact_measurement
+from ycsbpy.measure.progress import NullObserver
+from ycsbpy.observe.events import record_cluster_events
+from ycsbpy.observe.pd_http import PdHttp
+from ycsbpy.observe.settling import SettlingWatcher
+
+
+def test_one_thread_lists_the_stores_for_events_and_settling(monkeypatch):
+    askers, has_updated, update = set(), threading.Event(), SettlingWatcher.update
+
+    def get(_pd, path):
+        if path != "/stores":
+            return {}
+        askers.add(threading.current_thread())
+        return {"stores": [{"store": {"id": 1, "state_name": "Up"}}]}
+
+    def update_and_tell(watcher, listing):
+        update(watcher, listing)
+        if watcher.stores:
+            has_updated.set()
+
+    async def run_phase(_request):
+        assert has_updated.wait(60)
+        return SimpleNamespace(started_wall_ns=0)
+
+    monkeypatch.setattr(PdHttp, "get", get)
+    monkeypatch.setattr(SettlingWatcher, "update", update_and_tell)
+    cluster = SimpleNamespace(pd=["127.0.0.1:1"], tls_files=None)
+    job = SimpleNamespace(
+        settings=SimpleNamespace(shard=SimpleNamespace(index=0)),
+        config=SimpleNamespace(boolean=lambda _name: True),
+        capacity_search=None,
+        during=None,
+    )
+    with record_cluster_events(NullObserver(), cluster.pd) as log:
+        running = SimpleNamespace(job=job, is_worker=False, store_poller=log.store_poller)
+        watched = with_impact_measurement(run_phase, running, SimpleNamespace(tikv_cluster_to_watch=lambda _: cluster))
+        asyncio.run(watched(SimpleNamespace(with_observer=lambda _: None)))
+    [thread] = askers
+    thread.join(60)
+    assert not thread.is_alive()
