@@ -152,6 +152,8 @@ def run(
       ``exit_code`` set to 3.
     - ``during``: a shell command or a function to run under load, or a list of them. ``summary.impacts`` has what each
       has cost. ``steady`` is the time to measure before and after each, by default a minute.
+
+    With ``check_writes=True``, ``summary.write_check`` says how many acknowledged probe writes the database has lost.
     """
     call = _BenchmarkRequest(
         files,

@@ -26,6 +26,7 @@ from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.connections import cut_connections
+from ycsbpy.report.document import replace_document_fields
 from ycsbpy.runner.stop import INTERRUPT
 from ycsbpy.wording import format_count
 
@@ -153,7 +154,8 @@ def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Docume
         else:
             proofs.append(f"after {faults}, {proof}")
             document = _mark_replicas_recovered(document) if proof == REPLICATION_OK_MESSAGE else document
-    return replace(document, proofs=tuple(proofs), problems=(*document.problems, *problems))
+    earlier = [problem for problem in document.problems if problem.kind != ProblemKind.WRITES_NOT_CHECKED]
+    return replace_document_fields(document, proofs=tuple(proofs), problems=(*earlier, *problems))
 
 
 def _mark_replicas_recovered(document: Document) -> Document:

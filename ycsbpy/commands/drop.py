@@ -12,6 +12,7 @@ from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.ops import Phase
 from ycsbpy.tables.actions.drop import Dropped, TableDropper
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
+from ycsbpy.tables.probe_tables import drop_abandoned_probe_tables
 from ycsbpy.workload.own_fields import has_columns, with_columns_of_workload
 from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
 
@@ -86,7 +87,9 @@ async def _drop_table(database: DatabaseUnderTest, notify: Notify, *, all_keys: 
         if (table := open_table(driver, config)) is None:
             raise _make_cannot_drop_error(database)
         await table.refresh_metadata()
-        return await TableDropper(table, config, notify, all_keys=all_keys).run()
+        dropped = await TableDropper(table, config, notify, all_keys=all_keys).run()
+        dropped.remarks = [*dropped.remarks, *await drop_abandoned_probe_tables(table)]
+        return dropped
 
 
 def _make_cannot_drop_error(database: DatabaseUnderTest) -> NotSupportedError:

@@ -658,6 +658,16 @@ _RUN_PROPERTIES = (
         affects_result=False,
     ),
     Property(
+        "check.writes",
+        Kind.BOOL,
+        "false",
+        "Insert 20 probe records a second beside a run, and read them back afterwards. The exit code is 3 if an "
+        "acknowledged one is lost, and 1 if that is unknown.",
+        _RUN_DOC_SECTION,
+        flag="--check-writes",
+        affects_result=False,
+    ),
+    Property(
         "giveupafter",
         Kind.DURATION,
         "60",

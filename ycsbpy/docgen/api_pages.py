@@ -81,6 +81,7 @@ MAIN_REFERENCE_PAGES = (
             "ycsbpy.measure.recovery:Recovery",
             "ycsbpy.measure.impacts:Impact",
             "ycsbpy.measure.impacts:Period",
+            "ycsbpy.measure.server_info:WriteCheck",
             "ycsbpy._native.recording:CoarseCounts",
         ),
     ),

@@ -181,6 +181,8 @@ class Capabilities:
     wait_for_cancellations: Callable[[Any], Awaitable[Problem | None]] | None = None
     """Waits until the server has cancelled the statements that clients gave up on, as after a timeout. Returns a
     warning if some may still be running."""
+    may_have_evicted_keys: Callable[[Any], Awaitable[bool | None]] | None = None
+    """Returns whether a server may have evicted keys that have no time to live, or ``None`` if it does not say."""
     create_server_watcher: Callable[[Any], ServerStatsWatcher] | None = None
     create_engine_adapter: Callable[[Any], NativeEngineAdapter] | None = None
     supports_tidb: bool = False

@@ -138,6 +138,9 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
         counts = tuple(replace(one, second=one.second + late_s) for one in watching.region_counts)
         changes = tuple(impact for impact in watching.impacts if impact.kind == "stores")  # measured again for all
         merged = replace(merged, impacts=changes, region_counts=counts)
+    for part in parts.values():
+        if (check := part.write_check) is not None:  # only one shard writes probes
+            merged = replace(merged, write_check=check)
     reasons = {part.stopped_by for part in parts.values()}
     if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS, MISTAKE) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit

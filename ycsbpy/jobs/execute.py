@@ -28,13 +28,19 @@ from ycsbpy.jobs.server_checks import (
     find_or_start_database,
     validate_job_against_server,
 )
-from ycsbpy.jobs.watchers import serve_live_metrics_over_http, with_impact_measurement, with_server_monitoring
+from ycsbpy.jobs.watchers import (
+    serve_live_metrics_over_http,
+    with_impact_measurement,
+    with_server_monitoring,
+    with_write_probes,
+)
 from ycsbpy.jobs.worker_parent import (
     WorkerLauncher,
     run_on_workers,
     set_up_database_for_workers,
     try_connect_to_database,
 )
+from ycsbpy.jobs.workload_checks import with_lost_write_caveats
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
@@ -104,7 +110,8 @@ async def run_job_async(
     with translate_memory_errors(), locate_workload_errors(job.workload), use_connection_log(ConnectionLog()), reads:
         async with AsyncExitStack() as stack:
             await _validate_and_run_job(running, workers, stack)
-    return running.build_report()
+    document = running.build_report()
+    return document if running.is_worker else with_lost_write_caveats(running.job, document)
 
 
 async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | None, stack: AsyncExitStack) -> None:
@@ -153,7 +160,7 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
     with _open_output_files(running, database) as files:
         async with database.record_cluster_events(running), create_table_and_mark_in_use(running, database, resources):
             phase_runner = with_impact_measurement(running.job.phase_runner, running, database)
-            running.job = replace(running.job, phase_runner=phase_runner)
+            running.job = replace(running.job, phase_runner=with_write_probes(phase_runner, running, database))
             await run_phases(
                 running,
                 resources.workload,

@@ -14,7 +14,7 @@ from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.workload_checks import ensure_consistency_checks_can_run
+from ycsbpy.jobs.workload_checks import ensure_consistency_checks_can_run, ensure_writes_can_be_checked
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batch_support
 from ycsbpy.runner.engine_choice import (
@@ -69,6 +69,8 @@ def validate_job_without_connecting(
     database.check_job_is_supported(job, warn)
     _check_dropdata_option(job, warn)
     ensure_consistency_checks_can_run(job, is_worker=is_worker)
+    if not is_worker:
+        ensure_writes_can_be_checked(job, warn, keeps_data=capabilities.keeps_data)
     for warning in make_data_lifecycle(job.workload).compatibility_warnings(job.database, capabilities):
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
-__all__ = ["serve_live_metrics_over_http", "with_impact_measurement", "with_server_monitoring"]
+__all__ = ["serve_live_metrics_over_http", "with_impact_measurement", "with_server_monitoring", "with_write_probes"]
 
 _MONITORING_TIME_BEFORE_RUN_S = 3.0
 
@@ -72,6 +72,16 @@ def with_impact_measurement(run_phase: PhaseRunner, running: RunningJob, databas
 
         run_phase = partial(DuringRun(job.during, running, watcher).run, run_phase)
     return run_phase if watcher is None else partial(watcher.watch_phase, run_phase)
+
+
+def with_write_probes(run_phase: PhaseRunner, running: RunningJob, database: DatabaseUnderTest) -> PhaseRunner:
+    """Wrap a phase runner, so that it writes the probes of ``--check-writes``. This too happens once for a job."""
+    job = running.job
+    if running.is_worker or job.settings.shard.index or job.command != "run" or not job.config.boolean("check.writes"):
+        return run_phase
+    from ycsbpy.jobs.write_probes.probed_run import ProbedRun
+
+    return partial(ProbedRun(running, database).run, run_phase)
 
 
 def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: DriverBase) -> Job:

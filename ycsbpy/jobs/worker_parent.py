@@ -17,7 +17,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import connect_job_to_database, validate_job_against_server
 from ycsbpy.jobs.table_queries import add_unreadable_manifest_warning
-from ycsbpy.jobs.watchers import with_impact_measurement
+from ycsbpy.jobs.watchers import with_impact_measurement, with_write_probes
 from ycsbpy.report.document import deduplicated_warnings
 from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.phases import check_clients_connect
@@ -116,7 +116,8 @@ async def run_on_workers(
     running: RunningJob, database: DatabaseUnderTest, workers: WorkerPoolProtocol, files: MeasurementWriters
 ) -> None:
     """Run the job's phases on the workers, and collect their results in ``running``."""
-    job = replace(running.job, phase_runner=with_impact_measurement(workers.run_phase, running, database))
+    phase_runner = with_impact_measurement(workers.run_phase, running, database)
+    job = replace(running.job, phase_runner=with_write_probes(phase_runner, running, database))
     plan = phase_plans(job, load_first=False)[-1]
     sinks = job.recovery_journal.attach_to_phase(
         files.sinks, plan, replace(running.build_report(), driver={}), running.notify

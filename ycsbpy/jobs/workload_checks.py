@@ -1,4 +1,4 @@
-"""Runs a workload's consistency checks after a job (``--check``), or adds a hint on how to run them."""
+"""Runs a workload's consistency checks after a job (``--check``), and says what was not checked."""
 
 from __future__ import annotations
 
@@ -15,19 +15,37 @@ from ycsbpy.config.property_class import Section
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
+from ycsbpy.report.document import replace_document_fields
 from ycsbpy.tables.checks.before_run import check_workload_data
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.jobs.job import Job
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
-__all__ = ["ensure_consistency_checks_can_run", "run_workload_checks", "with_consistency_check_hint"]
+__all__ = [
+    "ensure_consistency_checks_can_run",
+    "ensure_writes_can_be_checked",
+    "run_workload_checks",
+    "with_consistency_check_hint",
+    "with_lost_write_caveats",
+]
 
 _POST_RUN_CHECK_PROPERTY = "check.after"
+_WRITE_CHECK_PROPERTY = "check.writes"
+_FAILOVER_PROBLEMS = (
+    ProblemKind.CONNECTIONS_LOST,
+    ProblemKind.CONNECTIONS_RENEWED,
+    ProblemKind.SERVER_RESTARTED,
+    ProblemKind.SERVER_LEFT_OUT,
+    ProblemKind.MEMBER_LEFT_OUT,
+    ProblemKind.STORE_UNREACHABLE,
+)
+_FAILOVER_ERRORS = READ_ONLY_ERRORS | {"connection_lost", "no_connection"}
 _RUN_ONLY_PROPERTY_SECTIONS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
 
 
@@ -43,6 +61,54 @@ def ensure_consistency_checks_can_run(job: Job, *, is_worker: bool) -> None:
         raise job.config.error(
             _POST_RUN_CHECK_PROPERTY, "other shards may still write; run ycsbpy verify data when all have ended"
         )
+
+
+def ensure_writes_can_be_checked(job: Job, warn: Notify, *, keeps_data: bool) -> None:
+    """Raise ``UsageError`` if ``--check-writes`` is set for a job that cannot write probes."""
+    name = _WRITE_CHECK_PROPERTY
+    if not job.config.boolean(name):
+        return
+    if job.command == "load":
+        error = job.config.error(name, "is for runs; a load looks for its own records after a failover")
+        if job.config.rank(name) > Rank.FILE:  # a load may share its file with a run
+            raise error
+        warn(str(error))
+    elif job.capacity_search is not None:
+        raise job.config.error(name, "is for runs, not for a capacity search")
+    elif not keeps_data:
+        raise job.config.error(name, f"needs a database that keeps data, not {job.database}")
+    elif getattr(getattr(job.driver, "settings", None), "ttl", 0):
+        raise job.config.error(name, "the probes would expire with this driver's tikv.ttl; pass database= instead")
+    elif job.settings.shard.index:
+        warn(str(job.config.error(name, "only the first shard writes probes")))
+
+
+def with_lost_write_caveats(job: Job, document: Document) -> Document:
+    """Say if a failover may have lost writes unnoticed, and that consistent data do not rule out such a loss."""
+    if job.command != "run" or job.needs_existing_data or not document.phases:
+        return document
+    problems = document.problems
+    is_checked = job.config.boolean(_WRITE_CHECK_PROPERTY) or job.workload.strict_data is not None
+    if has_problem(document.headlines, ProblemKind.WRITES_LOST):
+        caveat = "but acknowledged writes were lost"
+    elif has_problem(document.headlines, ProblemKind.WRITES_UNKNOWN):
+        caveat = "but it is unknown whether acknowledged writes were lost"
+    elif job.may_write and not is_checked and _has_signs_of_failover(document):
+        caveat = "but lost writes were not checked"
+        text = "the server may have restarted or failed over, and lost writes were not checked; add --check-writes"
+        problems += (make_problem(ProblemKind.WRITES_NOT_CHECKED, text),)
+    else:
+        return document
+    proofs = tuple(f"only that the remaining data are consistent ({proof}), {caveat}" for proof in document.proofs)
+    return replace_document_fields(document, problems=problems, proofs=proofs)
+
+
+def _has_signs_of_failover(document: Document) -> bool:
+    return (
+        any(problem.kind in _FAILOVER_PROBLEMS for problem in document.headlines)
+        or any(error.error in _FAILOVER_ERRORS for phase in document.phases for error in phase.errors)
+        or any(event.kind == "lost" for event in document.events)
+    )
 
 
 async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:

@@ -100,6 +100,8 @@ class ProblemKind(StrEnum):
     RECORDS_IN_DOUBT = "records_in_doubt", "It is not known which records earlier runs added or deleted."
     RECORDS_EXPIRE = "records_expire", "The records were loaded with a time to live, so reads may miss them."
     WRITES_LOST = "writes_lost", "The database has lost writes that it had acknowledged."
+    WRITES_UNKNOWN = "writes_unknown", "The probes of --check-writes could not be read, or may have been evicted."
+    WRITES_NOT_CHECKED = "writes_not_checked", "A run saw signs of a restart or failover, without --check-writes."
     TABLE_LOST = "table_lost", "The table was dropped, replaced or lost during the command."
     TABLE_EMPTIED = "table_emptied", "The run went on deleting when no record was left."
     SHARED_TABLE = "shared_table", "Another run inserts into the table or deletes from it."

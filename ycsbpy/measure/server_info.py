@@ -1,12 +1,14 @@
-"""The server information in a report, for any database: settings, and the growth of counters during a phase."""
+"""The server information in a report, for any database: settings, the growth of counters, and lost writes."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
 from dataclasses import dataclass, field
 
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.waits import SessionWaitStats  # noqa: TC001  the same
+from ycsbpy.wording import format_count
 
 __all__ = [
     "TIDB_STORAGE_ENGINE_SETTING",
@@ -16,6 +18,7 @@ __all__ = [
     "RegionCounts",
     "ServerCounters",
     "StatementPlanCacheStats",
+    "WriteCheck",
 ]
 
 TIDB_STORAGE_ENGINE_SETTING = "store"
@@ -150,3 +153,50 @@ class ServerCounters:
         """Return how much a server counter increased during the phase, for each table or command."""
         prefix = f"{counter}:"
         return {name.removeprefix(prefix): value for name, value in self.growth.items() if name.startswith(prefix)}
+
+
+@dataclass(frozen=True, slots=True)
+class WriteCheck:
+    """What became of the probe writes of ``check_writes``.
+
+    - ``acknowledged``: the probes that the database has acknowledged. No others are judged.
+    - ``lost``: those of them that were gone after the run.
+    - ``unknown``, ``unknown_reason``: those that could not be read or may have been evicted, and why.
+    - ``lost_spans_s``: when the first and the last probe of each lost series were acknowledged, in seconds from the
+      start of the phase.
+    - ``longest_gap_s``: the longest time without an acknowledged probe. A shorter loss can go unnoticed.
+    - ``shard_term``: ``Region`` or ``shard`` if the probes may all lie in one such part of the database.
+    """
+
+    acknowledged: int
+    lost: int = 0
+    unknown: int = 0
+    unknown_reason: str = ""
+    lost_spans_s: tuple[tuple[float, float], ...] = ()
+    longest_gap_s: float = 0.0
+    shard_term: str = ""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "unknown_reason", sanitize_for_output(self.unknown_reason))  # it can quote a server
+
+    @property
+    def verdict(self) -> str:
+        """A sentence such as ``none of 2,400 probe writes was lost``."""
+        if not self.acknowledged:
+            return self.unknown_reason
+        probes = format_count(self.acknowledged, "probe write")
+        parts = []
+        if self.lost:
+            spans = " and ".join(f"from second {first:.1f} to {last:.1f}" for first, last in self.lost_spans_s)
+            parts.append(f"{self.lost:,} of {probes} {'was' if self.lost == 1 else 'were'} lost, acknowledged {spans}")
+        if self.unknown:
+            parts.append(f"the fate of {self.unknown:,} of {probes} is unknown: {self.unknown_reason}")
+        return "; ".join(parts) or f"none of {probes} was lost"
+
+    def __str__(self) -> str:
+        text = f"{self.verdict}; they are a sample with gaps of up to {self.longest_gap_s:.2f} s"
+        if self.shard_term == "Region":
+            return f"{text}, and may all lie in one Region"
+        if self.shard_term:
+            return f"{text}, and may all lie in one shard if the database has several"
+        return text

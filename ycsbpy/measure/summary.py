@@ -29,7 +29,7 @@ from ycsbpy.measure.overview import Glance, downsample_max, in_records
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.series_names import denotes_successful_operations
-from ycsbpy.measure.server_info import RegionCounts  # noqa: TC001  reports are read by their annotations
+from ycsbpy.measure.server_info import RegionCounts, WriteCheck  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.sql_throughput import count_queries
 from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage
@@ -302,6 +302,8 @@ class Summary(_WithReport):
     """The replicas and leaders of each TiKV store over time, if ``impacts`` has a change of the cluster."""
     connections_per_store: int = 0
     """The connections that the native TiKV driver had to each store, from all processes; 0 for other drivers."""
+    write_check: WriteCheck | None = None
+    """How many probe writes the database has lost, if the run had ``check_writes``."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:

@@ -19,7 +19,7 @@ _FLAG_GROUPS = {
     "Results": "--report --json --summary --interval --verbose --exporter --hlog --hgrm --metrics-listen "
     "--no-diagnosis --no-events",
     "SLOs and CI": "--slo --check --allow-errors --baseline --fail-on --fail-inconclusive --slo-abort --junit",
-    "Scaling and other operations under load": "--during --steady",
+    "Scaling and other operations under load": "--during --steady --check-writes",
     "Several processes or machines": "--workers --shard --start-at",
     "Logs for verify": "--log --history",
     "Cluster to start": "--kv --backend --tag --version --bin-dir --data-dir --region-split-size --pd.port --kv.port "

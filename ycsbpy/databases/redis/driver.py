@@ -209,6 +209,18 @@ class RedisDriver(Driver):
     async def _check_server_allows_job(self, intent: JobToValidate) -> None:
         await check_job_allowed(self._catalog_router, intent, self._info)
 
+    async def _may_have_evicted_keys(self) -> bool | None:
+        if self._server_version == "unknown":  # twemproxy would close the connection
+            return None
+        router = self._catalog_router
+        for master in router.masters():
+            info = await fetch_info(router, master)
+            if "evicted_keys" not in info:
+                return None
+            if info["evicted_keys"] != "0" and not info.get("maxmemory_policy", "").startswith("volatile"):
+                return True
+        return False
+
     def _create_server_stats_watcher(self) -> RedisWatcher:
         has_hashes = isinstance(self._layout, HashLayout)
         has_info = self._server_version != "unknown"
@@ -230,6 +242,7 @@ class RedisDriver(Driver):
         supported_query_apis=frozenset({"command"}),
         validate_and_split_statements=lambda _, arguments: check_command_or_pipeline(arguments),
         create_table_manager=lambda driver: RedisTableManager(driver.catalog()),
+        may_have_evicted_keys=_may_have_evicted_keys,
         create_server_watcher=_create_server_stats_watcher,
         create_engine_adapter=_create_engine_adapter,
     )

@@ -42,6 +42,8 @@ def write_junit(document: Document, path: str) -> None:
         )
     ]
     cases += [_JunitCase(str(each.objective), each.text, "" if each.met else "failure") for each in verdicts]
+    for check in filter(None, (phase.write_check for phase in document.phases)):
+        cases.append(_JunitCase("check-writes", str(check), "failure" if check.lost or check.unknown_reason else ""))
     if (capacity := document.capacity) is not None:
         name = " and ".join(capacity.objectives)
         cases.append(_JunitCase(name, " ".join(describe_capacity(capacity)), "" if capacity.rate else "failure"))

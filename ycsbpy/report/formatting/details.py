@@ -117,7 +117,8 @@ def format_overall_metrics(summary: Summary, show: Latency = Latency.BOTH) -> st
 
 def format_report_footer(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the end of a result: the data checks, the measured server and the seed."""
-    return [*(("Proven", proof) for proof in document.proofs), *describe_benchmark_setup(document)]
+    probes = [("Probes", str(phase.write_check)) for phase in document.phases if phase.write_check]
+    return [*probes, *(("Proven", proof) for proof in document.proofs), *describe_benchmark_setup(document)]
 
 
 def describe_benchmark_setup(document: Document) -> list[tuple[str, str]]:

@@ -135,8 +135,12 @@ def render_verdict_section(document: Document, title: str) -> str:
     if document.is_embedded:
         lines.append(("warn", "The stores were embedded ones: these results are not a benchmark of TiKV"))
     failures = sum(kind == "bad" for kind, _ in lines)
-    lines[failures:failures] = [("good", f"Proven: {proof}") for proof in document.proofs]
+    doubts = (ProblemKind.WRITES_LOST, ProblemKind.WRITES_UNKNOWN, ProblemKind.WRITES_NOT_CHECKED)
+    mark = "warn" if any(problem.kind in doubts for problem in document.headlines) else "good"
+    lines[failures:failures] = [(mark, f"Proven: {proof}") for proof in document.proofs]
     for summary in document.phases:
+        if summary.write_check is not None:
+            lines.append((mark, f"Probes: {summary.write_check}"))
         lines += [("good", objective.text) for objective in summary.objectives if objective.met]
         ended = summary.accounting
         is_lost = has_problem(summary.problems, ProblemKind.WORKER_LOST)

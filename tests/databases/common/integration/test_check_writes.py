@@ -1,0 +1,208 @@
+"""``--check-writes`` on real servers. The verdicts themselves are tested on drivers without a server."""
+
+import contextlib
+import time
+
+import etcd_members
+import mongodb_clusters
+import pytest
+from balancer import balancer
+from postgres_standby import WithStandby
+from serverkit import ask, invoke, notes, started
+from servers import MariaDB, PostgreSQL, Redis, eventually
+from shared_servers import on
+
+import ycsbpy
+from ycsbpy.jobs.write_probes.probed_run import ProbedRun
+from ycsbpy.tables import probe_tables
+
+OUTAGE = {"steady": 2, "allowerrors": "100%", "allowmisses": "100%"}
+
+
+def run(database, properties, table, **arguments):
+    common = {"database": database, "properties": properties, "table": table}
+    ycsbpy.load("workloada", recordcount=20, **common)
+    return ycsbpy.run("workloada", threads=2, target=50, check_writes=True, **common, **arguments)
+
+
+def probe_tables_of(server, table):
+    entries = notes(server, "ycsbpy_probes")
+    return [f"ycsbpy_probes_{name}" for name, text in entries.items() if f'"{table}"' in text]
+
+
+def is_empty(server, table):
+    return ask(server, table, lambda _, opened: opened.is_empty())
+
+
+@pytest.fixture
+def before_reading(monkeypatch):
+    """Takes a coroutine function, which gets the probes' client before they are read back."""
+
+    def install(event):
+        read_back = ProbedRun._read_back
+
+        async def patched(self, client, on_progress):
+            await event(client)
+            await read_back(self, client, on_progress)
+
+        monkeypatch.setattr(ProbedRun, "_read_back", patched)
+
+    return install
+
+
+def test_a_deleted_probe_is_lost_and_nothing_is_left(server, table, before_reading):
+    used = []
+
+    async def delete_first(client):
+        used.append(client.table)
+        await client.delete([b"probe0000000000"])
+
+    before_reading(delete_first)
+    summary = run(server.database, server.properties, table, operationcount=40)
+    assert (summary.write_check.lost, summary.write_check.unknown, summary.accounting.done) == (1, 0, 40)
+    assert (summary.problems[0].kind, summary.problems[0].exit_code) == ("writes_lost", 3)
+    assert is_empty(server, used[0])
+    assert probe_tables_of(server, table) == []
+
+
+@on(PostgreSQL, MariaDB)
+def test_a_vanished_table_is_a_loss(server, table, before_reading):
+    async def drop(client):
+        server.sql(f"DROP TABLE {'test.' * (server.database == 'mysql')}{client.table}")
+
+    before_reading(drop)
+    check = run(server.database, server.properties, table, operationcount=40).write_check
+    assert check.lost == check.acknowledged > 0
+
+
+def test_what_redis_may_have_evicted_is_unknown(table, before_reading):
+    with Redis() as redis:
+
+        async def evict(_):
+            redis.cli("config", "set", "maxmemory-policy", "allkeys-random", "maxmemory", 1)
+            assert eventually(lambda: redis.cli("dbsize") == "0")
+            redis.cli("config", "set", "maxmemory", 0)
+
+        before_reading(evict)
+        summary = run("redis", redis.properties, table, operationcount=40, allowmisses="100%")
+    assert (summary.write_check.lost, summary.write_check.unknown) == (0, summary.write_check.acknowledged)
+    assert (summary.problems[0].kind, summary.problems[0].exit_code) == ("writes_unknown", 1)
+
+
+def test_sqlite_keeps_all_probes(tmp_path):
+    check = run("sqlite", {"sqlite.db": tmp_path / "test.db"}, "usertable", operationcount=40).write_check
+    assert (check.acknowledged > 0, check.lost, check.unknown) == (True, 0, 0)
+
+
+@pytest.mark.long
+@pytest.mark.in_ci_with(server=[PostgreSQL])
+def test_drop_removes_the_probes_of_a_killed_run(server, table, monkeypatch):
+    invoke(server, "load", table=table, recordcount=20)
+    with started(server, "run -P workloadc --check-writes --target 20 --duration 5m", table=table):
+        assert eventually(lambda: probe_tables_of(server, table))
+        [probes] = probe_tables_of(server, table)
+        assert eventually(lambda: not is_empty(server, probes))
+    monkeypatch.setattr(probe_tables, "HEARTBEAT_TIMEOUT_S", 0)
+    assert probes in invoke(server, "drop --yes", table=table).output
+    assert is_empty(server, probes)
+    assert probe_tables_of(server, table) == []
+
+
+@pytest.mark.release
+@on(Redis)
+def test_drop_leaves_the_probes_of_a_live_run(server, table):
+    with started(server, "run -P workloadc --check-writes --target 20 --duration 5m --allow-errors 100%",
+                 table=table, recordcount=20, allowmisses="100%"):  # fmt: skip
+        assert eventually(lambda: probe_tables_of(server, table))
+        assert "ycsbpy_probes" not in invoke(server, "drop --yes", table=table).output
+
+
+@pytest.mark.release
+@on(Redis)
+def test_workers_have_one_writer_of_probes(server, table):
+    summary = run(server.database, server.properties, table, operationcount=50, workers=2)
+    assert (summary.write_check.acknowledged > 0, summary.write_check.lost) == (True, 0)
+    assert probe_tables_of(server, table) == []
+
+
+@contextlib.contextmanager
+def redis_pair():
+    """Yield the primary, the replica, a function that stops replication, and one that promotes the replica."""
+    with Redis() as old, Redis() as new, balancer(old.port) as link:
+        old.cli("config", "set", "repl-diskless-sync-delay", 0)
+        new.cli("replicaof", "127.0.0.1", link.port)
+        assert eventually(lambda: "master_link_status:up" in new.cli("info"))
+
+        def cut():
+            link.change_answer = lambda _: b""
+
+        yield old, new, cut, lambda: new.cli("replicaof", "no", "one")
+
+
+@contextlib.contextmanager
+def postgres_pair():
+    with WithStandby() as old:
+        sender = int(old.sql("SELECT pid FROM pg_stat_replication"))
+        [process] = [one for one in old.processes() if one.pid == sender]
+        yield old, old.standby, process.suspend, lambda: old.standby.sql("SELECT pg_promote()")
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("pair", [redis_pair, postgres_pair])
+def test_a_failover_to_a_lagging_replica_gives_the_lost_span(pair, table):
+    truth_s = []
+    with pair() as (old, new, cut, promote), balancer(old.port) as front:
+
+        def fail_over():
+            cut()
+            truth_s.append(time.time())
+            time.sleep(2)
+            old.kill()
+            truth_s.append(time.time())
+            promote()
+            front.to = new.port
+
+        summary = run(old.database, old.properties_at(front.port), table, during=fail_over, **OUTAGE)
+    [span_s] = summary.write_check.lost_spans_s
+    print("SPAN", span_s, [one - summary.started_wall_ns / 1e9 for one in truth_s], summary.write_check)
+    assert span_s == pytest.approx([one - summary.started_wall_ns / 1e9 for one in truth_s], abs=0.3)
+    assert summary.problems[0].exit_code == 3
+
+
+def assert_no_loss(summary):
+    print("SPAN", summary.write_check)
+    check = summary.write_check
+    assert (check.acknowledged > 0, check.lost, check.unknown) == (True, 0, 0)
+
+
+@pytest.mark.release
+def test_a_synchronous_standby_loses_nothing(table):
+    with postgres_pair() as (old, new, cut, promote), balancer(old.port) as front:
+        old.sql("ALTER SYSTEM SET synchronous_standby_names = 'standby'")
+        old.sql("SELECT pg_reload_conf()")
+
+        def fail_over():
+            cut()
+            time.sleep(2)
+            old.kill()
+            promote()
+            front.to = new.port
+
+        properties = {**old.properties_at(front.port), "pg.options": "-c synchronous_commit=on"}
+        assert_no_loss(run(old.database, properties, table, during=fail_over, **OUTAGE))
+
+
+@pytest.mark.release
+def test_mongodb_with_a_majority_loses_nothing(table):
+    with mongodb_clusters.three_members() as members:
+        primary = mongodb_clusters.primary_of(members)
+        url = f"mongodb://{','.join(member.address for member in members)}/?replicaSet=set&w=majority"
+        assert_no_loss(run("mongodb", {"mongodb.url": url}, table, during=primary.kill, **OUTAGE))
+
+
+@pytest.mark.release
+def test_etcd_loses_nothing(table):
+    with etcd_members.three_members() as members:
+        leader = next(member for member in members if member.is_leader())
+        endpoints = ",".join(member.address for member in members)
+        assert_no_loss(run("etcd", {"etcd.endpoints": endpoints}, table, during=leader.kill, **OUTAGE))

@@ -1,0 +1,187 @@
+"""The verdicts of ``--check-writes``, on drivers that lose, refuse and withhold what a test tells them to."""
+
+import asyncio
+import math
+import threading
+from dataclasses import replace
+
+import pytest
+
+import ycsbpy
+from ycsbpy import Outcome, Result
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.workload_checks import with_lost_write_caveats
+from ycsbpy.jobs.write_probes import probed_run, writer
+from ycsbpy.jobs.write_probes.client import ProbeClient, probe_key
+from ycsbpy.jobs.write_probes.reader import ProbeReader
+from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.report.document import read_document
+
+OK = Result(Outcome.OK)
+PROBES = 20
+
+
+class Store(ycsbpy.SyncDriver):
+    """The workload's only read lasts until ``PROBES`` probes have arrived. ``write`` decides what becomes of each."""
+
+    def __init__(self, write=lambda number: (True, OK)):
+        self.keys, self.write, self.enough = set(), write, threading.Event()
+
+    def insert(self, table, key, values):
+        is_kept, result = True, OK
+        if key.startswith(b"probe"):
+            if int(key[5:]) >= PROBES:
+                self.enough.set()
+            is_kept, result = self.write(int(key[5:]))
+        if is_kept:
+            self.keys.add(key)
+        return result
+
+    def read(self, table, key, fields):
+        if table == "usertable":
+            assert not self.is_running or self.enough.wait(60)
+            return Result(Outcome.OK, {"field0": b"x"})
+        return Result(Outcome.OK, {}) if key in self.keys else Result(Outcome.NOT_FOUND)
+
+    @property
+    def is_running(self):
+        return b"first" in self.keys
+
+    def update(self, table, key, values):
+        return OK
+
+    def delete(self, table, key):
+        self.keys.discard(key)
+        return OK
+
+
+@pytest.fixture(autouse=True)
+def _quick(monkeypatch):
+    monkeypatch.setattr(writer, "_INTERVAL_S", 0.002)
+    monkeypatch.setattr(writer, "_REPLACE_AFTER_S", 0.05)
+
+
+def run(store, **more):
+    return ycsbpy.run("workloadc", driver=store, recordcount=1, operationcount=1, check_writes=True, **more)
+
+
+def failures(summary):
+    return [(problem.kind, problem.exit_code) for problem in summary.problems if problem.exit_code]
+
+
+def test_lost_probes_fail_the_run_and_are_in_every_report(tmp_path):
+    store = Store(lambda number: (number not in (1, 2, 5), OK))
+    summary = run(store, save=tmp_path / "run.json", junit=tmp_path / "run.xml")
+    check = summary.write_check
+    assert (check.lost, check.unknown, len(check.lost_spans_s)) == (3, 0, 2)
+    assert failures(summary) == [("writes_lost", 3)]
+    assert summary.accounting.done == 1
+    assert not store.keys
+    assert read_document(str(tmp_path / "run.json")).phases[-1].write_check == check
+    assert 'name="check-writes">\n      <failure' in (tmp_path / "run.xml").read_text()
+    summary.save(tmp_path / "run.html")
+    assert "3 of" in (tmp_path / "run.html").read_text().partition("Probes: ")[2][:4]
+
+
+@pytest.mark.parametrize("outcome", [Outcome.FAILED, Outcome.UNKNOWN])
+def test_an_unacknowledged_probe_is_no_loss(outcome):
+    summary = run(Store(lambda number: (True, OK) if number % 2 else (False, Result(outcome, error="timeout"))))
+    assert (summary.write_check.lost, failures(summary)) == (0, [])
+
+
+def test_probes_that_hang_for_good_do_not_hold_up_the_next():
+    end = threading.Event()
+
+    def write(number):
+        if number < writer.MAX_IN_FLIGHT + 2:
+            end.wait(60)
+        return True, OK
+
+    try:
+        summary = run(Store(write))
+    finally:
+        end.set()
+    assert summary.write_check.acknowledged > 0
+    assert failures(summary) == []
+
+
+def test_without_an_acknowledged_probe_nothing_is_known():
+    assert failures(run(Store(lambda _: (False, Result(Outcome.FAILED))))) == [("writes_unknown", 1)]
+
+
+@pytest.mark.parametrize("answer", [Outcome.FAILED, Outcome.NOT_FOUND], ids=["unreadable", "stale replica"])
+def test_probes_that_cannot_be_read_from_the_primary_are_unknown(answer, monkeypatch):
+    class Unreadable(Store):
+        def read(self, table, key, fields):
+            return super().read(table, key, fields) if table == "usertable" else Result(answer)
+
+    monkeypatch.setattr(probed_run.ProbedRun, "_persist", _impatient(probed_run.ProbedRun._persist))
+    summary = run(Unreadable())
+    assert (summary.write_check.lost, summary.write_check.unknown) == (0, summary.write_check.acknowledged)
+    assert failures(summary) == [("writes_unknown", 1)]
+
+
+def _impatient(persist):
+    return lambda self, step, client, _: persist(self, step, client, 0.2)
+
+
+def test_the_command_does_not_start_if_no_probe_can_be_written():
+    class ReadOnly(Store):
+        def insert(self, table, key, values):
+            return Result(Outcome.FAILED, error="readonly")
+
+    started = []
+    with pytest.raises(ClusterError, match="cannot write probes"):
+        ycsbpy.run("workloadc", driver=ReadOnly(), recordcount=1, check_writes=True, during=lambda: started.append(1))
+    assert not started
+
+
+@pytest.mark.parametrize("command", [ycsbpy.load, ycsbpy.run])
+def test_a_load_and_a_database_that_keeps_nothing_are_refused(command):
+    with pytest.raises(UsageError, match=r"check\.writes"):
+        command("workloada", database="memory", check_writes=True)
+
+
+def test_a_long_run_is_read_in_batches_and_has_few_spans():
+    class Batches(Store):
+        batches, calls = True, 0
+
+        def batch_read(self, table, rows):
+            self.calls += 1
+            return [self.read(table, row.key, None) for row in rows]
+
+    store, times_s = Batches(), [math.nan if number % 7 == 0 else float(number) for number in range(20_000)]
+    store.keys = {probe_key(number) for number in range(20_000) if number >= 1000 or number % 10 == 1}
+    reader, client = ProbeReader(times_s), ProbeClient(store, ycsbpy.make_config({"table": "probes"}))
+
+    async def read():
+        await reader.write_marker(client)
+        await reader.read_rest(client, lambda: None)
+
+    asyncio.run(read())
+    client.close()
+    assert reader.missing == sum(number % 7 != 0 and number % 10 != 1 for number in range(1000))
+    assert (reader.missing_spans_s[0], reader.missing_spans_s[-1][1], len(reader.missing_spans_s)) == ((2, 10), 999, 20)
+    assert store.calls < 25
+
+
+@pytest.mark.parametrize(
+    ("seen", "properties", "is_qualified", "is_unchecked"),
+    [
+        (ProblemKind.TARGET_MISSED, {}, False, False),
+        (ProblemKind.CONNECTIONS_LOST, {}, True, True),
+        (ProblemKind.SERVER_RESTARTED, {}, True, True),
+        (ProblemKind.CONNECTIONS_LOST, {"check_writes": True}, False, False),
+        (ProblemKind.CONNECTIONS_LOST, {"dataintegrity": "strict"}, False, False),
+        (ProblemKind.WRITES_LOST, {}, True, False),
+        (ProblemKind.WRITES_UNKNOWN, {"check_writes": True}, True, False),
+    ],
+)
+def test_a_proof_is_qualified_beside_lost_or_unchecked_writes(seen, properties, is_qualified, is_unchecked):
+    phase = replace(ycsbpy.run("workloada", database="memory", recordcount=5, operationcount=5), problems=())
+    job = Job.from_config("run", "memory", ycsbpy.load_config(["workloada"], arguments=properties))
+    document = replace(job.build_report([phase], problems=[make_problem(seen, "seen")]), proofs=("sums agree",))
+    document = with_lost_write_caveats(job, document)
+    assert (document.proofs != ("sums agree",)) == is_qualified
+    assert any(problem.kind == "writes_not_checked" for problem in document.headlines) == is_unchecked

@@ -1,0 +1,256 @@
+"""Runs a phase with ``--check-writes``: prepares the probes' table, writes, reads back, and removes it."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config import Config
+from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
+from ycsbpy.drivers.leader_reads import force_leader_reads
+from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, UsageError, YcsbpyError
+from ycsbpy.jobs.connection import connect_driver
+from ycsbpy.jobs.write_probes.client import ProbeClient, probe_key
+from ycsbpy.jobs.write_probes.reader import ProbeReader
+from ycsbpy.jobs.write_probes.writer import MAX_IN_FLIGHT, ProbeWriter
+from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
+from ycsbpy.measure.server_info import WriteCheck
+from ycsbpy.report.formatting.durability import describe_table_layout, get_server_settings
+from ycsbpy.runner.stop import StopSignal
+from ycsbpy.tables.probe_tables import ProbeTable
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+
+    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
+
+    _Step = Callable[[ProbeClient, Callable[[], None]], Awaitable[None]]
+    """Work on the probes' table. It calls its second argument whenever it has made progress."""
+
+__all__ = ["ProbedRun"]
+
+_FLAG = "--check-writes"
+_PATIENCE_S = 30.0
+"""How long a step may go without progress."""
+_SHORT_PATIENCE_S = 5.0
+"""The same for the removal, if the probes could not be read."""
+_ATTEMPT_TIMEOUT_S = 10.0
+_RETRY_PAUSE_S = 0.5
+_RENEWAL_INTERVAL_S = 1.0
+_UNUSED_PROPERTIES = ("tikv.ttl", "tikv.replica_read", "fieldlength", "fieldlengthdistribution", "shard")
+_POOL_LIMITS = ("redis.pool_size", "sqlite.maxopenconns")
+
+
+class ProbedRun:
+    """Writes probes while a phase runs, and adds to its summary how many of them the database has lost."""
+
+    def __init__(self, running: RunningJob, database: DatabaseUnderTest) -> None:
+        self._running = running
+        self._database = database
+        self._table = ProbeTable(running.job.workload.table)
+        self._config = _probe_config(database, self._table.name)
+        self._may_have_evicted = False
+        self._sent = 0
+        self._reader = ProbeReader(())
+
+    async def run(self, run_phase: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        """Run the phase. If no probe can be written, raise ``UsageError`` or ``ClusterError`` before it starts."""
+        async with AsyncExitStack() as stack:
+            with use_connection_log(ConnectionLog()):
+                client = await self._running.stop.unless_requested(self._prepare(stack))
+            if client is None:
+                return await run_phase(request)
+            writer = ProbeWriter(client)
+            clock_offset_s = time.time() - asyncio.get_running_loop().time()
+            failure = "the run has failed"
+            try:
+                async with _in_background(self._renew_entry(client)):
+                    async with _in_background(writer.write_until_cancelled()):
+                        summary = await run_phase(request)
+                    self._reader = ProbeReader(writer.acknowledged_s)
+                    failure = await self._persist(self._read_back, client, _PATIENCE_S)
+            finally:
+                self._sent = len(writer.acknowledged_s)
+                await self._remove_or_warn(client, _SHORT_PATIENCE_S if failure else _PATIENCE_S)
+        self._warn_of_other_durability(summary)
+        origin_s = summary.started_wall_ns / NS_PER_SECOND - clock_offset_s
+        return _with_verdict(summary, self._build_result(writer.longest_gap_s, origin_s, failure))
+
+    @asynccontextmanager
+    async def _connect(self, *, is_first: bool) -> AsyncIterator[ProbeClient]:
+        def check_safety(database: DatabaseUnderTest) -> None:
+            database.check_writes_are_safe(lambda _: None)
+
+        async with connect_driver(
+            self._running.job.database,
+            self._config,
+            lambda _: None,
+            may_start=False,
+            check_access=is_first,
+            existing_driver=self._database.user_driver,
+            on_open=check_safety,
+        ) as driver:
+            with closing(ProbeClient(driver, self._config)) as client:
+                yield client
+
+    async def _prepare(self, stack: AsyncExitStack) -> ProbeClient:
+        """Connect, create the table, and try a write."""
+        client = None
+        try:
+            async with asyncio.timeout(_PATIENCE_S):
+                client = await stack.enter_async_context(self._connect(is_first=True))
+                clients = MAX_IN_FLIGHT + 1
+                if client.driver is self._database.user_driver:
+                    clients += self._running.job.settings.threadcount
+                await client.expect_clients(clients)
+                if client.catalog is not None:
+                    await self._table.register(client.catalog)
+                await client.create_table()
+                await client.insert(b"first")
+        except (YcsbpyError, TimeoutError, asyncio.CancelledError) as error:
+            if client is not None:
+                with suppress(YcsbpyError, TimeoutError):
+                    async with asyncio.timeout(_SHORT_PATIENCE_S):
+                        await self._remove(client, lambda: None)
+            if isinstance(error, asyncio.CancelledError):
+                raise
+            kind = UsageError if isinstance(error, UsageError) else ClusterError
+            reason = str(error) or f"no response within {_PATIENCE_S:g} s"
+            raise kind(f"{_FLAG}: cannot write probes to a table of their own: {reason}") from error
+        return client
+
+    def _warn_of_other_durability(self, summary: Summary) -> None:
+        """Name the settings of the workload that may weaken its writes, but not the probes."""
+        layout = describe_table_layout(get_server_settings(summary))
+        if "UNLOGGED" in layout or "ENGINE=" in layout:
+            self._running.warn(f"{_FLAG}: the probes' table is an ordinary one, unlike the workload's ({layout})")
+        scenario = getattr(self._running.job.workload, "scenario", None)
+        if getattr(scenario, "on_connect_hook", None) is not None:
+            self._running.warn(
+                f"{_FLAG}: the probes do not run on_connect; if it changes durability, set that in the URL or with -p"
+            )
+
+    async def _renew_entry(self, client: ProbeClient) -> None:
+        """Show ``drop`` that the table is in use, and notice evictions before a failover can hide them."""
+        while client.catalog is not None:
+            await asyncio.sleep(_RENEWAL_INTERVAL_S)
+            with suppress(YcsbpyError, TimeoutError):
+                async with asyncio.timeout(_ATTEMPT_TIMEOUT_S):
+                    if await client.may_have_evicted():
+                        self._may_have_evicted = True
+                    await self._table.register(client.catalog)
+
+    async def _read_back(self, client: ProbeClient, on_progress: Callable[[], None]) -> None:
+        if self._reader.unread:
+            if not client.capabilities.batches:
+                await client.expect_clients(client.keys_per_read)
+            await self._reader.write_marker(client)
+            await self._reader.read_rest(client, on_progress)
+        if self._reader.missing and await client.may_have_evicted() is not False:
+            self._may_have_evicted = True
+
+    async def _remove(self, client: ProbeClient, on_progress: Callable[[], None]) -> None:
+        if client.catalog is not None:
+            await self._table.drop(client.catalog, on_progress)
+            return
+        for start in range(0, self._sent, client.keys_per_read):
+            await client.delete(list(map(probe_key, range(start, min(self._sent, start + client.keys_per_read)))))
+            on_progress()
+        await client.delete([b"first", *self._reader.markers])
+
+    async def _remove_or_warn(self, client: ProbeClient, patience_s: float) -> None:
+        if failure := await self._persist(self._remove, client, patience_s):
+            advice = "" if client.catalog is None else f"; ycsbpy drop --table {self._table.name} removes them"
+            self._running.warn(f"{_FLAG}: the probes in {self._table.name} were not removed ({failure}){advice}")
+
+    async def _persist(self, step: _Step, client: ProbeClient, patience_s: float) -> str:
+        """Repeat a step until it succeeds, and return why it did not. Only a new stop request interrupts it."""
+        stop, interrupt = self._running.stop, StopSignal()
+        with use_connection_log(ConnectionLog()), force_leader_reads(), stop.listening(interrupt.request):
+            interrupt.reason = ""
+            failure = await interrupt.unless_requested(self._retry(step, client, patience_s))
+        return "interrupted" if failure is None else failure
+
+    async def _retry(self, step: _Step, writing_client: ProbeClient, patience_s: float) -> str:
+        """Run a step on new connections, because the old ones may be dead, or lead to a former primary."""
+        now = asyncio.get_running_loop().time
+        progress_s = now()
+        reconnects = writing_client.capabilities.is_database_out_of_process
+
+        def on_progress() -> None:
+            nonlocal progress_s
+            progress_s = now()
+            if not attempt.expired():
+                attempt.reschedule(progress_s + patience_s)
+
+        while True:
+            try:
+                async with AsyncExitStack() as stack, asyncio.timeout(min(patience_s, _ATTEMPT_TIMEOUT_S)) as attempt:
+                    client = writing_client
+                    if reconnects:
+                        client = await stack.enter_async_context(self._connect(is_first=False))
+                    await step(client, on_progress)
+            except (YcsbpyError, TimeoutError) as error:
+                if now() - progress_s >= patience_s:
+                    return str(error) or "no response"
+            else:
+                return ""
+            reconnects = True
+            await asyncio.sleep(_RETRY_PAUSE_S)
+
+    def _build_result(self, longest_gap_s: float, origin_s: float, failure: str) -> WriteCheck:
+        reader, capabilities = self._reader, self._database.capabilities
+        shard = "shard" if capabilities.has_server else ""
+        if capabilities.needs_tikv or "TiDB" in self._running.driver_info.get("server", ""):
+            shard = "Region"
+        check = WriteCheck(reader.acknowledged, longest_gap_s=round(longest_gap_s, 3), shard_term=shard)
+        if not reader.acknowledged:
+            return replace(check, unknown_reason="no probe write was acknowledged")
+        if reader.unread:
+            check = replace(check, unknown=reader.unread, unknown_reason=f"they could not be read back: {failure}")
+        if reader.missing and self._may_have_evicted:
+            return replace(
+                check,
+                unknown=reader.unread + reader.missing,
+                unknown_reason=f"{reader.missing:,} are missing, but the server may have evicted them",
+            )
+        spans = tuple((round(first - origin_s, 3), round(last - origin_s, 3)) for first, last in reader.missing_spans_s)
+        return replace(check, lost=reader.missing, lost_spans_s=spans)
+
+
+def _probe_config(database: DatabaseUnderTest, table: str) -> Config:
+    """Return the job's settings for connections and durability, with tiny records that do not expire."""
+    config = database.with_discovered_address(database.config)
+    if database.user_driver is None:
+        config = Config(config.properties, config.settings, as_go_ycsb=config.as_go_ycsb)  # without a workload's parts
+        config = config.without(*(name for name in _POOL_LIMITS if name in config.properties))
+        config = config.without(*_UNUSED_PROPERTIES).with_value("fieldcount", "1", _FLAG)
+    return config.with_value("table", table, _FLAG)
+
+
+@asynccontextmanager
+async def _in_background(work: Coroutine[Any, Any, None]) -> AsyncIterator[None]:
+    """Run ``work`` during the context. Its lost connections do not count among the workload's."""
+    with use_connection_log(ConnectionLog()):
+        task = asyncio.create_task(work)
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.wait([task], timeout=_SHORT_PATIENCE_S)
+
+
+def _with_verdict(summary: Summary, check: WriteCheck) -> Summary:
+    problems = list(summary.problems)
+    if check.lost:
+        problems.append(make_problem(ProblemKind.WRITES_LOST, check.verdict, DataIntegrityError.exit_code))
+    elif check.unknown_reason:
+        problems.append(make_problem(ProblemKind.WRITES_UNKNOWN, check.verdict, RunError.exit_code))
+    return replace(summary, write_check=check, problems=worst_first(problems))
