@@ -88,7 +88,8 @@ async def _drop_table(database: DatabaseUnderTest, notify: Notify, *, all_keys: 
             raise _make_cannot_drop_error(database)
         await table.refresh_metadata()
         dropped = await TableDropper(table, config, notify, all_keys=all_keys).run()
-        dropped.remarks = [*dropped.remarks, *await drop_abandoned_probe_tables(table)]
+        if remarks := await drop_abandoned_probe_tables(table, config):
+            dropped.remarks = [*dropped.remarks, *remarks]
         return dropped
 
 

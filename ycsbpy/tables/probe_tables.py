@@ -15,6 +15,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.capabilities import get_table_admin
+from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.heartbeat import HEARTBEAT_TIMEOUT_S
 from ycsbpy.tables.table import BenchmarkTable
@@ -22,6 +24,7 @@ from ycsbpy.tables.table import BenchmarkTable
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
+    from ycsbpy.config import Config
     from ycsbpy.drivers.catalog import Catalog
 
 __all__ = ["ProbeTable", "drop_abandoned_probe_tables"]
@@ -52,10 +55,15 @@ class ProbeTable:
         await catalog.delete_note(_registry_of(self.workload_table), self.id)
 
 
-async def drop_abandoned_probe_tables(table: BenchmarkTable) -> list[str]:
+async def drop_abandoned_probe_tables(table: BenchmarkTable, config: Config) -> list[str]:
     """Drop the probes that killed runs on ``table`` have left, and return a message for each table of them."""
-    registry = BenchmarkTable(table.driver, table.catalog, _registry_of(table.name), uses_metadata=table.uses_metadata)
-    await registry.refresh_metadata()
+    catalog = get_table_admin(table.driver, config)  # that of a scenario's table would drop the scenario's tables
+    assert catalog is not None
+    registry = BenchmarkTable(table.driver, catalog, _registry_of(table.name))
+    try:
+        await registry.refresh_metadata()
+    except (ClusterError, UsageError):  # the user may have rights only for the workload's table
+        return ["did not look for probes of --check-writes, because their metadata cannot be read"]
     found = []
     for name in filter(_ID_PATTERN.fullmatch, registry.metadata):
         probes = ProbeTable(table.name, name)
@@ -70,7 +78,7 @@ async def drop_abandoned_probe_tables(table: BenchmarkTable) -> list[str]:
     messages = []
     for probes in found:
         if registry.metadata.get(probes.id) == earlier[probes.id]:
-            await probes.drop(table.catalog)
+            await probes.drop(catalog)
             messages.append(f"dropped {printable(probes.name)}, which a run with --check-writes had left")
     return messages
 

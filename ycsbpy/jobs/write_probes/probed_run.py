@@ -132,7 +132,7 @@ class ProbedRun:
         if "UNLOGGED" in layout or "ENGINE=" in layout:
             self._running.warn(f"{_FLAG}: the probes' table is an ordinary one, unlike the workload's ({layout})")
         scenario = getattr(self._running.job.workload, "scenario", None)
-        if getattr(scenario, "on_connect_hook", None) is not None:
+        if getattr(scenario, "_connect_steps", None):
             self._running.warn(
                 f"{_FLAG}: the probes do not run on_connect; if it changes durability, set that in the URL or with -p"
             )

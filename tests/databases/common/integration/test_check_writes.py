@@ -89,6 +89,14 @@ def test_what_redis_may_have_evicted_is_unknown(table, before_reading):
     assert (summary.problems[0].kind, summary.problems[0].exit_code) == ("writes_unknown", 1)
 
 
+@pytest.mark.real
+@pytest.mark.parametrize("mode", ["raw", "txn"])
+def test_tikv_keeps_all_probes(tikv_clusters, mode, table):
+    with tikv_clusters.shared(mode) as cluster:
+        check = run("tikv", {"tikv.pd": cluster.pd_address, "tikv.type": mode}, table, operationcount=40).write_check
+    assert (check.acknowledged > 0, check.lost, check.unknown, check.shard_term) == (True, 0, 0, "Region")
+
+
 def test_sqlite_keeps_all_probes(tmp_path):
     check = run("sqlite", {"sqlite.db": tmp_path / "test.db"}, "usertable", operationcount=40).write_check
     assert (check.acknowledged > 0, check.lost, check.unknown) == (True, 0, 0)
@@ -157,20 +165,18 @@ def test_a_failover_to_a_lagging_replica_gives_the_lost_span(pair, table):
             cut()
             truth_s.append(time.time())
             time.sleep(2)
-            old.kill()
             truth_s.append(time.time())
+            old.kill()
             promote()
             front.to = new.port
 
         summary = run(old.database, old.properties_at(front.port), table, during=fail_over, **OUTAGE)
     [span_s] = summary.write_check.lost_spans_s
-    print("SPAN", span_s, [one - summary.started_wall_ns / 1e9 for one in truth_s], summary.write_check)
     assert span_s == pytest.approx([one - summary.started_wall_ns / 1e9 for one in truth_s], abs=0.3)
     assert summary.problems[0].exit_code == 3
 
 
 def assert_no_loss(summary):
-    print("SPAN", summary.write_check)
     check = summary.write_check
     assert (check.acknowledged > 0, check.lost, check.unknown) == (True, 0, 0)
 
