@@ -32,7 +32,7 @@ QUICK["tikv.pd"] = f"127.0.0.1:{2379 + int(os.environ['YCSBPY_PORT_OFFSET'])}"  
 NAMES = sorted(name.replace("*", "one") for name in PROPERTY_TABLE)
 REFUSED = {
     *("check.after", "dataintegrity", "fieldlengthdistribution", "maxkeylength", "minkeylength", "shard", "slo"),
-    *("tikv.type", "writelog"),
+    *("check.writes", "tikv.type", "writelog"),
 }
 """The samples of these properties need another setting or another database. All other samples must run."""
 NOT_VARIED = {"db", "startat", "workload"}

@@ -179,7 +179,7 @@ def test_a_long_run_is_read_in_batches_and_has_few_spans():
     ],
 )
 def test_a_proof_is_qualified_beside_lost_or_unchecked_writes(seen, properties, is_qualified, is_unchecked):
-    phase = replace(ycsbpy.run("workloada", database="memory", recordcount=5, operationcount=5), problems=())
+    phase = replace(ycsbpy.run("workloada", database="memory", recordcount=5, operationcount=50, seed=1), problems=())
     job = Job.from_config("run", "memory", ycsbpy.load_config(["workloada"], arguments=properties))
     document = replace(job.build_report([phase], problems=[make_problem(seen, "seen")]), proofs=("sums agree",))
     document = with_lost_write_caveats(job, document)

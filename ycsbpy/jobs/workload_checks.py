@@ -18,6 +18,7 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
+from ycsbpy.ops import READING_KINDS
 from ycsbpy.report.document import replace_document_fields
 from ycsbpy.tables.checks.before_run import check_workload_data
 
@@ -93,7 +94,7 @@ def with_lost_write_caveats(job: Job, document: Document) -> Document:
         caveat = "but acknowledged writes were lost"
     elif has_problem(document.headlines, ProblemKind.WRITES_UNKNOWN):
         caveat = "but it is unknown whether acknowledged writes were lost"
-    elif job.may_write and not is_checked and _has_signs_of_failover(document):
+    elif not is_checked and _has_signs_of_failover(document) and _may_have_written(document):
         caveat = "but lost writes were not checked"
         text = "the server may have restarted or failed over, and lost writes were not checked; add --check-writes"
         problems += (make_problem(ProblemKind.WRITES_NOT_CHECKED, text),)
@@ -101,6 +102,12 @@ def with_lost_write_caveats(job: Job, document: Document) -> Document:
         return document
     proofs = tuple(f"only that the remaining data are consistent ({proof}), {caveat}" for proof in document.proofs)
     return replace_document_fields(document, problems=problems, proofs=proofs)
+
+
+def _may_have_written(document: Document) -> bool:
+    """Return whether a write, or an operation of a scenario, has succeeded."""
+    kinds = (kind for phase in document.phases for kind, ended in phase.by_kind.items() if ended.ok)
+    return any(kind not in READING_KINDS for kind in kinds)
 
 
 def _has_signs_of_failover(document: Document) -> bool:

@@ -41,7 +41,7 @@ _PATIENCE_S = 30.0
 """How long a step may go without progress."""
 _SHORT_PATIENCE_S = 5.0
 """The same for the removal, if the probes could not be read."""
-_ATTEMPT_TIMEOUT_S = 10.0
+_ATTEMPT_TIMEOUT_S = 20.0
 _RETRY_PAUSE_S = 0.5
 _RENEWAL_INTERVAL_S = 1.0
 _UNUSED_PROPERTIES = ("tikv.ttl", "tikv.replica_read", "fieldlength", "fieldlengthdistribution", "shard")
@@ -179,7 +179,7 @@ class ProbedRun:
         return "interrupted" if failure is None else failure
 
     async def _retry(self, step: _Step, writing_client: ProbeClient, patience_s: float) -> str:
-        """Run a step on new connections, because the old ones may be dead, or lead to a former primary."""
+        """Try a step on new connections and on the writer's in turn. Either may fail to reach the primary."""
         now = asyncio.get_running_loop().time
         progress_s = now()
         reconnects = writing_client.capabilities.is_database_out_of_process
@@ -202,7 +202,7 @@ class ProbedRun:
                     return str(error) or "no response"
             else:
                 return ""
-            reconnects = True
+            reconnects = not reconnects
             await asyncio.sleep(_RETRY_PAUSE_S)
 
     def _build_result(self, longest_gap_s: float, origin_s: float, failure: str) -> WriteCheck:
