@@ -97,6 +97,23 @@ def test_tikv_keeps_all_probes(tikv_clusters, mode, table):
     assert (check.acknowledged > 0, check.lost, check.unknown, check.shard_term) == (True, 0, 0, "Region")
 
 
+@pytest.mark.long
+def test_probes_do_not_expire_with_the_records(tikv_clusters, table):
+    with tikv_clusters.shared("raw", api="V1TTL") as cluster:
+        properties = {"tikv.pd": cluster.pd_address, "tikv.apiversion": "V1TTL", "tikv.ttl": 1}
+        check = run("tikv", properties, table, operationcount=150).write_check
+    assert (check.acknowledged > 0, check.lost, check.unknown) == (True, 0, 0)
+
+
+@on(PostgreSQL)
+def test_a_user_who_may_not_create_tables_is_refused(server, table):
+    invoke(server, "load", table=table, recordcount=20)
+    server.sql(f"CREATE USER {table}; GRANT ALL ON {table}, ycsbpy_notes TO {table}")
+    output = invoke(server, "run -P workloada --check-writes", 4, table=table, **{"pg.user": table}).output
+    assert "cannot write probes" in output
+    assert probe_tables_of(server, table) == []
+
+
 def test_sqlite_keeps_all_probes(tmp_path):
     check = run("sqlite", {"sqlite.db": tmp_path / "test.db"}, "usertable", operationcount=40).write_check
     assert (check.acknowledged > 0, check.lost, check.unknown) == (True, 0, 0)
