@@ -51,6 +51,7 @@ _PROBLEM_KINDS_BY_DOC_LINK = {
     "own-statements.md#set-session-variables": "settings_not_kept",
     "own-statements.md#statements-and-parameters": "statements_not_kept",
     "safety.md": "check_overridden mixed_data disk_almost_full",
+    "scaling.md#read-the-result": "stall_omitted not_affected",
     "scaling.md#when-something-goes-wrong": "command_failed not_settled",
     "scenarios.md#checks": "check_failed not_proven",
     "scenarios.md#when-python-is-the-bottleneck": "delayed_by_python",

@@ -17,6 +17,7 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
+from ycsbpy.measure.impacts import RESTART_NOTE
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.report.document import replace_document_fields
@@ -114,6 +115,7 @@ def _has_signs_of_failover(document: Document) -> bool:
     return (
         any(problem.kind in _FAILOVER_PROBLEMS for problem in document.headlines)
         or any(error.error in _FAILOVER_ERRORS for phase in document.phases for error in phase.errors)
+        or any(RESTART_NOTE in impact.notes for phase in document.phases for impact in phase.impacts)
         or any(event.kind == "lost" for event in document.events)
     )
 

@@ -14,8 +14,9 @@ from ycsbpy.measure.diagnosis import (
     UNEXPLAINED_TIME_RULE_ID,
     Finding,
 )
+from ycsbpy.measure.impacts import RESTART_NOTE
 from ycsbpy.measure.objectives import PeriodObjective
-from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem, worst_first
+from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_seconds
 
 if TYPE_CHECKING:
@@ -56,12 +57,12 @@ def _without_expected_warnings(summary: Summary) -> Summary:
     """Remove the warnings about an outage if the user's commands have caused all that there were."""
     if any(one.kind != "command" for one in summary.impacts) or all(one.recovered_s == 0 for one in summary.impacts):
         return summary
-    impacts = list(summary.impacts)
-    if has_problem(summary.problems, ProblemKind.SERVER_RESTARTED):
-        impacts[-1] = replace(
-            impacts[-1], notes=(*impacts[-1].notes, "the server's counters show a restart in this run")
-        )
     problems = tuple(one for one in summary.problems if one.exit_code or one.kind not in _SYMPTOMS_OF_AN_OUTAGE)
+    has_restarted = any(one.kind != ProblemKind.NO_ANSWERS for one in summary.problems if one not in problems)
+    impacts = list(summary.impacts)
+    if has_restarted:
+        number = impacts.index(max(impacts, key=lambda one: one.during.errors if one.during else 0))
+        impacts[number] = replace(impacts[number], notes=(*impacts[number].notes, RESTART_NOTE))
     findings = tuple(one for one in summary.findings if one.rule != SERVER_RESTARTED_RULE_ID)
     diagnosis = summary.diagnosis and replace(summary.diagnosis, findings=findings)
     return replace(summary, impacts=tuple(impacts), problems=problems, diagnosis=diagnosis)

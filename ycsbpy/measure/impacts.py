@@ -11,10 +11,12 @@ from ycsbpy.ops import TOTAL
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = ["BUCKET_WIDTH", "DEFAULT_STEADY_S", "LOW_SHARE", "PERIOD_NAMES", "Impact", "Period", "period_rows"]
+__all__ = ["BUCKET_WIDTH", "DEFAULT_STEADY_S", "LOW_SHARE", "PERIOD_NAMES", "RESTART_NOTE", "Impact", "Period", "period_rows"]
 
 PERIOD_NAMES = ("before", "during", "after")
 DEFAULT_STEADY_S = 60.0
+RESTART_NOTE = "a server restarted, or connections to it were lost"
+"""It replaces the warnings about that, if a command of ``--during`` was the cause."""
 LOW_SHARE = 0.9
 """The throughput is low if it is below this fraction of normal."""
 BUCKET_WIDTH = 1 / 16
