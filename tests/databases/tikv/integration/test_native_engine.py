@@ -518,7 +518,7 @@ def test_many_clients_get_several_connections_by_default() -> None:
             seen = []
             cluster.on_request = lambda: seen.append(cluster.relays[1].connections)
             await Rig(cluster, readproportion=1, native_threads=1).run(count=400, clients=200)
-            assert max(seen) >= 8
+            assert max(seen) >= 5  # the gRPC threads that a store is assumed to have if it does not tell
 
     asyncio.run(test())
 
