@@ -11,7 +11,16 @@ from ycsbpy.ops import TOTAL
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = ["BUCKET_WIDTH", "DEFAULT_STEADY_S", "LOW_SHARE", "PERIOD_NAMES", "RESTART_NOTE", "Impact", "Period", "period_rows"]
+__all__ = [
+    "BUCKET_WIDTH",
+    "DEFAULT_STEADY_S",
+    "LOW_SHARE",
+    "PERIOD_NAMES",
+    "RESTART_NOTE",
+    "Impact",
+    "Period",
+    "period_rows",
+]
 
 PERIOD_NAMES = ("before", "during", "after")
 DEFAULT_STEADY_S = 60.0
