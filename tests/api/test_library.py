@@ -93,7 +93,8 @@ def test_files_can_be_paths(tmp_path: Path) -> None:
 def test_only_objects_are_drivers_and_workloads(wrong: Any) -> None:
     with pytest.raises(UsageError, match=r"driver: pass an open driver, not .*; to name one"):
         ycsbpy.run("workloadc", driver=wrong)
-    with pytest.raises(UsageError, match=r"workload: pass a Workload object, not .*; to name one"):
+    advice = "pass a driver as database=" if isinstance(wrong, type) else "pass a Workload object, not .*; to name one"
+    with pytest.raises(UsageError, match=advice):
         ycsbpy.run("workloadc", workload=wrong)
 
 

@@ -141,6 +141,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     for part in parts.values():
         if (check := part.write_check) is not None:  # only one shard writes probes
             merged = replace(merged, write_check=check)
+    merged = replace(merged, write_check=next((part.write_check for part in parts.values() if part.write_check), None))
     reasons = {part.stopped_by for part in parts.values()}
     if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS, MISTAKE) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit
