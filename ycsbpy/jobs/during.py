@@ -142,7 +142,7 @@ class DuringRun:
             return False
         what = "nothing" if operation == TOTAL else f"no {operation}"
         patience = format_seconds(self._plan.give_up_s)
-        self._fail(ProblemKind.GAVE_UP, f"{what} succeeded for {patience} after the command; see --give-up-after")
+        self._fail(ProblemKind.GAVE_UP, f"{what} succeeded within {patience} after the command; see --give-up-after")
         return True
 
     def _run_steps(self) -> Iterator[str]:

@@ -22,6 +22,7 @@ _MISSED_SUCCESSES = 15
 """A stretch counts if so many successes were due in it. Random arrivals leave one such gap in three million."""
 _UNCERTAIN_SUCCESSES = 5
 """The usual wait for the next success lengthens a stretch, and rarely by more than the time for so many."""
+_SAME_DOWNTIME_S = 0.1
 _NEARBY_WINDOWS = 3
 _MAX_STEADY_GAP_SHARE = 0.1
 """An operation whose gaps fill more of the steady period succeeds in bursts, so its gaps say nothing."""
@@ -54,13 +55,12 @@ class DowntimeMeter:
                 del self._rates[name]
 
     def measure(self, span: range) -> Downtime:
-        """Return the downtime in consecutive windows. Of operations that were down equally long, the most frequent one
-        gives the most exact time."""
+        """Return the downtime in consecutive windows. One operation is named only if it was clearly down for longer."""
         found = []
         for name, rate in self._rates.items():
             gaps = self._gaps(name, span)
-            at_least_s = _total_s(gaps) - len(gaps) * _UNCERTAIN_SUCCESSES / rate
-            found.append((at_least_s if gaps else float("-inf"), name == TOTAL, Downtime(_total_s(gaps), name)))
+            doubt_s = 0.0 if name == TOTAL else len(gaps) * _UNCERTAIN_SUCCESSES / rate + _SAME_DOWNTIME_S
+            found.append((bool(gaps), _total_s(gaps) - doubt_s, Downtime(_total_s(gaps), name)))
         return max(found)[-1] if found else Downtime()
 
     def down_windows(self, span: range) -> set[int]:

@@ -24,7 +24,7 @@ __all__ = [
 
 PERIOD_NAMES = ("before", "during", "after")
 DEFAULT_STEADY_S = 60.0
-RESTART_NOTE = "a server restarted, or connections to it were lost"
+RESTART_NOTE = "there were signs of a restart or failover"
 """It replaces the warnings about that, if a command of ``--during`` was the cause."""
 LOW_SHARE = 0.9
 """The throughput is low if it is below this fraction of normal."""

@@ -184,7 +184,9 @@ def compare_run_reports(
     costs = {"old": _mean_store_cost(old), "new": _mean_store_cost(new)}
     batch = max((each.measured_phase.batch for each in runs if each.has_metrics), default=1)
     notes.append(describe_store_cost_change(costs["old"], costs["new"], batch))
-    if is_search or is_service:
+    if periods:  # the noise of runs with an outage says nothing about what they could detect
+        notes.insert(0, _ONE_SAMPLE_NOTE if repetitions == 1 else "")
+    elif is_search or is_service:
         notes.append(describe_min_detectable_regression([row.change for row in rows[:1]], repetitions))
     else:  # the throughput is just the target
         notes.append(
@@ -192,13 +194,12 @@ def compare_run_reports(
         )
     notes += [*_advice_for_inconclusive(old, new, rows, conditions), too_few_runs_warning(repetitions)]
     notes.append(describe_batches(each.measured_phase.batch for each in runs))
-    period_notes = (_ONE_SAMPLE_NOTE,) if periods and repetitions == 1 else ()
     comparison = Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),
         tuple(rows),
         warnings=(*warnings, *_setting_differences(runs), *_cluster_differences(old[-1], new[-1])),
-        notes=(*period_notes, *filter(None, notes)),
+        notes=tuple(filter(None, notes)),
         failed=failed,
         behind=() if is_search else tuple(_find_target_rate_regressions(old, new)),
         labels=(old_label, new_label) if old_label != new_label else ("", ""),
@@ -218,7 +219,7 @@ def compare_run_reports(
     # A longer outage fails more operations. That is its cost, and decides no gate that only limits the periods.
     is_whole_run_gated = _pair_conditions_with_metrics(conditions, rows)
     behind = unranked.behind if is_whole_run_gated else comparison.behind
-    return replace(unranked, periods=periods, notes=period_notes, behind=behind)
+    return replace(unranked, periods=periods, notes=comparison.notes, behind=behind)
 
 
 def _describe_missing_metric(condition: RegressionThreshold, rows: Sequence[ComparisonRow]) -> str:
