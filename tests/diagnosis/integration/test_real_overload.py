@@ -1,0 +1,40 @@
+"""What "Why" says if a real store holds writes back or rejects them, against the store's own counters."""
+
+import re
+from urllib.request import ProxyHandler, build_opener
+
+import pytest
+
+import ycsbpy
+
+pytestmark = pytest.mark.real(only=True)
+
+SMALL_TREE = {
+    "max-background-jobs": 2,
+    "defaultcf": {"write-buffer-size": "2MB", "max-bytes-for-level-base": "4MB", "target-file-size-base": "1MB"},
+}
+SETTINGS = {
+    "Full scheduler": {"storage": {"scheduler-pending-write-threshold": "64KB"}},
+    "Flow control": {
+        "storage": {
+            "flow-control": {"soft-pending-compaction-bytes-limit": "1MB", "hard-pending-compaction-bytes-limit": "8MB"}
+        },
+        "rocksdb": SMALL_TREE,
+    },
+}
+
+
+def rejections_counted_by(store):
+    with build_opener(ProxyHandler({})).open(f"http://{store.status_address}/metrics", timeout=30) as response:
+        counts = re.findall(r"^tikv_scheduler_too_busy_total\S* (\d+)", response.read().decode(), re.MULTILINE)
+    return sum(map(int, counts))
+
+
+@pytest.mark.parametrize("title", SETTINGS)
+def test_rejected_writes_are_explained(tikv_clusters, title):
+    with tikv_clusters.own(settings=SETTINGS[title]) as cluster:
+        table = {"tikv.pd": cluster.pd_address, "tikv.type": "txn", "fieldcount": 1, "fieldlength": 4000}
+        summary = ycsbpy.load(properties=table, recordcount=10**7, threads=64, duration=20, check=False)
+        counted = rejections_counted_by(cluster.stores[0])
+    assert summary.attempts.failed.get("server_is_busy", 0) == pytest.approx(counted, rel=0.1)
+    assert (summary.findings[0].rule, summary.findings[0].title) == ("busy_stores", title), ycsbpy.table(summary)
