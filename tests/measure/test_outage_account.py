@@ -82,6 +82,12 @@ def test_a_later_blip_is_no_part_of_the_recovery_time():
     assert impact.during.end_s == 100
 
 
+def test_brief_gaps_after_a_disturbed_command_are_no_outage():
+    timeline = queue(60, [(12, 3), (40.2, 0.3), (45.2, 0.3)], target=100, service_s=lambda _: 0.001)
+    (impact,) = account(timeline, command(11, 5)).impacts
+    assert impact.after.downtime_s == pytest.approx(0.6, abs=0.1)
+
+
 def test_a_standstill_is_never_noise():
     rng = random.Random(3)
     speeds = [rng.choice([0.004, 0.01, 0.05]) for _ in range(99)]

@@ -73,9 +73,9 @@ class NormalLevel:
         return spans
 
     def is_blip(self, span: range) -> bool:
-        """Whether a disturbed span was short, and had neither errors nor a second of standstill."""
+        """Whether a disturbed span was short or only had brief gaps, and had no errors and no second of standstill."""
         return (
-            len(span) <= _MAX_BLIP_WINDOWS
+            (len(span) <= _MAX_BLIP_WINDOWS or not (self._find_dips(span) or any(map(self._is_delayed, span))))
             and all(self._index.has_responses[number] and not self.has_new_errors(number) for number in span)
             and (self.downtime.measure(span).seconds or 0) < _MAX_BLIP_DOWNTIME_S
         )

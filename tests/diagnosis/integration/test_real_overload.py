@@ -9,18 +9,19 @@ import ycsbpy
 
 pytestmark = pytest.mark.real(only=True)
 
-SMALL_TREE = {
-    "max-background-jobs": 2,
-    "defaultcf": {"write-buffer-size": "2MB", "max-bytes-for-level-base": "4MB", "target-file-size-base": "1MB"},
+SLOW_COMPACTION = {
+    "rate-bytes-per-sec": "15MB",
+    "rate-limiter-auto-tuned": False,
+    "defaultcf": {"write-buffer-size": "1MB", "max-bytes-for-level-base": "1MB", "target-file-size-base": "1MB"},
+}
+LOW_LIMITS = {
+    "soft-pending-compaction-bytes-limit": "1KB",
+    "hard-pending-compaction-bytes-limit": "1MB",
+    "l0-files-threshold": 10_000,
 }
 SETTINGS = {
     "Full scheduler": {"storage": {"scheduler-pending-write-threshold": "64KB"}},
-    "Flow control": {
-        "storage": {
-            "flow-control": {"soft-pending-compaction-bytes-limit": "1MB", "hard-pending-compaction-bytes-limit": "8MB"}
-        },
-        "rocksdb": SMALL_TREE,
-    },
+    "Flow control": {"storage": {"flow-control": LOW_LIMITS}, "rocksdb": SLOW_COMPACTION},
 }
 
 
@@ -33,8 +34,8 @@ def rejections_counted_by(store):
 @pytest.mark.parametrize("title", SETTINGS)
 def test_rejected_writes_are_explained(tikv_clusters, title):
     with tikv_clusters.own(settings=SETTINGS[title]) as cluster:
-        table = {"tikv.pd": cluster.pd_address, "tikv.type": "txn", "fieldcount": 1, "fieldlength": 4000}
-        summary = ycsbpy.load(properties=table, recordcount=10**7, threads=64, duration=20, check=False)
+        table = {"tikv.pd": cluster.pd_address, "tikv.type": "txn", "fieldcount": 1, "fieldlength": 20_000}
+        summary = ycsbpy.load(properties=table, recordcount=10**5, threads=64, duration=20, check=False)
         counted = rejections_counted_by(cluster.stores[0])
     assert summary.attempts.failed.get("server_is_busy", 0) == pytest.approx(counted, rel=0.1)
     assert (summary.findings[0].rule, summary.findings[0].title) == ("busy_stores", title), ycsbpy.table(summary)

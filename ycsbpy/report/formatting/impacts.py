@@ -94,6 +94,8 @@ def describe_cost(impact: Impact) -> str:
         parts.append(f"{format_count(during.errors, 'operation')} failed")
     if impact.before and during and during.changes.get("p99_ns", 0) > 0:
         parts.append(f"the p99 rose from {format_latency(impact.before.p99_ns)} to {format_latency(during.p99_ns)}")
+    if during and during.max_ns and impact.recovered_s and not parts:
+        parts.append(f"operations took up to {format_latency(during.max_ns)}")
     parts.append(_describe_recovery(impact))
     text = f"{', '.join(parts[:-1])}, and {parts[-1]}" if parts[1:] else parts[0]
     return f"{text[0].upper()}{text[1:]}."
