@@ -55,7 +55,7 @@ INSTEAD = {
     "--slo 'READ.p99 < 200ms'": "--slo 'READ.p99 < 1s' --minutes 0.5 --max-rate 100",
     "tikv.pd=127.0.0.1:2379": "tikv.pd={pd}",
     "--pd pd1:2379": "--pd {pd}",
-    "--during ./scale-in.sh": "--during true --steady 5s --duration 10m",
+    "--during ./kill-store.sh": "--during true --steady 5s --duration 10m",
     "recordcount=1000000": "recordcount=2000",
     "operationcount=1000000": "operationcount=2000",
     "recordcount=100000": "recordcount=3000",
