@@ -14,7 +14,7 @@ from ycsbpy.measure.disturbance import STEADY_PERIODS_TO_RECOVER, NormalLevel, f
 from ycsbpy.measure.downtime import Downtime
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.objectives import PeriodObjective
-from ycsbpy.measure.period_metrics import judge_period, measure_impacts, windows_of_operation
+from ycsbpy.measure.period_metrics import judge_period, measure_impacts, steady_windows_before, windows_of_operation
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import select_user_script_errors
@@ -174,8 +174,8 @@ class DuringRun:
     def _run_command(self, action: Action) -> Generator[str, None, bool]:
         """Start a command, and wait until it has returned and the cluster has settled. Return whether it succeeded."""
         change, note = self._begin_cluster_change()
-        count = len(self._index.ends_ns)
-        self._normal = NormalLevel(self._index, range(max(1, count - round(self._plan.steady_s)), count))
+        before = steady_windows_before(self._index, len(self._index.ends_ns), self._plan.steady_s)
+        self._normal = NormalLevel(self._index, before)
         self._period = "during"
         command = UserCommand(action)
         self._commands.append(command)

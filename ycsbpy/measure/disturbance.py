@@ -17,7 +17,7 @@ from ycsbpy.statistics.noise import Noise
 if TYPE_CHECKING:
     from ycsbpy.measure.window_index import TimeSeriesCache
 
-__all__ = ["LOW_SHARE", "STEADY_PERIODS_TO_RECOVER", "DisturbanceEnd", "NormalLevel", "find_end_of_disturbance"]
+__all__ = ["STEADY_PERIODS_TO_RECOVER", "DisturbanceEnd", "NormalLevel", "find_end_of_disturbance"]
 
 STEADY_PERIODS_TO_RECOVER = 5
 """A throughput that stays low for this many steady periods after an operation counts as its new level."""

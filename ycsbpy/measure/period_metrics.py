@@ -50,7 +50,8 @@ def windows_of_operation(index: TimeSeriesCache, impact: Impact, origin_wall_ns:
 
 def steady_windows_before(index: TimeSeriesCache, number: int, steady_s: float, earliest: int = 1) -> range:
     """Return the steady period that ends before a window. The run's first second is left out, as it includes set-up."""
-    return range(max(earliest, index.window_at(index.starts_ns[number] / NS_PER_SECOND - steady_s + 0.5)), number)
+    end_s = index.ends_ns[number - 1] / NS_PER_SECOND if number else 0.0
+    return range(max(earliest, index.window_at(end_s - steady_s + 0.5)), number)
 
 
 def measure_impacts(
