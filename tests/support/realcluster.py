@@ -10,6 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
+from urllib.request import ProxyHandler, build_opener
 
 import pytest
 from pdhelp import pd_get, pd_post
@@ -54,6 +55,12 @@ needs_real_programs = pytest.mark.skipif(bool(missing_programs()), reason=f"it n
 FEW_FILES = {name: server_config.DEFAULT_TIKV_CONFIG[name] for name in ("rocksdb", "raftdb")}
 UP_S = 120.0
 """The time limit for starting the cluster. The elections of a real TiKV take ten to twenty seconds."""
+
+
+def metrics_of(store):
+    """The text of a store's ``/metrics``."""
+    with build_opener(ProxyHandler({})).open(f"http://{store.status_address}/metrics", timeout=30) as response:
+        return response.read().decode()
 
 
 class RealCluster:

@@ -1,9 +1,9 @@
 """What "Why" says if a real store holds writes back or rejects them, against the store's own counters."""
 
 import re
-from urllib.request import ProxyHandler, build_opener
 
 import pytest
+from realcluster import metrics_of
 
 import ycsbpy
 
@@ -26,8 +26,7 @@ SETTINGS = {
 
 
 def rejections_counted_by(store):
-    with build_opener(ProxyHandler({})).open(f"http://{store.status_address}/metrics", timeout=30) as response:
-        counts = re.findall(r"^tikv_scheduler_too_busy_total\S* (\d+)", response.read().decode(), re.MULTILINE)
+    counts = re.findall(r"^tikv_scheduler_too_busy_total\S* (\d+)", metrics_of(store), re.MULTILINE)
     return sum(map(int, counts))
 
 

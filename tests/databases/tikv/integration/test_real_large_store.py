@@ -1,9 +1,9 @@
 """As many connections as a large store gets by default must reach all of its gRPC threads."""
 
 import re
-from urllib.request import ProxyHandler, build_opener
 
 import pytest
+from realcluster import metrics_of
 
 import ycsbpy
 
@@ -13,12 +13,8 @@ GRPC_THREADS = 14
 
 
 def cpu_s_of_grpc_threads(store):
-    with build_opener(ProxyHandler({})).open(f"http://{store.status_address}/metrics", timeout=30) as response:
-        lines = re.findall(
-            r'^tikv_thread_cpu_seconds_total\{name="grpc.server.*tid="(\d+)"\} (\S+)',
-            response.read().decode(),
-            re.MULTILINE,
-        )
+    pattern = r'^tikv_thread_cpu_seconds_total\{name="grpc.server.*tid="(\d+)"\} (\S+)'
+    lines = re.findall(pattern, metrics_of(store), re.MULTILINE)
     return {thread: float(seconds) for thread, seconds in lines}
 
 
