@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import uvloop
-from bar_chart import bar_chart
+from bar_chart import Bar, bar_chart
 from contestants import go_ycsb, peak_memory_mib, ycsbpy
 from harness import machine
 from rounds import ratios, with_range
@@ -116,7 +116,8 @@ def main() -> int:
     print(f"\nfloor: {with_range(floors)} us")
     if options.chart:
         medians = {case.label: statistics.median(times) for case, times in rows}
-        options.chart.write_text(bar_chart("Client CPU per operation: 64 clients, null stores", medians, GO_YCSB))
+        bars = [Bar(label, us, f"{us:.{int(us < 10)}f} µs") for label, us in medians.items()]
+        options.chart.write_text(bar_chart({"Client CPU per operation: 64 clients, null stores": bars}))
     if memory:
         print(f"\nmemory: {memory[0]:.1f} MiB for 200,000 operations, {memory[1]:.1f} MiB for 2,000,000")
         missed += ["memory"] * (memory[1] - memory[0] > GROWTH_MIB)

@@ -30,6 +30,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
 import contestants
 import psutil
+from bar_chart import Bar, bar_chart
 from contestants import Result, ServerMeter
 from harness import machine
 from pdhelp import pd_get, pd_post, transfer_leader
@@ -171,6 +172,7 @@ def race(stores: Stores, options: argparse.Namespace) -> bool:
     }
     tutorial = partial(go_ycsb, {"GOGC": 100, "GOMAXPROCS": os.cpu_count()}, 16)
     lines, savings = [], []
+    rate_bars, cpu_bars = [], []
     print("| Work | Client | ops/s | p99 ms | Client CPU µs | Stores' CPU µs |\n| --- | --- | --: | --: | --: | --: |")
     for case in (Case(phase, max(options.clients)) for phase in options.only or ("C", "A")):
         rounds = Rounds(stores, case, options.seconds)
@@ -180,6 +182,9 @@ def race(stores: Stores, options: argparse.Namespace) -> bool:
         for name, runs in results.items():
             rate, p99, cpu, server = (median(figures(runs, each)) for each in ("rate", "p99_us", "cpu_us", "server_us"))
             print(f"| {case.phase} | {name} | {rate:,.0f} | {p99 / 1000:.0f} | {cpu:.1f} | {server:.0f} |", flush=True)
+            label = f"{case.phase}: " + ("go-ycsb at its best" if name == best else name)
+            rate_bars.append(Bar(label, rate, f"{round(rate, -2):,.0f}"))
+            cpu_bars.append(Bar(label, cpu, f"{cpu:.0f} µs"))
         for name in list(results)[1:]:
             by_figure = {
                 figure: ratios(figures(results["ycsbpy"], figure), figures(results[name], figure))
@@ -189,6 +194,8 @@ def race(stores: Stores, options: argparse.Namespace) -> bool:
             savings.append(1 / median(by_figure["cpu_us"]))
     print("\n| Work | ycsbpy ÷ | ops/s | p99 | Client CPU | Stores' CPU |\n| --- | --- | --: | --: | --: | --: |")
     print(*lines, sep="\n")
+    if options.chart:
+        options.chart.write_text(bar_chart({"Operations per second": rate_bars, "Client CPU per operation": cpu_bars}))
     return bool(min(savings) >= options.min_ratio)
 
 
@@ -201,6 +208,7 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=10, help="the length of each run (default: 10)")
     parser.add_argument("--min-ratio", type=float, default=0, help="the limit for go-ycsb's client CPU ÷ ycsbpy's")
+    parser.add_argument("--chart", type=Path, help="write the race as an SVG picture")
     options = parser.parse_args()
     print(*machine(), "", sep="\n")
     with loaded_stores(is_txn=options.txn) as stores:
