@@ -10,6 +10,7 @@ from ycsbpy.diagnosis.rules import find_tikv_bottlenecks
 from ycsbpy.diagnosis.store_metrics import THREAD_POOLS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap
+from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.objectives import Objective, Verdict
 from ycsbpy.measure.store_info import Store, StoreMetricsSample
 from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, Series, Summary
@@ -68,6 +69,8 @@ def timer(name, rate, ms):
 
 
 QUEUED = {"parts": {"read_queue": 9}, "first": {"cpu.read": 3.9}, "shares": (18, 1, 1), "slower": 10}
+THREE_OF_FIVE = {**QUEUED, "shares": (10, 5, 5, 0.1, 0.1), "leaders": (9,) * 5, "slower": 1.9}
+TWO_JOINED = Impact("stores", "", 0, replicas={1: (20, 15), 4: (0, 7), 5: (0, 8)})
 MISSES = {"cache_misses": 2900, "cache_hits": 100, "cpu.read": 0.6}
 LOAD = {"phase": "load", "clients": 1, "target": None, "elapsed_ns": 500 * MS}
 ALL_BUSY = {"clients": 5, "target": None}
@@ -117,6 +120,8 @@ CASES = {
     "syncs of a cloud disk": ({"parts": {"sync": 2}, "every": timer("sync", 400, 2)}, []),
     "leaders": ({**QUEUED, "leaders": (25, 1, 1)}, ["uneven_leaders", "full_pool"]),
     "Region": ({**QUEUED, "keys": sampled(0.01, 0.85)}, ["hot_region", "full_pool"]),
+    "three of five stores": (THREE_OF_FIVE, ["hot_region", "full_pool"]),
+    "three stores, until two joined": ({**THREE_OF_FIVE, "impacts": (TWO_JOINED,)}, ["full_pool"]),
     "key": ({**QUEUED, "keys": sampled(0.8, 0.85)}, ["hot_keys", "full_pool"]),
     "skew without a queue": ({"shares": (18, 1, 1), "keys": sampled(0.8, 0.85)}, []),
     "locks": ({"parts": {"locks": 3}}, ["conflicts"]),

@@ -611,7 +611,8 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
     0.0)`` if there is no such store.
     """
     busiest = max(run.requests_by_store, key=lambda store: run.requests_by_store[store].request_count, default=0)
-    share, fair = run.fraction_of_requests_sent_to([busiest]), 1 / max(len(run.stores), len(run.requests_by_store), 1)
+    share = run.fraction_of_requests_sent_to([busiest])
+    fair = 1 / _count_lasting_stores(run)
     if share < 1.75 * fair or (
         run.requests_by_store[busiest].latencies is None and not all(one.seconds for one in run.stores)
     ):
@@ -637,6 +638,12 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
         if excess * _latency_due_to_store_cpu_ns(run) >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
         else (0, 0.0)
     )
+
+
+def _count_lasting_stores(run: PhaseMetrics) -> int:
+    """Count the stores without those that joined or left during the run, which cannot have had their full share."""
+    changed = {store for impact in run.summary.impacts for store, counts in impact.replicas.items() if 0 in counts}
+    return max(1, len({*(store.id for store in run.stores), *run.requests_by_store} - changed))
 
 
 def _is_on_saturated_host(run: PhaseMetrics, store: int) -> bool:
