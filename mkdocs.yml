@@ -1,6 +1,6 @@
 # The documentation as a site: python -m pip install -e '.[docs]' && python -m mkdocs serve
 site_name: ycsbpy
-site_description: Benchmarks for TiKV, TiDB, MySQL, PostgreSQL, Redis, etcd and MongoDB
+site_description: Benchmarks for TiKV, TiDB, MySQL, PostgreSQL, Redis, etcd, MongoDB and SQLite
 copyright: Apache-2.0
 docs_dir: docs
 site_dir: build/site
@@ -9,7 +9,7 @@ use_directory_urls: false # so that pages work from a folder too, without a serv
 theme:
   name: material
   font: false # nothing is fetched from elsewhere
-  features: [navigation.sections, navigation.top, content.code.copy, toc.follow]
+  features: [navigation.tabs, navigation.sections, navigation.top, content.code.copy, toc.follow]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
@@ -32,81 +32,96 @@ validation:
   links: {not_found: warn, anchors: warn}
 nav:
   - Overview: index.md
-  - Installation: install.md
-  - Coming from:
-      - sysbench: coming-from-sysbench.md
-      - go-tpc (TPC-C): coming-from-go-tpc.md
-      - go-ycsb: coming-from-go-ycsb.md
-      - YCSB (Java): coming-from-ycsb.md
-      - pgbench, memtier_benchmark: coming-from-pgbench.md
-  - Run a benchmark:
-      - A first benchmark: databases.md
-      - Connection settings: connections.md
-      - Failures and failover: failover.md
-      - Load and drop tables: tables.md
-      - Target rates and SLOs: load.md
-      - Multiple cores and machines: machines.md
-      - Kubernetes: kubernetes.md
-      - Configuration: commandline.md
-      - Security: security.md
-  - Databases:
-      - MySQL and PostgreSQL: mysql-and-postgresql.md
-      - TiDB: tidb.md
-      - Redis: redis.md
-      - etcd: etcd.md
-      - MongoDB: mongodb.md
-      - SQLite: sqlite.md
-  - Workloads:
-      - Choose a workload: workloads.md
-      - Scenarios in Python: scenarios.md
-      - Custom SQL: own-statements.md
-      - Schemas and bulk loading: sql-loading.md
-      - Redis and MongoDB commands: custom-commands.md
-      - Table ownership: table-ownership.md
-      - Key-value API: keys.md
-      - Workload classes: workload-classes.md
-      - Trace replay: traces.md
-  - Results:
-      - Throughput and latency: report.md
-      - Find the bottleneck: why.md
-      - Find the capacity: capacity.md
-      - Compare settings (sweeps): sweep.md
-      - Detect regressions: compare.md
-      - Output formats: outputs.md
-  - TiKV:
-      - Replication tutorial: tutorial.md
-      - Local clusters (playgrounds): playground.md
-      - Safety checks: safety.md
-      - Scaling under load: scaling.md
-      - Consistency and fault tests: consistency.md
-      - Transactions: transactions.md
-  - Tools and Python:
-      - Interactive shell: shell.md
-      - Python library: library.md
-      - Plugins: plugins.md
+  - Guide:
+      - Install: guide/install.md
+      - Run a first benchmark: guide/first-benchmark.md
+      - Read the results: guide/results.md
+      - Set a target rate and SLOs: guide/target-rates.md
+      - Find the bottleneck: guide/bottlenecks.md
+      - Find the capacity: guide/capacity.md
+      - Sweep settings and servers: guide/sweep.md
+      - Detect regressions: guide/compare.md
+      - Measure a failover: guide/failover.md
+      - Load a large table: guide/large-tables.md
+      - Use more cores and machines: guide/workers.md
+      - Write your own workload: guide/scenarios.md
+      - Use the Python library: guide/library.md
+      - Watch TiKV rebalance: guide/tikv-tutorial.md
+  - Databases and tools:
+      - Databases:
+          - TiKV: databases/tikv.md
+          - TiDB: databases/tidb.md
+          - MySQL and MariaDB: databases/mysql.md
+          - PostgreSQL: databases/postgresql.md
+          - Redis: databases/redis.md
+          - etcd: databases/etcd.md
+          - MongoDB: databases/mongodb.md
+          - SQLite: databases/sqlite.md
+      - Coming from:
+          - go-ycsb: coming-from/go-ycsb.md
+          - YCSB (Java): coming-from/ycsb.md
+          - sysbench: coming-from/sysbench.md
+          - go-tpc (TPC-C): coming-from/go-tpc.md
+          - pgbench: coming-from/pgbench.md
+          - memtier_benchmark: coming-from/memtier.md
   - Reference:
-      - Commands and flags: cli.md
-      - Properties: properties.md
-      - Problems and warnings: problems.md
+      - Features by database: reference/features.md
+      - Settings:
+          - Commands and flags: reference/cli.md
+          - Properties: reference/properties.md
+          - Configuration: reference/configuration.md
+          - Connections: reference/connections.md
+          - Workers and shards: reference/workers.md
+          - The native engine: reference/engine.md
+          - Interactive shell: reference/shell.md
+          - Input limits: reference/limits.md
+      - Workloads:
+          - Kinds of workload: reference/workloads.md
+          - Scenarios: reference/scenarios.md
+          - Custom SQL: reference/custom-sql.md
+          - Schemas and bulk loading: reference/sql-loading.md
+          - Key-value API: reference/keys.md
+          - Workload classes: reference/workload-classes.md
+          - Traces: reference/traces.md
+          - Plugins: reference/plugins.md
+      - Tables:
+          - Tables and metadata: reference/tables.md
+          - YCSB's table in SQL: reference/sql-tables.md
+          - Retrying and resuming loads: reference/loads.md
+          - Table ownership: reference/table-ownership.md
+      - Results:
+          - Problems and warnings: reference/problems.md
+          - How operations are counted: reference/metrics.md
+          - Diagnosis: reference/diagnosis.md
+          - Errors and outages: reference/outages.md
+          - Comparisons and sweeps: reference/comparisons.md
+          - Output formats: reference/outputs.md
+      - TiKV clusters:
+          - Safety checks: reference/safety.md
+          - Transactions: reference/transactions.md
+          - Consistency and fault tests: reference/consistency.md
+          - Playgrounds: reference/playground.md
+          - The embedded cluster: reference/minicluster.md
+          - Kubernetes: reference/kubernetes.md
       - Python API:
-          - Overview: api.md
-          - Load and run: api/run.md
-          - Read results: api/results.md
-          - Write a scenario: api/scenarios.md
-          - Compare and sweep: api/compare.md
-          - Analyse a run: api/metrics.md
-          - Write a YCSB workload: api/workloads.md
-          - Write a driver: api/drivers.md
-          - Manage a TiKV cluster: api/clusters.md
-          - Configure a benchmark: api/config.md
-          - Handle errors: api/errors.md
-          - Other types: api/other-types.md
-          - Compatibility helpers: api/compatibility.md
-      - Input limits: limits.md
-      - Stored formats: formats.md
-      - Upgrading: upgrading.md
-      - Glossary: glossary.md
-  - How it works:
-      - Performance: performance.md
-      - Design: design.md
-      - The embedded cluster: minicluster.md
+          - Overview: reference/api.md
+          - Load and run: reference/api/run.md
+          - Read results: reference/api/results.md
+          - Write a scenario: reference/api/scenarios.md
+          - Compare and sweep: reference/api/compare.md
+          - Analyse a run: reference/api/metrics.md
+          - Write a YCSB workload: reference/api/workloads.md
+          - Write a driver: reference/api/drivers.md
+          - Manage a TiKV cluster: reference/api/clusters.md
+          - Configure a benchmark: reference/api/config.md
+          - Handle errors: reference/api/errors.md
+          - Other types: reference/api/other-types.md
+          - Compatibility helpers: reference/api/compatibility.md
+      - The project:
+          - Performance: performance.md
+          - Design: design.md
+          - Security: reference/security.md
+          - Platforms and wheels: reference/platforms.md
+          - Stored formats: reference/formats.md
+          - Upgrading: reference/upgrading.md
+          - Glossary: reference/glossary.md

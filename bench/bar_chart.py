@@ -1,4 +1,4 @@
-"""Draws the bar charts of the README and of ``bench/README.md``."""
+"""Draws the bar charts of the README and of ``docs/performance.md``."""
 
 from __future__ import annotations
 

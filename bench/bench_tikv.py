@@ -1,8 +1,8 @@
 """Measures what ycsbpy gets out of a real TiKV without flags: against its own best setting, and against go-ycsb.
 
-    python bench/bench_tikv.py settings    # the default against fixed numbers of threads and connections
-    python bench/bench_tikv.py race        # the default against go-ycsb
-    python bench/bench_tikv.py race --txn  # the same in transactions
+    python bench/bench_tikv.py settings        # the default against fixed numbers of threads and connections
+    python bench/bench_tikv.py race            # the default against go-ycsb
+    python bench/bench_tikv.py settings --txn  # in transactions
 
 ``YCSBPY_PD_SERVER``, ``YCSBPY_TIKV_SERVER`` and ``YCSBPY_GO_YCSB`` name the programs. The script starts three stores,
 loads 100,000 records of 1 kB into 12 Regions, and gives each store the same number of leaders. Keys are uniform, and
@@ -107,6 +107,7 @@ def ours(threads: int, connections: int, stores: Stores, case: Case, operations:
     """Measure ycsbpy. With 0, it chooses the threads or the connections itself."""
     properties = stores.properties(case, operations) | {"native.threads": threads, "tikv.conncount": connections}
     properties |= {"ignoremanifest": "true", "profile": "ycsb" if case.phase == "load" else "go-ycsb"}
+    properties["txn.retries"] = 10  # go-ycsb cannot retry conflicts, so it races in transactions only with --only C
     return contestants.ycsbpy("native", case.phase, properties, server=stores)
 
 

@@ -1,11 +1,12 @@
 """Compares the default of ``verify data`` with reading one record at a time.
 
     python bench/bench_verify.py                       # on an embedded cluster
+    python bench/bench_verify.py --real                # on three stores that it starts, as bench_tikv.py does
     python bench/bench_verify.py --pd 127.0.0.1:2379   # on a TiKV cluster, in about a minute
     python bench/bench_verify.py --pd 127.0.0.1:2379 --type txn --integrity strict
 
 It loads a table of its own, and drops it at the end. The two commands take turns. Times are those of whole commands,
-with their start. With ``--pd``, the exit code is 1 if the default is less than four times as fast.
+with their start. On a real TiKV, the exit code is 1 if the default is less than four times as fast.
 """
 
 from __future__ import annotations
@@ -20,7 +21,10 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
+
 from harness import machine
+from realcluster import RealCluster
 
 import ycsbpy
 from ycsbpy.minicluster import MiniCluster
@@ -62,6 +66,7 @@ def compare(table: dict[str, str], integrity: str, options: argparse.Namespace, 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--pd", metavar="HOST:PORT", help="a cluster for tests; by default, an embedded one")
+    parser.add_argument("--real", action="store_true", help="start YCSBPY_PD_SERVER and YCSBPY_TIKV_SERVER")
     parser.add_argument("--type", choices=("raw", "txn"), default="raw")
     parser.add_argument("--integrity", nargs="+", choices=("false", "true", "strict"), default=["true"])
     parser.add_argument("--records", type=int, default=100_000)
@@ -71,13 +76,17 @@ def main() -> int:
     print("| tikv.type | dataintegrity | one at a time, s | default, s | speed-up |")
     print("| --- | --- | --: | --: | --: |")
     with ExitStack() as stack:
-        pd = options.pd or stack.enter_context(MiniCluster(stores=1)).pd_address
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        pd = options.pd
+        if options.real:
+            pd = stack.enter_context(RealCluster(folder)).pd_address
+        elif not pd:
+            pd = stack.enter_context(MiniCluster(stores=1)).pd_address
         speed_ups = []
         for integrity in options.integrity:
             table = {"tikv.pd": pd, "tikv.type": options.type, "table": f"verify{secrets.token_hex(4)}"}
             speed_ups.append(compare(table, integrity, options, folder))
-    return int(bool(options.pd) and min(speed_ups) < MIN_SPEED_UP)
+    return int(bool(options.pd or options.real) and min(speed_ups) < MIN_SPEED_UP)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Turns the rounds of a benchmark into the figures of ``docs/performance.md``."""
+"""Turns the rounds of a benchmark into the figures of ``docs/performance.md`` and ``bench/README.md``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Generate, run, measure and verify YCSB workloads on TiKV, MySQL, PostgreSQL, Redis, etcd and MongoDB.
+"""Generate, run, measure and verify YCSB workloads on TiKV, MySQL, PostgreSQL, Redis, etcd, MongoDB and SQLite.
 
 The public names are imported lazily, so that ``ycsbpy --help`` does not have to load event loops and client libraries.
 """

@@ -1,4 +1,4 @@
-"""Version checks for the data that ycsbpy stores. ``docs/formats.md`` lists all formats."""
+"""Version checks for the data that ycsbpy stores. ``docs/reference/formats.md`` lists all formats."""
 
 from __future__ import annotations
 

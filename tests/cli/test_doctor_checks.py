@@ -190,9 +190,9 @@ def test_variables_that_stand_for_nothing_are_a_warning() -> None:
 @pytest.mark.skipif(not (Path(__file__).parents[2] / "setup.py").is_file(), reason="needs a checkout")
 def test_the_variables_in_the_documentation_are_known() -> None:
     root = Path(__file__).parents[2]
-    files = [*(root / "docs").glob("*.md"), root / "bench/README.md", root / "setup.py"]
-    names = {file.name: re.findall(r"YCSBPY_[A-Z0-9_]+", file.read_text(encoding="utf-8")) for file in files}
-    of_flags = names.pop("cli.md")
+    files = [*(root / "docs").rglob("*.md"), root / "bench/README.md", root / "setup.py"]
+    names = {file: re.findall(r"YCSBPY_[A-Z0-9_]+", file.read_text(encoding="utf-8")) for file in files}
+    of_flags = names.pop(root / "docs/reference/cli.md")
     others = dict.fromkeys([name for found in names.values() for name in found], "1")
     assert [check.name for check in doctor_checks.check_env_vars(of_flags, others)] == ["environment"]
 

@@ -62,7 +62,7 @@ def last_line(arguments, exit_code=2):
         ("hello", 'unknown command "hello"'),
         ("run memory -P shop", '; did you mean "shop.py"?'),
         ("run memory -P workloadg", "tpcb, tpcc"),
-        ("run memory -P script.sql", "docs/own-statements.md"),
+        ("run memory -P script.sql", "docs/reference/custom-sql.md"),
         ("run memory -p smile=1", "unknown property"),
     ],
 )

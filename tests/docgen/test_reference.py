@@ -12,7 +12,7 @@ from ycsbpy.docgen import api_reference
 from ycsbpy.docgen.api_pages import MAIN_REFERENCE_PAGES
 from ycsbpy.docgen.reference import render_cli_reference
 
-WRITTEN = Path(__file__).parents[2] / "docs" / "cli.md"
+WRITTEN = Path(__file__).parents[2] / "docs/reference/cli.md"
 
 
 def headings(text: str) -> list[str]:

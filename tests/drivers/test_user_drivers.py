@@ -14,7 +14,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import Kind
 from ycsbpy.testing.driver_contract import DriverContract
 
-MANUAL = (Path(__file__).parents[2] / "docs" / "plugins.md").read_text()
+MANUAL = (Path(__file__).parents[2] / "docs/reference/plugins.md").read_text()
 SOURCE = re.findall(r"```python\n(.*?)```", MANUAL, re.DOTALL)[0]
 NEXT_LINE = f"mystore.py:{len(SOURCE.splitlines()) + 1}: "
 NAME = "mystore:MyStore"

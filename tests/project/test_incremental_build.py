@@ -108,9 +108,7 @@ def test_a_damaged_object_is_compiled_again(project):
 
 def test_an_edit_during_the_compilation_is_not_missed(project):
     Path("my headers/inner.hpp").write_text("#define ANSWER 2\n")
-    Path("meanwhile.sh").write_text(
-        "cd my*; echo '#define ANSWER 3' > inner.hpp; touch -t 203701010000 inner.hpp"
-    )
+    Path("meanwhile.sh").write_text("cd my*; echo '#define ANSWER 3' > inner.hpp; touch -t 203701010000 inner.hpp")
     project.build()
     assert project.answer() == 2
     Path("meanwhile.sh").unlink()

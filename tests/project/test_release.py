@@ -31,7 +31,7 @@ def test_the_changelog_begins_with_the_version() -> None:
 
 
 def test_the_images_in_the_manual_have_this_version() -> None:
-    pages = [ROOT / "docs" / "kubernetes.md", *(ROOT / "docs" / "kubernetes").iterdir()]
+    pages = [ROOT / "docs/reference/kubernetes.md", *(ROOT / "docs" / "kubernetes").iterdir()]
     tags = {tag for page in pages for tag in re.findall(r"ycsbpy:(\d[\d.]*)", page.read_text())}
     assert tags == {version("ycsbpy")}
 

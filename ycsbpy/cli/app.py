@@ -243,7 +243,7 @@ def _show_version(ctx: click.Context, _parameter: click.Parameter, requested: bo
     help="Show the version and build information.",
 )
 def app(config_file: str | None) -> None:
-    """YCSB workloads for TiKV, MySQL, PostgreSQL, Redis, etcd and MongoDB.
+    """YCSB workloads for TiKV, MySQL, PostgreSQL, Redis, etcd, MongoDB and SQLite.
 
     \b
     ycsbpy load -P workloada          load 1,000 records into TiKV

@@ -53,9 +53,9 @@ __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", 
 
 
 _ADVICE_BY_FILE_EXTENSION = {
-    ".sql": 'a few lines of Python run it: see "Run an SQL file" in docs/own-statements.md',
-    ".js": "docs/coming-from-pgbench.md shows how to translate a script",
-    ".lua": "write a test's name, such as oltp_read_write, or see docs/coming-from-sysbench.md to translate a script",
+    ".sql": 'a few lines of Python run it: see "Run an SQL file" in docs/reference/custom-sql.md',
+    ".js": "docs/coming-from/pgbench.md shows how to translate a script",
+    ".lua": "write a test's name, such as oltp_read_write, or see docs/coming-from/sysbench.md to translate a script",
     ".jsonl": "ycsbpy replay runs a trace",
 }
 """Advice for files that users mistakenly pass to ``-P``, by file extension."""

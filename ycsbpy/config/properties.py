@@ -1,7 +1,7 @@
 """The table of all properties: name, type, default, choices, meaning, and the other tools that have the property.
 
 The table drives parsing, validation and the command-line flags. ``workloads/workload_template`` and
-``docs/properties.md`` are generated from it.
+``docs/reference/properties.md`` are generated from it.
 
 A property has the same default as in YCSB and go-ycsb, provided that the two agree and their default is safe. Any other
 default is explained in the property's ``differs`` field.

@@ -8,7 +8,7 @@ __all__ = ["COMPATIBILITY_PAGE", "MAIN_REFERENCE_PAGES", "ApiPage"]
 
 
 class ApiPage(NamedTuple):
-    """One page in ``docs/api/``."""
+    """One page in ``docs/reference/api/``."""
 
     file: str
     title: str

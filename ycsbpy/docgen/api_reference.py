@@ -21,7 +21,7 @@ _INDEX_HEADER = """# Python API
 
 This reference lists the public functions and classes by task. Most programs need only [`load`](api/run.md#load),
 [`run`](api/run.md#run), and the [`Summary`](api/results.md#summary) that both return. For examples, see
-[the library guide](library.md) and the folder `examples/`.
+[the library guide](../guide/library.md) and the folder `examples/`.
 
 `python -m ycsbpy.docgen.reference` generates these pages from the docstrings.
 
@@ -41,7 +41,7 @@ Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
 def render_api_reference_pages() -> dict[str, str]:
-    """Return the Markdown of the index and of each page, by path within ``docs/``."""
+    """Return the Markdown of the index and of each page, by path within ``docs/reference/``."""
     documented = list[tuple[str, ast.ClassDef | Function]]()
     sections = {page: list(_page_sections(page, documented)) for page in (*MAIN_REFERENCE_PAGES, COMPATIBILITY_PAGE)}
     sections[_OTHER_TYPES_PAGE] = _document_referenced_types(documented)

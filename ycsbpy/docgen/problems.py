@@ -10,7 +10,7 @@ __all__ = ["render_problems_page"]
 
 _PAGE_INTRO_MARKDOWN = """# Problems and warnings
 
-A [result](report.md#errors-warnings-and-exit-codes) lists its problems first.
+A [result](../guide/results.md#errors-warnings-and-exit-codes) lists its problems first.
 The most severe one sets the exit code.
 A script should decide by a problem's `kind`, because titles and texts can be reworded. A missed target also has a
 `cause`, such as `few_clients`, and failed operations can have the cause `mistake`. A kind that can fail a
@@ -36,41 +36,41 @@ _PROBLEM_KINDS_BY_EXIT_CODE = {
 }
 """The kinds of problem that can fail a command, by exit code. All other kinds are warnings."""
 _PROBLEM_KINDS_BY_DOC_LINK = {
-    "capacity.md#troubleshooting": "this_client_is_the_limit not_held rare_stalls wide_interval",
-    "coming-from-go-ycsb.md#keep-your-existing-scripts": "write_conflicts",
-    "compare.md#gate-ci-on-a-regression": "got_slower not_compared inconclusive baseline_kept",
-    "failover.md#statement-cancellation": "not_cancelled",
-    "failover.md#check-for-lost-writes": "writes_lost writes_unknown writes_not_checked",
-    "redis.md": "slower_updates",
-    "failover.md": "connections_lost connections_renewed server_left_out member_left_out",
+    "../guide/capacity.md#troubleshooting": "this_client_is_the_limit not_held rare_stalls wide_interval",
+    "../coming-from/go-ycsb.md#keep-your-existing-scripts": "write_conflicts",
+    "../guide/compare.md#gate-ci-on-a-regression": "got_slower not_compared inconclusive baseline_kept",
+    "outages.md#statement-cancellation": "not_cancelled",
+    "../guide/failover.md#check-for-lost-writes": "writes_lost writes_unknown writes_not_checked",
+    "../databases/redis.md": "slower_updates",
+    "outages.md": "connections_lost connections_renewed server_left_out member_left_out",
     "formats.md#a-full-disk": "file_not_written",
     "formats.md#recover-the-results-of-a-killed-run": "incomplete",
-    "load.md#choose-the-number-of-clients": "too_few_clients few_clients target_missed",
-    "load.md#set-slos": "objective_missed stopped",
-    "machines.md": "worker_lost shard_missing started_late ended_early not_together",
-    "own-statements.md#set-session-variables": "settings_not_kept",
-    "own-statements.md#statements-and-parameters": "statements_not_kept",
+    "../guide/target-rates.md#choose-the-number-of-clients": "too_few_clients few_clients target_missed",
+    "../guide/target-rates.md#set-slos": "objective_missed stopped",
+    "../guide/workers.md": "worker_lost shard_missing started_late ended_early not_together",
+    "custom-sql.md#set-session-variables": "settings_not_kept",
+    "custom-sql.md#statements-and-parameters": "statements_not_kept",
     "safety.md": "check_overridden mixed_data disk_almost_full",
-    "scaling.md#read-the-result": "stall_omitted not_affected",
-    "scaling.md#when-something-goes-wrong": "command_failed not_settled",
+    "../guide/failover.md#read-the-result": "stall_omitted not_affected",
+    "../guide/failover.md#when-something-goes-wrong": "command_failed not_settled",
     "scenarios.md#checks": "check_failed not_proven",
     "scenarios.md#when-python-is-the-bottleneck": "delayed_by_python",
-    "sweep.md#the-result": "failed unfinished limited_by_the_client same_work",
+    "../guide/sweep.md#the-result": "failed unfinished limited_by_the_client same_work",
     "tables.md#caches": "no_description notes_evicted keys_evicted",
-    "tables.md#records-that-expire": "records_expire",
-    "tables.md#load-a-large-table-and-resume-the-load": "load_incomplete load_unfinished load_not_checked records_lost",
+    "../databases/tikv.md#records-that-expire": "records_expire",
+    "../guide/large-tables.md#load-and-resume": "load_incomplete load_unfinished load_not_checked records_lost",
     "tables.md#runs-that-insert-or-delete-records": "records_in_doubt table_emptied",
     "tables.md#concurrent-commands-on-one-table": "table_lost shared_table",
     "tables.md#incomplete-empty-or-changed-tables": "schema_changed",
     "traces.md": "trace_damaged trace_repeated popular_keys",
-    "why.md#when-the-server-stops-responding": "no_answers",
-    "why.md#durability": "unequal_writes unequal_servers",
+    "outages.md#when-the-server-stops-responding": "no_answers",
+    "diagnosis.md#durability": "unequal_writes unequal_servers",
 }
 """Maps a documentation link to the space-separated names of the errors and warnings that are explained there."""
 
 
 def render_problems_page() -> str:
-    """Return the Markdown of ``docs/problems.md``, which lists all errors and warnings that a benchmark can report.
+    """Return the Markdown of ``docs/reference/problems.md``, which lists all errors and warnings.
 
     Raises ``KeyError`` if ``_PROBLEM_KINDS_BY_EXIT_CODE`` or ``_PROBLEM_KINDS_BY_DOC_LINK`` refers to an unknown
     ``ProblemKind``.

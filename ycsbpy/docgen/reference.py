@@ -1,4 +1,4 @@
-"""Generates the manual's reference pages: the command line, the Python API, and the list of errors and warnings.
+"""Generates the manual's reference pages: the command line, the Python API, the features, and the problems.
 
 ``python -m ycsbpy.docgen.reference`` writes the pages; with ``--check`` it only checks that they are up to date.
 """
@@ -11,11 +11,11 @@ from pathlib import Path
 import click
 
 from ycsbpy.cli.app import app
-from ycsbpy.docgen import api_reference, problems
+from ycsbpy.docgen import api_reference, features, problems
 
 __all__ = ["render_cli_reference"]
 
-DOCS = Path(__file__).parents[2] / "docs"
+DOCS = Path(__file__).parents[2] / "docs" / "reference"
 _HELP_WIDTH = 110  # the same as in app
 _PAGE_HEADER = """# Commands
 
@@ -41,17 +41,18 @@ def _command_help_as_markdown(command: click.Command, name: str, parent: click.C
 
 
 def main() -> int:
-    """Generate the reference documentation in ``docs/``. With ``--check``, only list the files that are out of date."""
+    """Generate the reference pages. With ``--check``, only list the files that are out of date."""
     exit_code = 0
     for name, text in {
         "cli.md": render_cli_reference(),
+        "features.md": features.render_features_page(),
         "problems.md": problems.render_problems_page(),
         **api_reference.render_api_reference_pages(),
     }.items():
         if sys.argv[1:] != ["--check"]:
             (DOCS / name).write_text(text, encoding="utf-8")
         elif (DOCS / name).read_text(encoding="utf-8") != text:
-            print(f"docs/{name} is out of date; run python -m ycsbpy.docgen.reference", file=sys.stderr)
+            print(f"docs/reference/{name} is out of date; run python -m ycsbpy.docgen.reference", file=sys.stderr)
             exit_code = 1
     return exit_code
 

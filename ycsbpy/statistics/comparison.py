@@ -7,7 +7,7 @@ There are two sources of noise:
 - Noise between runs, caused by changing conditions. Two or three runs are too few to measure it, so the estimate also
   relies on typical values, and on runs with other settings if there are any.
 
-Metrics are compared on a natural log scale. ``docs/compare.md`` states the assumptions for users.
+Metrics are compared on a natural log scale. ``docs/guide/compare.md`` states the assumptions for users.
 """
 
 from __future__ import annotations

@@ -1,1 +1,2 @@
-"""Manages benchmark tables and their metadata: creation, checkpoints, checks and deletion (``docs/tables.md``)."""
+"""Manages benchmark tables and their metadata: creation, checkpoints, checks and deletion
+(``docs/reference/tables.md``)."""

@@ -108,7 +108,7 @@ def test_the_same_command_continues(cluster, tmp_path, name, code) -> None:
 def test_the_nightly_job_fails_when_the_stores_get_slower(tmp_path) -> None:
     from ycsbpy.minicluster import NullCluster
 
-    page = (Path(__file__).parents[3] / "docs/compare.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/guide/compare.md").read_text()
     script = re.search(r"```bash\n(.*?)```", page, re.DOTALL)[1].replace("--duration 2m", "--duration 3s")
 
     def night(build, delay_us):

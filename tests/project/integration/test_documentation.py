@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import pytest
 from click.testing import CliRunner
 from manual import join_lines
-from servers import MariaDB, PostgreSQL, Redis
+from servers import PostgreSQL, Redis
 
 from ycsbpy import load
 from ycsbpy.cli.app import app
@@ -35,29 +35,20 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.long
 
 PROJECT = Path(__file__).parents[3]
-PAGES = [PROJECT / "README.md", *sorted((PROJECT / "docs").glob("*.md")), PROJECT / "examples" / "plugin" / "README.md"]
+PAGES = [PROJECT / "README.md", *sorted((PROJECT / "docs").rglob("*.md")), PROJECT / "examples/plugin/README.md"]
 SHELLS = {"sh": ["bash", "-euo", "pipefail", "-c"], "bash": ["bash", "-euo", "pipefail", "-c"],
           "zsh": ["zsh", "-f", "-e", "-c"], "fish": ["fish", "--no-config", "-c"]}  # fmt: skip
 BEFORE = {"zsh": "autoload -U compinit; compinit -u\n"}
 
 INSTEAD = {
     "10.0.1.5:2379": "{pd}",
-    "drop --table usertable": "drop --pd {pd} --table dropped",
-    "recordcount=1000000000": "recordcount=2000",
-    "maxexecutiontime=120": "maxexecutiontime=2",
     "--duration 2m": "--duration 2s",
-    "8,32,128,512 --duration 1m --repeat 3": "8,32 --duration 1s --repeat 2",
     '"$BUILD"': "tonight",
-    "maxexecutiontime=60 ": "maxexecutiontime=2 ",
-    "'30s:1000, 2m:5000, 0s:2000, 1m:2000, 30s:0'": "'1s:100, 0s:50, 1s:50'",
-    "--target 20000 --slo 'READ.p99<5ms' --slo 'errors<0.1%' --slo 'rate>=99%'":
-        "--target 200 --slo 'READ.p99<50s' --slo 'errors<0.1%' --slo 'rate>=1%'",
-    "--slo 'READ.p99 < 200ms'": "--slo 'READ.p99 < 1s' --minutes 0.5 --max-rate 100",
     "tikv.pd=127.0.0.1:2379": "tikv.pd={pd}",
     "--pd pd1:2379": "--pd {pd}",
-    "--during ./kill-store.sh": "--during true --steady 5s --duration 10m",
+    "--during ./kill-store.sh": "--during true --duration 10m",
+    "--target 1000 --steady 20s": "--target 100 --steady 5s",
     "recordcount=1000000": "recordcount=2000",
-    "operationcount=1000000": "operationcount=2000",
     "recordcount=100000": "recordcount=3000",
     "operationcount=10000)": "operationcount=1000)",
     "--region-split-size 4MB": "--region-split-size 256KB",
@@ -70,39 +61,49 @@ INSTEAD = {
 
 URLS = {
     "postgres://bench@db1/test": (PostgreSQL, "postgres://root@{address}/postgres"),
-    "mysql://bench@db2/test": (MariaDB, "mysql://root@{address}/test"),
     "redis://db3": (Redis, "redis://{address}"),
 }
 """The URLs in the text → the server that is started for each, and its URL."""
 SHORTER_ON_SERVERS = {
     "recordcount=1000000": "recordcount=200",
     "recordcount=1_000_000": "recordcount=200",
-    "recordcount=10_000": "recordcount=200",
     "--threads 200": "--threads 4",
     "--threads 64": "--threads 4",
     "--threads 32": "--threads 4",
-    "--duration 1m --repeat 3": "-p operationcount=100",
+    "recordcount=500000": "recordcount=2000",
     "--duration 1m": "-p operationcount=100",
-    "ycsbpy capacity": "ycsbpy capacity --help",  # checks the flags; capacity.md's search is run, for half a minute
+    "--duration 5s --repeat 3": "-p operationcount=100",
+    "--duration 10s": "--duration 1s",
+    "--duration 20s": "--duration 1s",
+    "1,8,64": "1,4",
+    "--target 1000": "--target 100",
+    "'READ.p99<5ms' --slo 'errors<0.1%' --slo 'rate>=99%'": "'READ.p99<50s' --slo 'errors<0.1%' --slo 'rate>=1%'",
+    "'5s:500, 10s:2000, 0s:1000, 10s:1000, 5s:0'": "'1s:100, 0s:50, 1s:50'",
+    "'READ.p99 < 20ms'": "'READ.p99 < 1s' --minutes 0.5 --max-rate 100",
+    "'p99 +20%' --fail-on 'rate -10%'": "'p99 +100000%' --fail-on 'rate -99%'",
 }
 PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM generate_series(1, 200) AS aid"
 """Stands for ``pgbench -i``."""
 
 ELSEWHERE = {
     **dict.fromkeys(
-        ("docs/databases.md", "docs/connections.md", "docs/redis.md", "docs/etcd.md", "docs/mongodb.md"),
+        [
+            "docs/reference/connections.md",
+            *(f"docs/databases/{name}.md" for name in ("mysql", "redis", "etcd", "mongodb")),
+        ],
         "it needs database servers; tests/databases starts them",
     ),
-    "docs/scenarios.md": "test_sql_models.py runs the lesson",
-    "docs/keys.md": "test_scenario_commands.py runs its commands",
-    "docs/coming-from-go-tpc.md": "it needs a TiDB; test_sql_models.py has commands like these",
-    "docs/coming-from-sysbench.md": "it needs a TiDB and sysbench; test_oltp.py has commands like these",
-    "docs/tidb.md": "it needs a TiDB; .ci/real starts one",
-    "docs/install.md": "it installs from the network; .ci/run and .ci/try-wheel have commands like these",
-    "docs/kubernetes.md": "it needs a Kubernetes cluster",
-    "docs/machines.md": "it needs machines; tests/fleet/integration/test_dask_workers.py has a scheduler and workers",
+    "docs/guide/scenarios.md": "test_sql_models.py runs the lesson",
+    "docs/reference/keys.md": "test_scenario_commands.py runs its commands",
+    "docs/coming-from/go-tpc.md": "it needs a TiDB; test_sql_models.py has commands like these",
+    "docs/coming-from/sysbench.md": "it needs a TiDB and sysbench; test_oltp.py has commands like these",
+    "docs/databases/tidb.md": "it needs a TiDB; .ci/real starts one",
+    "docs/guide/install.md": "it installs from the network; .ci/run and .ci/try-wheel have commands like these",
+    "docs/reference/kubernetes.md": "it needs a Kubernetes cluster",
+    "docs/reference/workers.md": "it needs machines; test_dask_workers.py has a scheduler and workers",
+    "docs/reference/platforms.md": "it builds wheels, as .ci/run full does",
 }
-"""Pages whose commands are not run."""
+"""Pages whose commands are not run, unless they have one of the ``URLS``."""
 
 NOT_RUN = {
     "python3 -m venv .venv && .venv/bin/python -m pip install . && .venv/bin/ycsbpy load -P workloada":
@@ -113,8 +114,6 @@ NOT_RUN = {
         "a minute by itself; tests/commands/integration/test_walk.py walks with fewer records",
     "ycsbpy playground                                     # three stores, until Ctrl-C":
         "it does not end; tests/cluster/integration/test_playground.py ends it by Ctrl-C",
-    "ycsbpy load tidb://root@db1/test -P workloada -p recordcount=100000 --threads 64 --pre-split auto --pd pd1:2379":
-        "it needs a TiDB",
     "ycsbpy chaos --backend minicluster                # one minute on the embedded cluster":
         "tests/commands/integration/test_chaos.py runs it for a shorter time",
     "ycsbpy chaos --transactions                       # the same with transactions":
@@ -122,11 +121,10 @@ NOT_RUN = {
     "ycsbpy chaos --backend binaries --seconds 600     # with pd-server and tikv-server from PATH":
         "it needs the real programs",
     "ycsbpy run mystore:MyStore -P workloada --threads 4": "tests/drivers/test_user_drivers.py saves and runs the file",
-    "ycsbpy compare --old a1.json a2.json a3.json --new b1.json b2.json b3.json": "it needs six reports",
 }  # fmt: skip
 """Lines that are left out."""
 
-IN_ONE = {"docs/tutorial.md"}
+IN_ONE = {"docs/guide/tikv-tutorial.md"}
 """Pages whose blocks go on from each other: they are run as one."""
 
 
@@ -163,8 +161,8 @@ def to_run(block: Block) -> str:
     return "".join(line for line in block.text.splitlines(keepends=True) if line.strip() not in NOT_RUN)
 
 
-WITH_URLS = [block for block in COMMANDS if any(url in block.text for url in URLS)]
-"""The blocks that name a database server. Those of a page go on from each other."""
+WITH_URLS = [block for block in COMMANDS if any(word in block.text for word in (*URLS, "compare old.json", "results/"))]
+"""The blocks that name a database server, or its reports. Those of a page go on from each other."""
 RUN = [block for block in COMMANDS if block.page not in ELSEWHERE and block not in WITH_URLS and to_run(block).strip()]
 
 
@@ -242,24 +240,25 @@ def shorter(text):
     return text
 
 
-@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - {"docs/scenarios.md"}))
+@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - {"docs/guide/scenarios.md"}))
 @pytest.mark.release
-def test_commands_on_database_servers(page, shared_servers, folder):
-    to_save = re.compile(r"Save\sthis\sas\s`(\w+\.py)`:\n\n```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-    for name, source in to_save.findall((PROJECT / page).read_text()):
-        (folder / name).write_text(shorter(source))
-        if "pgbench_accounts" in source:
-            shared_servers.of(PostgreSQL).sql(PGBENCH_TABLE)
+def test_commands_on_database_servers(page, folder):
     script = shorter("".join(block.text for block in WITH_URLS if block.page == page))
-    for written, (kind, url) in URLS.items():
-        if written in script:
-            script = script.replace(written, url.format(address=shared_servers.of(kind).address))
-    table = re.sub(r"\W", "_", page.lower())  # other tests share the servers
-    script = re.sub(r"-P workload\w|--yes", rf"\g<0> --table {table}", script)
-    done = subprocess.run(
-        [*SHELLS["sh"], script], cwd=folder, env=environment(folder), capture_output=True, text=True, check=False,
-        stdin=subprocess.DEVNULL,
-    )  # fmt: skip
+    if "-P workloada" in script and "ycsbpy load" not in script:  # the page uses the table of the first benchmark
+        script = "ycsbpy load postgres://bench@db1/test -P workloada -p recordcount=200\n" + script
+    [written] = [url for url in URLS if url in script]
+    kind, url = URLS[written]
+    to_save = re.compile(r"Save\sthis\sas\s`(\w+\.py)`:\n\n```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+    with kind() as server:
+        for name, source in to_save.findall((PROJECT / page).read_text()):
+            (folder / name).write_text(shorter(source))
+            if "pgbench_accounts" in source:
+                server.sql(PGBENCH_TABLE)
+        script = script.replace(written, url.format(address=server.address))
+        done = subprocess.run(
+            [*SHELLS["sh"], script], cwd=folder, env=environment(folder), capture_output=True, text=True, check=False,
+            stdin=subprocess.DEVNULL,
+        )  # fmt: skip
     assert done.returncode == 0, f"{script}\n{done.stdout}\n{done.stderr}"
 
 
@@ -279,7 +278,7 @@ def test_the_library_page_in_a_notebook(folder: Path) -> None:
     needed = {"to_pandas": "pandas", "plot()": "matplotlib"}
     text = "".join(
         block.text
-        for block in blocks_of(PROJECT / "docs" / "library.md")
+        for block in blocks_of(PROJECT / "docs/guide/library.md")
         if block.language == "python"
         and "tcp://" not in block.text  # there is no Dask cluster
         and all(find_spec(package) for word, package in needed.items() if word in block.text)
@@ -294,7 +293,7 @@ def test_the_library_page_in_a_notebook(folder: Path) -> None:
 
 
 def test_the_examples_of_plugins() -> None:
-    texts = [block.text for block in blocks_of(PROJECT / "docs" / "plugins.md") if block.language == "python"]
+    texts = [block.text for block in blocks_of(PROJECT / "docs/reference/plugins.md") if block.language == "python"]
     assert texts
     for text in texts:
         exec(text, {})

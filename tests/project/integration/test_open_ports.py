@@ -1,4 +1,4 @@
-"""Each command listens where docs/security.md says, and nowhere else."""
+"""Each command listens where docs/reference/security.md says, and nowhere else."""
 
 import contextlib
 import ipaddress
@@ -20,7 +20,7 @@ from ycsbpy.cli.app import COMMANDS
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 
-PAGE = Path(__file__).parents[3] / "docs/security.md"
+PAGE = Path(__file__).parents[3] / "docs/reference/security.md"
 SMALL = "-P workloada -p recordcount=20"
 RUN = f"{SMALL} --duration 1s --target 20"
 EMBEDDED = "--backend minicluster"

@@ -207,7 +207,7 @@ def test_chaos_does_not_break_pessimistic_transactions(playground_flags):
 @pytest.mark.release
 def test_the_page_of_the_docs(cluster, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    page = join_lines((Path(__file__).parents[3] / "docs" / "keys.md").read_text())
+    page = join_lines((Path(__file__).parents[3] / "docs/reference/keys.md").read_text())
     script, use = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     Path("shop.py").write_text(script + use)
     runpy.run_path("shop.py", run_name="__main__")

@@ -24,7 +24,7 @@ _MAX_CLIENT_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
 """The number of clients per CPU core up to which each client gets its own thread, by database protocol.
 
 For example, on 2 cores, 16 MySQL clients get a thread each, but 17 clients share threads. With a remote server, clients
-always share threads (``docs/performance.md``).
+always share threads (``docs/reference/engine.md``).
 """
 
 

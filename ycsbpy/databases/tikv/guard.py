@@ -1,4 +1,4 @@
-"""Safety checks that reject work which would harm a TiKV cluster or its other users (``docs/safety.md``)."""
+"""Safety checks that reject work which would harm a TiKV cluster or its other users (``docs/reference/safety.md``)."""
 
 from __future__ import annotations
 

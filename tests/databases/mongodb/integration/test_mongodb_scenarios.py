@@ -15,7 +15,7 @@ from ycsbpy.errors import NotSupportedError, UsageError
 
 pymongo = pytest.importorskip("pymongo")
 
-MANUAL = Path(__file__).parents[4] / "docs" / "custom-commands.md"
+MANUAL = Path(__file__).parents[4] / "docs/databases/mongodb.md"
 
 
 @pytest.fixture(scope="module")
@@ -43,7 +43,7 @@ def failing(server, command, times=1, **data):
 
 def test_the_example_of_the_manual_keeps_its_check_under_contention(server, database, tmp_path):
     path = tmp_path / "wallets.py"
-    path.write_text(re.search(r"## MongoDB\n.*?```python\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1])
+    path.write_text(re.search(r"## Custom commands\n.*?```python\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1])
     assert "{'insert': 'wallet', 'documents': [{'_id': 0," in invoke(server, f"load -P {path} --dry-run").output
     assert "{'find': 'wallet'" in invoke(server, f"run -P {path} --dry-run").output
     strict = tmp_path / "strict.py"

@@ -423,8 +423,8 @@ def test_the_model_leaderboard_holds_until_a_ranking_is_changed(server):
 
 @on_one
 def test_the_example_of_the_manual(server, tmp_path):
-    manual = (Path(__file__).parents[4] / "docs" / "custom-commands.md").read_text()
-    (tmp_path / "blog.py").write_text(re.search(r"## Redis\n.*?```python\n(.*?)```", manual, re.DOTALL)[1])
+    manual = (Path(__file__).parents[4] / "docs/databases/redis.md").read_text()
+    (tmp_path / "blog.py").write_text(re.search(r"## Custom commands\n.*?```python\n(.*?)```", manual, re.DOTALL)[1])
     for command in ("load", "run", "drop --yes"):
         said(server, f"{command} -P {tmp_path / 'blog.py'}", recordcount=20, operationcount=20)
     assert server.cli("keys", "post:*") == ""

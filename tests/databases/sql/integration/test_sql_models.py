@@ -19,7 +19,7 @@ from shared_servers import on
 from ycsbpy import Scenario
 from ycsbpy.cli.app import app
 
-MANUAL = Path(__file__).parents[4] / "docs" / "scenarios.md"
+MANUAL = Path(__file__).parents[4] / "docs/guide/scenarios.md"
 DAMAGE = {
     "tpcb": "UPDATE tpcb_tellers SET tbalance = tbalance + 1 WHERE tid = 1",
     "oltp": "DELETE FROM oltp_rows WHERE id = 7",
@@ -172,7 +172,7 @@ def test_a_killed_server_leaves_the_books_in_order(kind):
 
 @on(PostgreSQL, MariaDB)
 def test_the_file_of_statements_of_the_manual(server, tmp_path):
-    page = MANUAL.with_name("own-statements.md").read_text()
+    page = (MANUAL.parents[1] / "reference/custom-sql.md").read_text()
     recipe = re.search(r"`queries.py`:\n\n```python\n(.*?)```", page, re.DOTALL)[1]
     if server.database == "mysql":
         recipe = recipe.replace('"postgres"', '"mysql"')
@@ -207,7 +207,7 @@ def test_a_load_that_inserts_zero_into_an_auto_increment_key_says_what_works(ser
 @pytest.mark.release
 def test_the_lesson_of_the_manual(server, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    lesson = join_lines(MANUAL.read_text()).partition("## The parts of a scenario")[0]
+    lesson = join_lines(MANUAL.read_text())
     instead = {
         "10_000": "30",
         "bench@db1/test": f"root@{server.address}/postgres",
