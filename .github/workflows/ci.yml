@@ -19,6 +19,7 @@ jobs:
         with:
           path: |
             build/ccache
+            build/objects
             build/pip
           key: ci-${{ hashFiles('ext/**', 'setup.py', 'pyproject.toml') }}
           restore-keys: ci-
