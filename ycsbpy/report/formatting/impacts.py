@@ -91,7 +91,7 @@ def describe_cost(impact: Impact) -> str:
     if impact.low_s > (down_s and down_s + _MAX_RAMP_S):
         parts.append(f"the throughput was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}")
     if during and during.errors:
-        parts.append(f"{format_count(during.errors, 'operation')} failed")
+        parts.append(f"{format_count(during.errors, 'error')} occurred")
     if impact.before and during and during.changes.get("p99_ns", 0) > 0:
         parts.append(f"the p99 rose from {format_latency(impact.before.p99_ns)} to {format_latency(during.p99_ns)}")
     if during and during.max_ns and impact.recovered_s and not parts:
