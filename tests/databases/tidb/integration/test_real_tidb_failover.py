@@ -2,8 +2,10 @@
 
 import pytest
 from pdhelp import transfer_leader
-from scenariokit import load, run
+from scenariokit import load
 from tidb_cluster import TiDB
+
+import ycsbpy
 
 pytestmark = pytest.mark.real(only=True)
 
@@ -25,9 +27,9 @@ def test_a_killed_leader_causes_downtime_but_loses_no_write():
                     transfer_leader(cluster.pd_address, int(region.split()[0]), cluster.stores[0].id)
             cluster.kill_store(0)
 
-        settings = {"target": 100, "threadcount": 16, "steady": "5s", "maxexecutiontime": 300, "allowerrors": "100%"}
-        settings |= {"operationcount": 0}
-        summary = run(server, "workloada", table="failover", during=kill_the_leader, check_writes=True, **settings)
+        settings = {"table": "failover", "target": 100, "threadcount": 16, "allowerrors": "100%", **server.properties}
+        periods = {"during": kill_the_leader, "steady": 5, "duration": 300}
+        summary = ycsbpy.run("workloada", database=server.database, properties=settings, check_writes=True, **periods)
         assert "ycsbpy_probes_" not in server.sql("SHOW TABLES")
     check, downtime_s = summary.write_check, summary.impacts[0].during.downtime_s
     assert (check.lost, check.unknown) == (0, 0)
