@@ -219,7 +219,7 @@ DAMAGED = st.builds(
 @seed(2)
 @settings(max_examples=200, deadline=None)
 @given(text=WRONG_TYPES | DAMAGED)
-@pytest.mark.long
+@pytest.mark.release
 def test_any_trace_is_read_or_refused_in_one_line(read, text):
     try:
         assert read(text)

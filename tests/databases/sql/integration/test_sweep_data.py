@@ -100,7 +100,10 @@ def test_session_variables_share_one_load(server, urls, sweep):
 
 
 @only_one
-@pytest.mark.parametrize(("more", "expected"), [({}, 1), ({"test": ["insert"]}, 4), ({"tables": [1, 2]}, 4)])
+@pytest.mark.parametrize(
+    ("more", "expected"),
+    [({}, 1), ({"test": ["insert"]}, 4), pytest.param({"tables": [1, 2]}, 4, marks=pytest.mark.release)],
+)
 def test_two_addresses_of_one_database_share_its_tables(server, table, urls, sweep, more, expected):
     with Proxy(server.port) as proxy:
         vary = {"database": [urls[0], url_of(server, f"{table}a", proxy.port)], **more}
