@@ -26,6 +26,7 @@ _CALM_S = 10.0
 _MIN_BACKLOG_NS = 100_000_000
 _MIN_STALL_NS = 500_000_000
 _MIN_RATE_WITHOUT_GAPS = 10
+_DEEP_SHARE = 2 / 3
 _MAX_BLIP_WINDOWS = 3
 _MAX_BLIP_DOWNTIME_S = 1.0
 _SEARCHED_SECONDS = 600
@@ -123,12 +124,26 @@ class NormalLevel:
         for is_low, group in groupby(span, lambda number: index.rate(number) < LOW_SHARE * self._rate):
             numbers = list(group)
             dip = range(numbers[0], numbers[-1] + 1)
-            if is_low and (
-                self._rate - index.mean_rate(dip) > self._noise.margin(len(dip), max(_SEARCHED_SECONDS, len(span)))
-                or min(map(index.rate, dip)) < self._surely_low_rate
-            ):
-                dips.append(dip)
+            if is_low and (self._is_beyond_noise(dip, span) or min(map(index.rate, dip)) < self._surely_low_rate):
+                dips.append(self._without_chance_edges(dip, span))
         return dips
+
+    def _without_chance_edges(self, dip: range, searched: range) -> range:
+        """Remove the seconds beside a deep dip that may be low by chance. The one at each edge is partly hit."""
+        deep = [number for number in dip if self._index.rate(number) < _DEEP_SHARE * self._rate]
+        if not deep:
+            return dip
+        head = range(dip.start, max(dip.start, deep[0] - 1))
+        tail = range(min(dip.stop, deep[-1] + 2), dip.stop)
+        start = head.start if self._is_beyond_noise(head, searched) else head.stop
+        stop = tail.stop if self._is_beyond_noise(tail, searched) else tail.start
+        return range(start, stop)
+
+    def _is_beyond_noise(self, dip: range, searched: range) -> bool:
+        if not dip:
+            return False
+        margin = self._noise.margin(len(dip), max(_SEARCHED_SECONDS, len(searched)))
+        return self._rate - self._index.mean_rate(dip) > margin
 
 
 class DisturbanceEnd(NamedTuple):
