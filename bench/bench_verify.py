@@ -65,8 +65,9 @@ def compare(table: dict[str, str], integrity: str, options: argparse.Namespace, 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--pd", metavar="HOST:PORT", help="a cluster for tests; by default, an embedded one")
-    parser.add_argument("--real", action="store_true", help="start YCSBPY_PD_SERVER and YCSBPY_TIKV_SERVER")
+    cluster = parser.add_mutually_exclusive_group()
+    cluster.add_argument("--pd", metavar="HOST:PORT", help="a cluster for tests; by default, an embedded one")
+    cluster.add_argument("--real", action="store_true", help="start YCSBPY_PD_SERVER and YCSBPY_TIKV_SERVER")
     parser.add_argument("--type", choices=("raw", "txn"), default="raw")
     parser.add_argument("--integrity", nargs="+", choices=("false", "true", "strict"), default=["true"])
     parser.add_argument("--records", type=int, default=100_000)
