@@ -107,7 +107,7 @@ def ours(threads: int, connections: int, stores: Stores, case: Case, operations:
     """Measure ycsbpy. With 0, it chooses the threads or the connections itself."""
     properties = stores.properties(case, operations) | {"native.threads": threads, "tikv.conncount": connections}
     properties |= {"ignoremanifest": "true", "profile": "ycsb" if case.phase == "load" else "go-ycsb"}
-    properties["txn.retries"] = 10  # go-ycsb cannot retry conflicts, so it races in transactions only with --only C
+    properties["txn.retries"] = 10  # go-ycsb has no such retries, so `race --txn` needs `--only C`
     return contestants.ycsbpy("native", case.phase, properties, server=stores)
 
 

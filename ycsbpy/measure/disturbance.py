@@ -129,7 +129,10 @@ class NormalLevel:
         return dips
 
     def _without_chance_edges(self, dip: range, searched: range) -> range:
-        """Remove the seconds beside a deep dip that may be low by chance. The one at each edge is partly hit."""
+        """Shorten a dip to its deep part, unless the seconds around that part are low beyond the noise too.
+
+        One second stays on each side, because an outage begins and ends in the middle of a second.
+        """
         deep = [number for number in dip if self._index.rate(number) < _DEEP_SHARE * self._rate]
         if not deep:
             return dip
