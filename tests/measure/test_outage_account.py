@@ -129,6 +129,15 @@ def test_the_result_begins_with_the_only_account_of_an_outage():
     assert summary.recovery.text[:15] not in text
 
 
+def test_writes_with_an_unknown_outcome_are_not_said_to_have_failed():
+    starts = [step / 100 for step in range(4000)]
+    ended = [(OpKind.UPDATE, Outcome.UNKNOWN if 12 <= at < 16 else Outcome.OK, at, at, at + 0.005) for at in starts]
+    [impact] = account(record(ended, 40), command(11, 1)).impacts
+    assert impact.during.errors == 400
+    assert "400" in describe_cost(impact)
+    assert "fail" not in describe_cost(impact)
+
+
 @pytest.mark.parametrize(("served_by_new_store", "warnings"), [(0, 2), (25, 1)])
 def test_a_store_that_served_nothing_is_named(served_by_new_store, warnings):
     timeline, windows = queue(40), TimeLine()
