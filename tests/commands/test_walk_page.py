@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from itertools import pairwise
 from typing import Any
 
 import pytest
+from reportkit import data_of
 from unit_pictures import GOOD
 
 from ycsbpy._native.recording import LatencyCounts
@@ -101,6 +103,16 @@ def test_the_chart_of_regions_is_shown_once(windows: tuple[Window, ...]) -> None
     proof.timeline.add(replace(first, stores=tuple(replace(store, regions=9) for store in first.stores)))
     proof.steps[0].facts["during"] = during(windows, planned=3, failed=3)
     assert render_tutorial_report_html(proof).count('"Region replicas per store"') == 1
+
+
+def test_the_legend_has_no_counts_from_after_the_chart() -> None:
+    proof, first = failed(), ClusterStateSample.from_snapshot(GOOD)
+    proof.timeline = Timeline(now=iter([0, 1, 7, 50]).__next__, wall=lambda: 1000.0)
+    for regions in (8, 9, 10):
+        proof.timeline.add(replace(first, stores=tuple(replace(store, regions=regions) for store in first.stores)))
+    proof.steps[0].facts["during"] = during((Window(0, 10**9), Window(10**9, 2 * 10**9)), planned=3, failed=3)
+    replicas = data_of(re.search("<figure.*</figure>", render_tutorial_report_html(proof))[0])["panels"][2]
+    assert {(line["whole"], line["y"][-1]) for line in replicas["lines"]} == {(9, 10)}
 
 
 def test_the_part_of_a_second_at_the_end_stands_beside_no_whole_second() -> None:

@@ -6,6 +6,7 @@ single file, so it can be mailed and archived.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from html import escape
 from typing import TYPE_CHECKING, Any
 
@@ -112,6 +113,7 @@ def _render_metrics_during_scale_out(metrics: dict[str, Any], timeline: Timeline
     parts += map(render_impact, from_json_value(list[Impact], metrics.get("impacts", [])))
     seconds = metrics["seconds"]
     if seconds:
+        begin, end = seconds[0]["at_s"], seconds[-1]["at_s"]
         latency = [
             ChartLine(name, [(second["at_s"], second[f"{name}_us"]) for second in seconds], name)
             for name in ("p50", "p99")
@@ -120,10 +122,9 @@ def _render_metrics_during_scale_out(metrics: dict[str, Any], timeline: Timeline
         panels = [
             ChartPanel("Operations per second", rate, fill_below_line=True),
             ChartPanel("Latency", latency, unit="us", log_scale=True),
-            replicas_per_store_chart(timeline),
-            leaders_per_store_chart(timeline),
+            _with_legend_at(end, replicas_per_store_chart(timeline)),
+            _with_legend_at(end, leaders_per_store_chart(timeline)),
         ]
-        begin, end = seconds[0]["at_s"], seconds[-1]["at_s"]
         title = "Throughput, latency and Regions while stores joined"
         parts.append(
             render_chart(
@@ -131,6 +132,15 @@ def _render_metrics_during_scale_out(metrics: dict[str, Any], timeline: Timeline
             )
         )
     return "\n".join([*parts, "</section>"])
+
+
+def _with_legend_at(end_s: float, panel: ChartPanel) -> ChartPanel:
+    """Show the counts at the chart's end in its legend. The lines go on, and PD may move more Regions later."""
+    lines = [
+        replace(line, legend_value=next((count for at_s, count in reversed(line.points) if at_s <= end_s), 0))
+        for line in panel.lines
+    ]
+    return replace(panel, lines=lines)
 
 
 def _render_regions(result: Proof, *, with_chart: bool) -> str:
