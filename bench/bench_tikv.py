@@ -107,7 +107,7 @@ def ours(threads: int, connections: int, stores: Stores, case: Case, operations:
     """Measure ycsbpy. With 0, it chooses the threads or the connections itself."""
     properties = stores.properties(case, operations) | {"native.threads": threads, "tikv.conncount": connections}
     properties |= {"ignoremanifest": "true", "profile": "ycsb" if case.phase == "load" else "go-ycsb"}
-    properties["txn.retries"] = 10  # go-ycsb has no such retries, so `race --txn` needs `--only C`
+    properties["txn.retries"] = 10
     return contestants.ycsbpy("native", case.phase, properties, server=stores)
 
 
@@ -175,7 +175,8 @@ def race(stores: Stores, options: argparse.Namespace) -> bool:
     lines, savings = [], []
     rate_bars, cpu_bars = [], []
     print("| Work | Client | ops/s | p99 ms | Client CPU µs | Stores' CPU µs |\n| --- | --- | --: | --: | --: | --: |")
-    for case in (Case(phase, max(options.clients)) for phase in options.only or ("C", "A")):
+    phases = ("C",) if options.txn else ("C", "A")  # go-ycsb does not retry transactions that conflict
+    for case in (Case(phase, max(options.clients)) for phase in options.only or phases):
         rounds = Rounds(stores, case, options.seconds)
         best = rounds.fastest(tuned)
         sides: dict[str, Contestant] = {"ycsbpy": DEFAULT, best: tuned[best], "go-ycsb, tikv.conncount=16": tutorial}
