@@ -107,7 +107,8 @@ def ours(threads: int, connections: int, stores: Stores, case: Case, operations:
     """Measure ycsbpy. With 0, it chooses the threads or the connections itself."""
     properties = stores.properties(case, operations) | {"native.threads": threads, "tikv.conncount": connections}
     properties |= {"ignoremanifest": "true", "profile": "ycsb" if case.phase == "load" else "go-ycsb"}
-    properties["txn.retries"] = 10
+    if properties["tikv.type"] == "txn":
+        properties["txn.retries"] = 10
     return contestants.ycsbpy("native", case.phase, properties, server=stores)
 
 
