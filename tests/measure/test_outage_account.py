@@ -138,6 +138,14 @@ def test_writes_with_an_unknown_outcome_are_not_said_to_have_failed():
     assert "fail" not in describe_cost(impact)
 
 
+@pytest.mark.parametrize(("share_left", "rules_out_a_dip"), [(1.0, True), (0.4, False)])
+def test_a_dip_that_the_noise_hides_is_not_ruled_out(share_left, rules_out_a_dip):
+    [impact] = account(queue(40), command(11, 1)).impacts
+    impact = replace(impact, during=replace(impact.during, worst_rate=share_left * impact.before.rate))
+    assert impact.recovered_s == 0
+    assert ("may hide a dip" not in describe_cost(impact)) == rules_out_a_dip
+
+
 @pytest.mark.parametrize(("served_by_new_store", "warnings"), [(0, 2), (25, 1)])
 def test_a_store_that_served_nothing_is_named(served_by_new_store, warnings):
     timeline, windows = queue(40), TimeLine()

@@ -173,6 +173,8 @@ def _describe_recovery(impact: Impact) -> str:
         )
     if impact.recovered_s:
         return f"the clients recovered within {format_seconds(impact.recovered_s)}"
+    if impact.before and impact.during and impact.during.worst_rate < LOW_SHARE * impact.before.worst_rate:
+        return "the clients had no stall or backlog, but noise may hide a dip in the throughput"
     return "the clients had no stall, backlog or dip beyond the noise"
 
 
