@@ -155,7 +155,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     began_s, began_cpu_s = time.monotonic(), time.process_time()
     running.phase_summaries += crew._merge_results(plan).phases
     document, _ = finalize_report(job, running.build_report(), is_printed_later=True)
-    assert "Recovery" in as_text(ResultView(document.phases[0], document.headlines))
+    assert "Outage at" in as_text(ResultView(document.phases[0], document.headlines))
     times_s = time.monotonic() - began_s, time.process_time() - began_cpu_s
     cost = Cost(*times_s, _bytes_in_open_files(folder) / 1e6, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1e3)
     job.recovery_journal.remove()
