@@ -17,7 +17,8 @@ import pytest
 def _garbage(request):
     """Collect a test's garbage before the next test begins."""
     yield
-    request.node.funcargs.clear()  # pytest would keep the values of the fixtures a little longer
+    if request.node.funcargs:  # None after Ctrl-C
+        request.node.funcargs.clear()  # pytest would keep the values of the fixtures a little longer
     gc.collect()
     gc.freeze()  # the next collection then visits only the objects of the next test
 
