@@ -23,6 +23,7 @@ SETTINGS = {
     "Full scheduler": {"storage": {"scheduler-pending-write-threshold": "64KB"}},
     "Flow control": {"storage": {"flow-control": LOW_LIMITS}, "rocksdb": SLOW_COMPACTION},
 }
+INSERTS = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1, "ignoremanifest": True}
 
 
 def rejections_counted_by(store):
@@ -34,7 +35,10 @@ def rejections_counted_by(store):
 def test_rejected_writes_are_explained(tikv_clusters, title):
     with tikv_clusters.own(settings=SETTINGS[title]) as cluster:
         table = {"tikv.pd": cluster.pd_address, "tikv.type": "txn", "fieldcount": 1, "fieldlength": 20_000}
-        summary = ycsbpy.load(properties=table, recordcount=10**5, threads=64, duration=20, check=False)
+        # Not a load, because the store would also count the rejections of its checkpoints.
+        summary = ycsbpy.run(properties=table | INSERTS, recordcount=10**5, threads=64, duration=20, check=False)
         counted = rejections_counted_by(cluster.stores[0])
     assert summary.attempts.failed.get("server_is_busy", 0) == pytest.approx(counted, rel=0.1)
-    assert (summary.findings[0].rule, summary.findings[0].title) == ("busy_stores", title), ycsbpy.table(summary)
+    # If the store comes to reject every write, the account of that outage precedes its cause.
+    causes = [(one.rule, one.title) for one in summary.findings if one.rule != "disruption"]
+    assert causes[:1] == [("busy_stores", title)], ycsbpy.table(summary)
