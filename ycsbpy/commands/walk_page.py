@@ -135,7 +135,7 @@ def _render_metrics_during_scale_out(metrics: dict[str, Any], timeline: Timeline
 
 
 def _with_legend_at(end_s: float, panel: ChartPanel) -> ChartPanel:
-    """Show the counts at the chart's end in its legend. The lines go on, and PD may move more Regions later."""
+    """Make the legend show each store's count at ``end_s``, because PD may move more Regions after the chart ends."""
     lines = [
         replace(line, legend_value=next((count for at_s, count in reversed(line.points) if at_s <= end_s), 0))
         for line in panel.lines

@@ -36,10 +36,10 @@ def test_rejected_writes_are_explained(tikv_clusters, title):
     with tikv_clusters.own(settings=SETTINGS[title]) as cluster:
         table = {"tikv.pd": cluster.pd_address, "tikv.type": "txn", "fieldcount": 1, "fieldlength": 20_000}
         # Not a load, because the store would also count the rejections of its checkpoints.
-        # Flow control first only delays writes, so the run must last until it rejects many.
+        # Flow control throttles writes before it rejects them, so the run must be long enough.
         summary = ycsbpy.run(properties=table | INSERTS, recordcount=10**5, threads=64, duration=40, check=False)
         counted = rejections_counted_by(cluster.stores[0])
     assert summary.attempts.failed.get("server_is_busy", 0) == pytest.approx(counted, rel=0.1)
-    # If the store comes to reject every write, the account of that outage precedes its cause.
+    # If the store rejects all writes for a while, the first finding is that outage, and its cause comes next.
     causes = [(one.rule, one.title) for one in summary.findings if one.rule != "disruption"]
     assert causes[:1] == [("busy_stores", title)], ycsbpy.table(summary)

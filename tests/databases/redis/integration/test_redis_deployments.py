@@ -146,7 +146,7 @@ def test_a_record_above_a_limit_of_the_server_is_refused(redis, table, setting, 
 
 
 def test_a_restart_is_named(redis, table):
-    # Uptimes are compared with a tolerance, so the restart of a younger server is reported as its replacement.
+    # A restart is detected by a drop in uptime of over 2 s, so the server must have run for longer than that.
     assert until(lambda: int(re.search(r"uptime_in_seconds:(\d+)", redis.cli("info", "server"))[1]) >= 4)
     invoke(redis, "load", table=table, recordcount=40)
     command = "run -P workloadc --target 50 --duration 2m --allow-errors 100%"
