@@ -11,9 +11,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ycsbpy.config import make_config
+from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables, SortedKeys
 from ycsbpy.ops import Outcome
-from ycsbpy.testing.driver_contract import DriverContract
+from ycsbpy.testing.driver_contract import DriverContract, Session
 
 
 class TestMemoryDriver(DriverContract):
@@ -32,6 +33,29 @@ class TestBlockingDriver(DriverContract):
     @pytest.fixture
     def driver(self) -> BlockingMemoryDriver:
         return BlockingMemoryDriver(MemoryTables(self.fields))
+
+
+class Upserting(MemoryDriver):
+    data_limits = DataLimits(upserts=True)
+
+    async def update(self, table, key, values):
+        return self.tables.insert(table, key, {**(self.tables.read(table, key, None).row or {}), **values})
+
+    async def batch_update(self, table, rows):
+        return [await self.update(table, row.key, row.values) for row in rows]
+
+
+class TestUpsertingDriver(DriverContract):
+    @pytest.fixture
+    def driver(self) -> MemoryDriver:
+        return Upserting(MemoryTables(self.fields))
+
+
+@pytest.mark.parametrize(("base", "upserts"), [(Upserting, False), (MemoryDriver, True)])
+def test_a_false_declaration_of_upserts_fails_the_contract(base: type, upserts: bool) -> None:
+    driver = type("Mine", (base,), {"data_limits": DataLimits(upserts=upserts)})()
+    with Session(driver) as session, pytest.raises(AssertionError):
+        DriverContract().test_an_update_of_a_missing_record_makes_none(session, "table")
 
 
 small_keys = st.binary(max_size=2)

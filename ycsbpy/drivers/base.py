@@ -17,7 +17,7 @@ The rules for drivers, which ``ycsbpy.testing.driver_contract`` checks:
    again. The result is ``OK`` only if the database acknowledges that retry. A reply such as "already exists" is not
    enough.
 4. ``update`` changes the named fields and keeps the others. If the record does not exist, the result is ``NOT_FOUND``
-   and no record is created.
+   and no record is created, unless ``data_limits`` declares ``upserts``.
 5. ``insert`` writes the whole record and replaces an existing one. ``delete`` of a missing record may be ``OK``:
    several databases, including TiKV, do not report this case.
 6. ``scan`` returns up to ``count`` records in key order, starting with ``start_key`` itself, and never leaves the

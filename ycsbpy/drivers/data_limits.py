@@ -9,8 +9,8 @@ __all__ = ["DataLimits"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DataLimits:
-    """A driver's restrictions on key size, record size, binary data and scans. By default, there are none. The driver
-    contract tests respect these restrictions."""
+    """A driver's restrictions on key size, record size, binary data, scans and updates. By default, there are none. The
+    driver contract tests respect these restrictions."""
 
     scans: bool = True
     """Whether records can be read in key order. If not, ``scan`` returns ``FAILED``."""
@@ -20,3 +20,5 @@ class DataLimits:
     """The maximum key length in bytes, excluding the table's name."""
     record_bytes: int | None = None
     """The maximum total size of a record's values, in bytes."""
+    upserts: bool = False
+    """Whether ``update`` creates a missing record and returns ``OK``, as in Cassandra, instead of ``NOT_FOUND``."""

@@ -134,6 +134,22 @@ def _start_key_for_full_scan(session: Session) -> bytes:
     return b"\0" if capabilities_of(session.driver).data_limits.any_bytes else b"!"
 
 
+def _has_upserts(session: Session) -> bool:
+    return capabilities_of(session.driver).data_limits.upserts
+
+
+class _UpsertingTables(MemoryTables):
+    """The reference database for a driver whose updates create missing records."""
+
+    def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
+        result = super().update(table, key, values)
+        return self.insert(table, key, values) if result.outcome is Outcome.NOT_FOUND else result
+
+
+def _make_reference(session: Session, fields: Sequence[str]) -> MemoryTables:
+    return _UpsertingTables(fields) if _has_upserts(session) else MemoryTables(fields)
+
+
 def _random_value(rng: random.Random, limits: DataLimits) -> bytes:
     length = rng.randrange(30)
     return rng.randbytes(length) if limits.any_bytes else bytes(rng.choices(_TEXT_VALUE_ALPHABET, k=length))
@@ -263,8 +279,13 @@ class DriverContract:
         assert list((session.read(table, b"key").row or {}).items()) == [(first, b"1"), (second, b"2"), (third, b"3")]
 
     def test_an_update_of_a_missing_record_makes_none(self, session: Session, table: str) -> None:
-        """Check that updating a missing record does not create it."""
-        assert session.update(table, b"key", self.record()) == Result(Outcome.NOT_FOUND)
+        """Check that updating a missing record does not create it, unless the driver declares ``upserts``."""
+        result = session.update(table, b"key", self.record())
+        if _has_upserts(session):
+            assert result == Result(Outcome.OK)
+            assert session.read(table, b"key").row == self.record()
+            return
+        assert result == Result(Outcome.NOT_FOUND), "if updates create records, declare DataLimits(upserts=True)"
         assert session.read(table, b"key").outcome is Outcome.NOT_FOUND
 
     def test_a_deleted_record_is_gone(self, session: Session, table: str) -> None:
@@ -373,7 +394,8 @@ class DriverContract:
             mixed += [(OpKind.READ, table, key, None), (OpKind.UPDATE, table, key + b"x", self.record())]
         results = session.at_once(mixed)
         assert [result.row for result in results[::2]] == [self.record(key.decode()) for key in keys]
-        assert {result.outcome for result in results[1::2]} == {Outcome.NOT_FOUND}
+        expected = Outcome.OK if _has_upserts(session) else Outcome.NOT_FOUND
+        assert {result.outcome for result in results[1::2]} == {expected}
 
     def test_one_record_takes_writes_from_many(self, session: Session, table: str) -> None:
         """Check that concurrent updates of one record all succeed, and leave its other fields intact."""
@@ -387,7 +409,8 @@ class DriverContract:
 
     def test_it_agrees_with_the_reference(self, session: Session, table: str) -> None:
         """Check that 150 random calls give the same results as an in-memory reference database."""
-        reference, rng = MemoryTables(self.fields), random.Random(20)  # noqa: S311  the same calls each time
+        reference = _make_reference(session, self.fields)
+        rng = random.Random(20)  # noqa: S311  the same calls each time
         for _ in range(150):
             call = self._random_driver_method_call(rng, table, capabilities_of(session.driver).data_limits)
             kind, arguments = call[0], call[1:]
@@ -427,7 +450,8 @@ class DriverContract:
         repeat within a batch."""
         if not session.driver.batches:
             pytest.skip("this driver has no batches")
-        reference, rng = MemoryTables(self.fields), random.Random(21)  # noqa: S311  the same calls each time
+        reference = _make_reference(session, self.fields)
+        rng = random.Random(21)  # noqa: S311  the same calls each time
         for _ in range(60):
             kind = rng.choice([OpKind.READ, OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE, OpKind.READ_MODIFY_WRITE])
             rows = [
@@ -463,6 +487,8 @@ class DriverContract:
         if kind is OpKind.UPDATE:
             return reference.update(table, row.key, values)
         read = reference.read(table, row.key, row.fields)
+        if read.outcome is Outcome.NOT_FOUND:
+            return read
         return reference.update(table, row.key, values)._replace(row=read.row)
 
     # -- opening and closing
