@@ -110,6 +110,8 @@ class Property:
     affects_result: bool = True
     """Whether the property affects measurements. If so, a comparison points out runs with different values."""
     _role: Role | None = field(default=None, repr=False, compare=False, kw_only=True)
+    _applies_to_probes: bool = field(default=True, repr=False, compare=False, kw_only=True)
+    """False if the probes of ``--check-writes`` need the default, as with an expiry time or a limit on connections."""
 
     def __post_init__(self) -> None:
         if not _PROPERTY_NAME_PATTERN.fullmatch(self.name):

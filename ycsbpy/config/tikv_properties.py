@@ -108,6 +108,7 @@ TIKV_PROPERTIES = (
         _TIKV_DOC_SECTION,
         choices=("leader", "follower", "mixed"),
         _role=Role.CLIENT,
+        _applies_to_probes=False,
     ),
     Property(
         "tikv.apiversion",
@@ -174,6 +175,7 @@ TIKV_PROPERTIES = (
         minimum=0,
         maximum=2**31 - 1,
         _role=Role.LOAD,
+        _applies_to_probes=False,
     ),
     Property(
         "tikv.cf",

@@ -186,6 +186,8 @@ class Capabilities:
     create_server_watcher: Callable[[Any], ServerStatsWatcher] | None = None
     create_engine_adapter: Callable[[Any], NativeEngineAdapter] | None = None
     supports_tidb: bool = False
+    unusual_durability_marks: tuple[str, ...] = ()
+    """The words in a table's layout which show that its writes may be less durable than an ordinary table's."""
 
     def __set_name__(self, driver: type, _name: str) -> None:
         """Copy the public flags and ``data_limits`` to the driver class, so that users can read, for example,
@@ -206,6 +208,15 @@ class Capabilities:
         if self.needs_tikv:
             return _TIKV_DATABASE_IMPORT_PATH
         return _TIDB_DATABASE_IMPORT_PATH if self.supports_tidb else ""
+
+    def shard_term(self, server: str) -> str:
+        """Return the database's word for a part of its data that can fail alone; empty if it has no such parts.
+
+        ``server`` is the product and version that the driver describes.
+        """
+        if self.needs_tikv or (self.supports_tidb and "TiDB" in server):
+            return "Region"
+        return "shard" if self.has_server else ""
 
 
 _DEFAULT_CAPABILITIES = Capabilities()

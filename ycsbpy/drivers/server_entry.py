@@ -56,6 +56,12 @@ class DatabaseRegistryEntry:
     list_credential_files: Callable[[], Iterable[tuple[str, Path | str]]] = tuple
     """Returns a label and path for each credentials file that the database's clients read by convention. A job's output
     must not overwrite these files."""
+    connection_settings: tuple[str, ...] = ()
+    """Patterns for the start of the properties, without the database's prefix, that only change how clients connect
+    or send. The variants of a sweep over them share a table."""
+    table_storage_settings: tuple[str, ...] = ()
+    """Patterns for any part of a ``name=value`` that can change how tables are stored. The variants of a sweep over
+    such a setting need their own loads, even if it is a connection setting."""
 
     def install_hint(self) -> str:
         """Return a hint for installing the whole pip extra, so that the user does not hit one missing package after

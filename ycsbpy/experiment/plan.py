@@ -22,6 +22,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import database_as_text, parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_properties
+from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.database import make_database
@@ -68,15 +69,13 @@ _YCSB_WORKLOADS_IN_RUN_ORDER = ("a", "b", "c", "f", "d", "e")
 """The order in which ``--suite`` runs the YCSB workloads. D and E come last, because their inserts force a reload of
 the table."""
 _DATABASE_SETTING_NAME, _FILE_SETTING_NAME, _ENV_PREFIX = "database", "file", "env."
-_MYSQL_SESSION_PREFIX = "mysql.session."
 _CONNECTION_SETTING_PATTERN = re.compile(
-    r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
+    "|".join(rf"{entry.name}\.(?:{pattern})" for entry in BUILT_IN_DATABASES for pattern in entry.connection_settings)
 )
 """Matches connection settings, such as timeouts and TLS. Changing one between benchmark runs needs no reload of the
 table, unless the setting also affects how tables are stored."""
 _TABLE_STORAGE_SETTING_PATTERN = re.compile(
-    r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
-    r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
+    "|".join(pattern for entry in BUILT_IN_DATABASES for pattern in entry.table_storage_settings)
 )
 """Matches the driver settings that can affect how tables are stored, such as the storage engine or tablespace."""
 _ROW_COUNT_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
@@ -181,13 +180,11 @@ class SweepCase:
         if database.capabilities.needs_tikv:
             return ()
         values = self.config.everything()
-        names = (
-            entry.name for entry in database.choice.driver_class.properties if entry.name != f"{_MYSQL_SESSION_PREFIX}*"
-        )
+        declared = [entry.name for entry in database.choice.driver_class.properties]
+        names = (name for name in declared if not name.endswith(".*"))
+        prefixes = tuple(name.removesuffix("*") for name in declared if name.endswith(".*"))
         variables = (
-            f"{name}={value}"
-            for name, value in self.non_default_settings.items()
-            if name.startswith(_MYSQL_SESSION_PREFIX)
+            f"{name}={value}" for name, value in self.non_default_settings.items() if name.startswith(prefixes)
         )
         return (self.database, *(values.get(name, "") for name in names), *variables)
 

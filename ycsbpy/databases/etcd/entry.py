@@ -13,6 +13,7 @@ ETCD = DatabaseRegistryEntry(
     unsupported_scheme_hints=dict.fromkeys(
         ("etcd", "http", "https"), "for etcd, write etcd -p etcd.endpoints=http://HOST:PORT"
     ),
+    connection_settings=("serializable_reads", r"\w*timeout"),
     unsupported_property_hints={
         "host": "write etcd.endpoints=HOST:PORT",
         "port": "write etcd.endpoints=HOST:PORT",

@@ -29,6 +29,7 @@ MONGODB = DatabaseRegistryEntry(
         schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", parse_url=_properties_from_url
     ),
     names_in_other_tools=("mongo", "mongodb-async", "documentdb", "ferretdb"),
+    connection_settings=("timeout",),
     unsupported_property_hints={
         "writeconcern": "write it into the URL, as in mongodb://HOST/DATABASE?w=majority",
         "readpreference": "write it into the URL, as in mongodb://HOST/DATABASE?readPreference=secondary",

@@ -44,4 +44,10 @@ MYSQL = DatabaseRegistryEntry(
         defaults_by_scheme={"tidb": {"port": "4000"}},  # the bare name tidb has 3306, as in go-ycsb
     ),
     names_in_other_tools=("jdbc", "sql", "percona", "vitess"),
+    connection_settings=(r"session\.", "prepare", "force_index", "ssl", "timeout"),
+    table_storage_settings=(
+        "storage_engine|row_format|compression|collation|primary_key",
+        "cluster(ed)?_index|row_id_bits|pre_split|scatter",  # of TiDB
+        r"^mysql\.db=.*\?",
+    ),
 )

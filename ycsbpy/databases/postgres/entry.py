@@ -54,4 +54,6 @@ POSTGRESQL = DatabaseRegistryEntry(
         "yugabytedb",
     ),
     list_credential_files=libpq.credential_files,
+    connection_settings=("options", "prepare", "ssl", r"\w*timeout"),
+    table_storage_settings=("search_path|role|tablespace|access_method|compression",),
 )

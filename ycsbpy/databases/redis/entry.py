@@ -28,6 +28,8 @@ REDIS = DatabaseRegistryEntry(
     pip_requirements=("hiredis>=3.0",),
     url_syntax=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", parse_url=_properties_from_url),
     names_in_other_tools=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
+    connection_settings=("pool_size", r"\w*timeout"),
+    table_storage_settings=("datatype",),
     unsupported_property_hints={
         "host": "write redis.addr=HOST:PORT",
         "port": "write redis.addr=HOST:PORT",

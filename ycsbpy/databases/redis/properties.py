@@ -72,6 +72,7 @@ _GO_YCSB_PROPERTIES = mark_as_supported_by_go_ycsb(
         minimum=0,
         maximum=100_000,
         unset="one for each client",
+        _applies_to_probes=False,
     ),
     Property(
         "redis.max_redirects",

@@ -44,8 +44,7 @@ _SHORT_PATIENCE_S = 5.0
 _ATTEMPT_TIMEOUT_S = 20.0
 _RETRY_PAUSE_S = 0.5
 _RENEWAL_INTERVAL_S = 1.0
-_UNUSED_PROPERTIES = ("tikv.ttl", "tikv.replica_read", "fieldlength", "fieldlengthdistribution", "shard")
-_POOL_LIMITS = ("redis.pool_size", "sqlite.maxopenconns")
+_UNUSED_PROPERTIES = ("fieldlength", "fieldlengthdistribution", "shard")
 
 
 class ProbedRun:
@@ -129,7 +128,7 @@ class ProbedRun:
     def _warn_of_other_durability(self, summary: Summary) -> None:
         """Name the settings of the workload that may weaken its writes, but not the probes."""
         layout = describe_table_layout(get_server_settings(summary))
-        if "UNLOGGED" in layout or "ENGINE=" in layout:
+        if any(mark in layout for mark in self._database.capabilities.unusual_durability_marks):
             self._running.warn(f"{_FLAG}: the probes' table is an ordinary one, unlike the workload's ({layout})")
         scenario = getattr(self._running.job.workload, "scenario", None)
         if getattr(scenario, "_connect_steps", None):
@@ -206,10 +205,8 @@ class ProbedRun:
             await asyncio.sleep(_RETRY_PAUSE_S)
 
     def _build_result(self, longest_gap_s: float, origin_s: float, failure: str) -> WriteCheck:
-        reader, capabilities = self._reader, self._database.capabilities
-        shard = "shard" if capabilities.has_server else ""
-        if capabilities.needs_tikv or "TiDB" in self._running.driver_info.get("server", ""):
-            shard = "Region"
+        reader = self._reader
+        shard = self._database.capabilities.shard_term(self._running.driver_info.get("server", ""))
         check = WriteCheck(reader.acknowledged, longest_gap_s=round(longest_gap_s, 3), shard_term=shard)
         if not reader.acknowledged:
             return replace(check, unknown_reason="no probe write was acknowledged")
@@ -230,8 +227,8 @@ def _probe_config(database: DatabaseUnderTest, table: str) -> Config:
     config = database.with_discovered_address(database.config)
     if database.user_driver is None:
         config = Config(config.properties, config.settings, as_go_ycsb=config.as_go_ycsb)  # without a workload's parts
-        config = config.without(*(name for name in _POOL_LIMITS if name in config.properties))
-        config = config.without(*_UNUSED_PROPERTIES).with_value("fieldcount", "1", _FLAG)
+        unused = [name for name, entry in config.properties.items() if not entry._applies_to_probes]  # noqa: SLF001  ours
+        config = config.without(*unused, *_UNUSED_PROPERTIES).with_value("fieldcount", "1", _FLAG)
     return config.with_value("table", table, _FLAG)
 
 
