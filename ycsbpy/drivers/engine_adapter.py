@@ -135,6 +135,10 @@ class NativeEngineAdapter(ABC):
     async def inspect_servers(self, requests: int) -> None:  # noqa: B027  optional
         """Ask the servers what decides the size of an engine whose clients keep ``requests`` records in flight."""
 
+    def is_server_size_assumed(self) -> bool:
+        """Return whether ``inspect_servers`` had to assume a size, because a server did not tell its own."""
+        return False
+
     @abstractmethod
     def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any

@@ -305,6 +305,9 @@ class Summary(_WithReport):
     """The connections that the native TiKV driver had to each store, from all processes; 0 for other drivers."""
     write_check: WriteCheck | None = None
     """How many probe writes the database has lost, if the run had ``check_writes``."""
+    is_store_size_assumed: bool = False
+    """Whether the threads and connections were chosen for an assumed size, because a TiKV store did not tell its
+    own."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:

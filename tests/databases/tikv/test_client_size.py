@@ -51,7 +51,7 @@ def chosen(clients, cores, store, workers=1):
 def test_the_table_of_remote_clusters(stores, store_cores):
     grpc_threads = GRPC_THREADS_BY_CORES[store_cores]
     store = size_of(stores, lambda: config_with(grpc_threads), lambda: metrics_with(store_cores))
-    assert store == (grpc_threads, store_cores, True)
+    assert store == (grpc_threads, store_cores, True, False)
     for cores in (2, 16, 64):
         row = [chosen(clients, cores, store._replace(is_local=False)) for clients in CLIENTS]
         assert " ".join(f"{threads}/{connections}" for threads, connections in row) == EXPECTED[store_cores, cores]
@@ -73,6 +73,22 @@ def test_a_store_that_does_not_respond_changes_nothing():
     assert size_of(3, lambda: next(answers), lambda: metrics_with(32))[:2] == (14, 32)
 
 
+@pytest.mark.parametrize("cores", [(2, 32, 32), (32, 32, 2)])
+def test_cores_decide_between_stores_with_equal_threads(cores):
+    answers = iter(cores)
+    assert size_of(3, lambda: config_with(5), lambda: metrics_with(next(answers))) == StoreSize(5, 32, is_local=True)
+
+
+@pytest.mark.parametrize(
+    ("config", "cores", "is_assumed"),
+    [(None, 2, True), (config_with(5), 0, True), pytest.param(b'{"raftstore-proxy": 1}', 2, False, id="TiFlash")],
+)
+def test_the_size_is_assumed_if_a_store_may_be_larger(config, cores, is_assumed):
+    configs = iter([config, config_with(5)])
+    metrics = iter([metrics_with(cores), metrics_with(2)])
+    assert size_of(2, lambda: next(configs), lambda: next(metrics)).is_assumed == is_assumed
+
+
 def test_the_largest_store_decides():
     answers = iter([config_with(5), config_with(14), config_with(5)])
     assert size_of(3, lambda: next(answers), lambda: metrics_with(32)).grpc_threads == 14
@@ -80,7 +96,7 @@ def test_the_largest_store_decides():
 
 @pytest.mark.parametrize("config", [None, b"", b"[]", b"{}", config_with("many"), config_with(0)])
 def test_stores_that_do_not_tell_get_the_fallback(config):
-    assert size_of(3, lambda: config, lambda: metrics_with(2)) == StoreSize(is_local=True)
+    assert size_of(3, lambda: config, lambda: metrics_with(2)) == StoreSize(is_local=True, is_assumed=True)
 
 
 @pytest.mark.parametrize("metrics", [None, b"", metrics_with(0), metrics_with("NaN")])

@@ -27,6 +27,8 @@ class StoreSize(NamedTuple):
     cores: float = 8.0
     is_local: bool = False
     """Whether the stores share the client's machine."""
+    is_assumed: bool = False
+    """Whether a store that may be the largest was asked, but did not tell its size."""
 
 
 def choose_threads(requests: int, cores: int, store: StoreSize, workers: int = 1) -> int:

@@ -56,6 +56,9 @@ class _TikvEngineAdapter(NativeEngineAdapter):
     async def inspect_servers(self, requests: int) -> None:
         await self._driver.learn_store_size(requests)
 
+    def is_server_size_assumed(self) -> bool:
+        return self._driver.store_size.is_assumed
+
     def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeLoadGenerator:

@@ -25,24 +25,36 @@ _CORES_PATTERN = re.compile(r"^tikv_server_cpu_cores_quota (\d+(?:\.\d+)?)$", re
 
 
 def fetch_store_size(settings: TikvSettings) -> StoreSize:
-    """Return the size of the store with the most gRPC threads. What no store tells keeps its default."""
+    """Return the size of the largest store, by gRPC threads and then cores. What no store tells keeps its default."""
     tls = settings.tls_files
     stores = answer_or(lambda: PdHttp(settings.pd, tls=tls).stores(), [])
     stores.sort(key=lambda store: (store.state != "Up", store.id))
     addresses = [store.address for store in stores] or settings.pd
     size = StoreSize(is_local=any(map(is_on_this_machine, addresses)))
 
-    def fetch_grpc_threads(store: StoreView) -> int:
-        found = fetch_store_settings(store.address, store.status_address, tls, _SETTINGS_TIMEOUT_S)
-        text = found.get("server.grpc-concurrency", "")  # TiFlash has its own, under raftstore-proxy
-        return int(text) if text.isdecimal() else 0
+    def fetch_settings(store: StoreView) -> dict[str, str]:
+        return fetch_store_settings(store.address, store.status_address, tls, _SETTINGS_TIMEOUT_S)
 
+    def fetch_cores(store: StoreView) -> float:
+        address = status_address(store.address, store.status_address)
+        found = _CORES_PATTERN.search(fetch_status_page(address, "/metrics", tls, _METRICS_TIMEOUT_S))
+        return float(found[1]) if found else 0.0
+
+    asked = stores[:_MAX_STORES_ASKED]
     with ThreadPoolExecutor(_MAX_STORES_ASKED) as pool:
-        grpc_threads = list(pool.map(fetch_grpc_threads, stores[:_MAX_STORES_ASKED]))
-    if not any(grpc_threads):
-        return size
-    largest = stores[grpc_threads.index(max(grpc_threads))]
-    address = status_address(largest.address, largest.status_address)
-    found = _CORES_PATTERN.search(fetch_status_page(address, "/metrics", tls, _METRICS_TIMEOUT_S))
-    cores = float(found[1]) if found else 0.0
-    return size._replace(grpc_threads=max(grpc_threads), cores=cores or max(size.cores, max(grpc_threads) + 1))
+        answers = list(zip(asked, pool.map(fetch_settings, asked), strict=True))
+        threads = max((_grpc_threads(found) for _, found in answers), default=0)
+        if not threads:
+            return size._replace(is_assumed=True)
+        cores = list(pool.map(fetch_cores, [store for store, found in answers if _grpc_threads(found) == threads]))
+    has_silent_store = any(store.state in ("Up", "") and not found for store, found in answers)
+    return size._replace(
+        grpc_threads=threads,
+        cores=max(cores) or max(size.cores, threads + 1),
+        is_assumed=has_silent_store or not all(cores),
+    )
+
+
+def _grpc_threads(store_settings: dict[str, str]) -> int:
+    text = store_settings.get("server.grpc-concurrency", "")  # TiFlash has its own, under raftstore-proxy
+    return int(text) if text.isdecimal() else 0

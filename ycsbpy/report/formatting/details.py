@@ -256,4 +256,6 @@ def _describe_client_cpu_usage(summary: Summary) -> str:
         if summary.engine == "native" and summary.client_load is not None:
             size = f"{format_count(summary.client_load.threads, 'thread')} and {size}"
         parts.append(f"with {size}")
+        if summary.is_store_size_assumed:
+            parts.append("for an assumed store size, because a status port did not tell it")
     return ", ".join(parts)
