@@ -87,7 +87,7 @@ async def _execute_for_each_row(DbHandleBase db, text, list values, Py_ssize_t r
     rows -= 1
     if rows and db._try_merge is not None and (size := db._session.try_merge_rows(text, values, rows)) is not None:
         db._db_call_counters.db_call_stats.calls += rows
-        db.count_bytes_written(size)
+        db.count_write(size, rows)
         return
     for row in range(rows):
         await db.sql(text, *values[row * width : (row + 1) * width])

@@ -36,6 +36,7 @@ cdef class PerStatementStats:
     cdef public uint64_t keys_absent
     cdef public uint64_t bytes_read
     cdef public uint64_t bytes_written
+    cdef public uint64_t rows_changed
 
     cpdef record_call(self, int64_t ns, bint has_failed):
         self.count += 1

@@ -27,6 +27,7 @@ cdef struct CallSums:
     uint64_t keys_absent
     uint64_t bytes_read
     uint64_t bytes_written
+    uint64_t rows_changed
     uint64_t transactions
     uint64_t repeated_transactions
     uint64_t swaps
@@ -117,6 +118,7 @@ cdef class DbHandleBase:
     cdef public dict _txn_event_counts  # a transaction's event counts; discarded if it is retried
     cdef public dict _txn_tolerated_error_counts  # a transaction's expected outcomes; discarded if it is retried
     cdef size_t _written  # bytes written by a transaction; counted when it commits
+    cdef uint64_t _rows_changed  # likewise
     cdef Py_ssize_t _in_flight
     cdef int64_t _code_since_ns
     cdef bint _has_called
@@ -202,7 +204,7 @@ cdef class DbHandleBase:
         call.db = self
         self._pending_calls += 1
         self._db_call_counters.db_call_stats.calls += 1
-        self.count_bytes_written(size)
+        self.count_write(size, 1)
         return call
 
     cdef _MeasuredDbCall track_key_value_call(self, str name, awaitable, CallCategory category, subject, int writes):
@@ -245,7 +247,7 @@ cdef class DbHandleBase:
                 db_call_stats.bytes_read += <size_t> response._bytes_read
             elif response._is_query:
                 db_call_stats.keys_absent += 1
-            self.count_bytes_written(response._bytes_written)
+            self.count_write(response._bytes_written, response.changed)
         elif category == SWAP:
             db_call_stats.swaps += 1
             if response[0]:
@@ -253,14 +255,16 @@ cdef class DbHandleBase:
             else:
                 db_call_stats.lost_swaps += 1
         elif category == WRITE:
-            self.count_bytes_written(subject)
+            self.count_write(subject, 0)
         return 0
 
-    cdef void count_bytes_written(self, size_t size) noexcept:
+    cdef void count_write(self, size_t size, uint64_t rows) noexcept:
         if self._non_txn_db is None:
             self._db_call_counters.db_call_stats.bytes_written += size
+            self._db_call_counters.db_call_stats.rows_changed += rows
         else:
             self._written += size
+            self._rows_changed += rows
 
     cdef DbCallCounters call_counters(self):
         if self._db_call_counters is None:  # a scenario's check, whose counters are never read
@@ -432,6 +436,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         if self.state == COMMITTING:
             self.outer._db_call_counters.counters_for_kv_method("commit").record_call(self.commit_began_ns, False)
             db_call_stats.bytes_written += self.db._written
+            db_call_stats.rows_changed += self.db._rows_changed
             self.record_event_and_error_counts()
             return self.response
         self.conflicts += 1

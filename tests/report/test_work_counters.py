@@ -31,6 +31,7 @@ SOUND = CallCounts(
     keys_found=1000 * N,
     bytes_read=50_000 * N,
     bytes_written=100 * N,
+    rows_changed=300 * N,
     swaps=N,
     statements={"SELECT": StatementCounts(2 * N)},
 )
@@ -43,6 +44,7 @@ OTHER_WORK = {
     "keys_absent": {"keys_absent": 8 * N // 10},
     "bytes_read": {"bytes_read": 5000 * N},
     "bytes_written": {"bytes_written": 20 * N},
+    "rows_changed": {"rows_changed": 3 * N},
     "swaps": {"swaps": N // 2},
     "lost_swaps": {"lost_swaps": N // 2},
     "events": {"events": {"missing rows": N // 2}},
@@ -113,6 +115,8 @@ def test_other_work_is_never_faster(counter):
         {"keys_found": 800 * N, "bytes_read": 40_000 * N},
         {"calls": 20 * N, "transactions": N, "own_ns": 10**9, "events": {"mine": N}},
         {"swaps": 0},
+        {"rows_changed": 0},
+        {"rows_changed": 600 * N, "statements": {"INSERT … ON DUPLICATE KEY UPDATE": StatementCounts(2 * N)}},
         {"swaps": 4 * N, "lost_swaps": 3 * N, "keys_found": 4000 * N},
         {
             "repeated_transactions": 3 * N,

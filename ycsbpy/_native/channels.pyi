@@ -26,6 +26,7 @@ class PerStatementStats:
     bytes_read: int
     bytes_written: int
     """The total bytes that all executions of this command sent to write data. Updated by the caller."""
+    rows_changed: int
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
 class NativeDbConnection:

@@ -38,6 +38,7 @@ BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS_EVENT = "missing rows"
 """The name of the counter that a scenario script increments when an expected row is missing."""
 _MAX_MISSING_ROWS_PER_STATEMENT = 0.01
+_MYSQL_UPSERT_PATTERN = re.compile(r"^\s*REPLACE\b|\bON\s+DUPLICATE\s+KEY\b", re.IGNORECASE)
 _REDIS_COMMAND_PATTERN = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
@@ -90,6 +91,19 @@ def _empty_reads(counts: CallCounts, ended: Accounting) -> Ratio:
     return Ratio(counts.keys_absent, reads)
 
 
+def _changed_rows(counts: CallCounts, ended: Accounting) -> Ratio:
+    """Return the rows that an operation changes, or unknown if none were counted.
+
+    Key-value calls, Redis and earlier releases count none. Statements that change nothing show in ``bytes_written``.
+    """
+    if not counts.rows_changed:
+        return Ratio()
+    ratio = _per_operation(counts.rows_changed, counts, ended)
+    if any(map(_MYSQL_UPSERT_PATTERN.search, counts.statements)):  # they count an overwritten row twice, like a retry
+        return ratio._replace(abandoned=ratio.abandoned + ratio.whole)
+    return ratio
+
+
 def _missing_rows(counts: CallCounts, _ended: Accounting) -> Ratio:
     missing = counts.events.get(_MISSING_ROWS_EVENT, 0)
     return Ratio(missing, max(missing, counts.calls))
@@ -114,6 +128,7 @@ _ROWS = WorkCounter(
     tolerance=1,
     factor=1.5,
 )
+_CHANGED_ROWS = WorkCounter("rows changed per operation", _changed_rows, tolerance=1, factor=1.5)
 _BYTES_READ = WorkCounter(
     "bytes read per operation",
     lambda counts, ended: _per_operation(counts.bytes_read, counts, ended),
@@ -151,6 +166,7 @@ class CallCounts:
     - ``statements``: the count and latency of each SQL statement or command, by its text.
     - ``key_calls``: the count and latency of key-value calls, by names such as ``db.get``.
     - ``expected``: the counts of errors allowed with ``expect=``, and of deliberate rollbacks (key ``rollback``).
+    - ``rows_changed``: the rows that SQL statements or MongoDB commands inserted, deleted, or matched in an update.
 
     Failed executions are included.
     """
@@ -171,6 +187,7 @@ class CallCounts:
     key_calls: Mapping[str, StatementCounts] = make_counter_field(work=False, default_factory=dict)
     own_in_transactions_ns: int = make_counter_field(work=False)
     expected: Mapping[str, int] = make_counter_field(work=_EXPECTED_ERRORS, default_factory=dict)
+    rows_changed: int = make_counter_field(work=_CHANGED_ROWS)
 
     def __post_init__(self) -> None:
         if any(name != to_legacy_statement_name(name) for name in self.statements):

@@ -261,7 +261,10 @@ class _MongoSession(Session):
         if problem := error_in_response(command, response, in_transaction=self.is_transaction):
             return problem
         if command.read_write_kind is ReadWriteKind.WRITES:
-            counts.bytes_written += len(bson.encode(command.document, codec_options=options))
+            changed = response.get("lastErrorObject", response).get("n")  # None if the command does not tell
+            counts.rows_changed += int(changed or 0)
+            if changed != 0:
+                counts.bytes_written += len(bson.encode(command.document, codec_options=options))
         return response
 
     def _database_of(self, command: Command) -> AsyncDatabase[Document]:

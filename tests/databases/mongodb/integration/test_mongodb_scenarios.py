@@ -213,3 +213,17 @@ def test_transactions_that_the_server_lacks_are_refused_before_the_load(server, 
         assert table not in client.ycsb.list_collection_names()
     with pytest.raises(NotSupportedError, match='write True, or "repeatable read"'):
         load(server, items(table, (), transaction="serializable"))
+
+
+def test_commands_count_the_documents_that_they_change(server, table):
+    def counts_of(command):
+        counts = perform(server, lambda db: db.command(command))[0].calls["single"]
+        return counts.rows_changed, counts.bytes_written > 0
+
+    change = {"$inc": {"n": 1}}
+    delete = {"delete": table, "deletes": [{"q": {}, "limit": 0}]}
+    assert counts_of(insert(table, 1, 2, 3)) == (3, True)
+    assert counts_of({"update": table, "updates": [{"q": {}, "u": change, "multi": True}]}) == (3, True)
+    assert counts_of({"findAndModify": table, "query": {}, "update": change}) == (1, True)
+    assert counts_of({"count": table}) == (0, False)
+    assert [counts_of(delete), counts_of(delete)] == [(3, True), (0, False)]
