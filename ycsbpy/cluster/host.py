@@ -39,7 +39,7 @@ from ycsbpy.cluster.control import ControlServer, to_json_line
 from ycsbpy.cluster.logs import save_logs
 from ycsbpy.cluster.marker_file import read_data_dir_topology, write_data_dir_topology
 from ycsbpy.cluster.ports import PortRegistry, with_port_offset
-from ycsbpy.cluster.topology import Display, Instance, Phase, Role, Row, Spec, Topology
+from ycsbpy.cluster.topology import Display, Instance, Phase, Role, Row, Spec, Topology, has_default_store_count
 from ycsbpy.errors import ClusterError, Interrupted, UsageError, YcsbpyError
 from ycsbpy.observe.benchmarks import BenchmarkMetrics
 from ycsbpy.observe.pd_http import PdHttp, StoreView
@@ -225,6 +225,8 @@ class Host:
                 f"use --backend {previous_topology.backend} or another folder"
             )
         self._notify(f"Playground {self._home.tag} uses {name}: {why}")
+        if previous_topology is not None and has_default_store_count(self._spec):
+            self._spec = replace(self._spec, kv=1)  # a minimum: each backend restarts all stores that have data
         owns = self._topology.owns_data
         context = ClusterLaunchContext(
             self._spec, supervisor, data_dir, self._notify, ports, previous_topology, owns, self._stopping

@@ -22,7 +22,7 @@ import sys
 from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy.cluster import control, statedir
-from ycsbpy.cluster.topology import Display, Instance, Spec, Topology
+from ycsbpy.cluster.topology import Display, Instance, Spec, Topology, has_default_store_count
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.child import PARENT_PIPE_FD_PLACEHOLDER, READINESS_PIPE_FD_PLACEHOLDER, Child, python_environment
@@ -97,11 +97,14 @@ class Playground:
         if self._home is not None:
             raise ClusterError("this playground is already running")
         spec = self.spec
+        settings = spec.to_json()
+        if has_default_store_count(spec):
+            del settings["kv"]
         home = statedir.create_playground_dir(spec)
         command = [
             *[sys.executable, "-P", "-m", "ycsbpy.cluster.host", "--tag", home.tag],
             *["--owner-fd", PARENT_PIPE_FD_PLACEHOLDER, "--ready-fd", READINESS_PIPE_FD_PLACEHOLDER],
-            *["--spec", control.to_json_line(spec.to_json())],
+            *["--spec", control.to_json_line(settings)],
             *(["--failure-logs", str(self._failure_logs)] if self._failure_logs else []),
         ]
         try:

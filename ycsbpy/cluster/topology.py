@@ -44,12 +44,19 @@ class Phase(enum.StrEnum):
     STOPPED = "stopped"
 
 
+class _DefaultCount(int):
+    """A number that the user has not chosen."""
+
+
+_DEFAULT_STORES = _DefaultCount(3)
+
+
 @dataclass(frozen=True, slots=True)
 class Spec:
     """The settings for a new playground (a local TiKV cluster).
 
     - ``backend``: ``auto``, ``tiup``, ``binaries`` or ``minicluster``.
-    - ``kv``: the number of TiKV stores.
+    - ``kv``: the number of TiKV stores. A restart keeps its stores, and adds more only if you pass a higher number.
     - ``pd_port``, ``kv_port``: the ports of PD and of the first store; chosen automatically if ``None``.
     - ``pd_config``, ``kv_config``: TOML files that override ycsbpy's defaults for PD and TiKV.
     - ``region_split_size``: in bytes; 0 keeps the store's default.
@@ -65,7 +72,7 @@ class Spec:
     """
 
     backend: str = "auto"
-    kv: int = 3
+    kv: int = _DEFAULT_STORES
     pd_port: int | None = None
     kv_port: int | None = None
     host: str = "127.0.0.1"
@@ -96,6 +103,11 @@ class Spec:
             for name, field_value in known.items()
         }
         return cls(**values)
+
+
+def has_default_store_count(spec: Spec) -> bool:
+    """Return whether ``kv`` was left unset, so that a restart must not add stores."""
+    return isinstance(spec.kv, _DefaultCount)
 
 
 @dataclass(frozen=True, slots=True)

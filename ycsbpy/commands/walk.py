@@ -212,7 +212,7 @@ class _TutorialRunner:
         self._on_step_end = on_step_end
         self._make_observer = make_observer
         self._progress = progress
-        self._playground = Playground(plan.spec, notify=notify)
+        self._playground = Playground(plan.spec, notify=notify, kv=int(plan.spec.kv))  # also after a restart
         self._logs = state_folder() / f"walk-logs-{time.strftime('%Y%m%d')}-{secrets.token_hex(3)}"
         self._playground._failure_logs = self._logs  # noqa: SLF001  hidden from users
 

@@ -506,6 +506,18 @@ def test_a_store_is_taken_out_and_the_rest_starts_again_with_its_data(state: Pat
     assert ycsbpy("clean", "t1").returncode == 0
 
 
+@pytest.mark.long
+def test_a_restart_adds_stores_only_if_asked(state: Path) -> None:
+    flags = [*backend_flags("minicluster", state), "-T", "t1", "-d"]
+    for more in (["--kv", "1"], []):
+        assert ycsbpy("playground", *flags, *more).returncode == 0
+        assert len(Playground.attach("t1").topology.stores) == 1
+        assert ycsbpy("playground", "stop").returncode == 0
+    for wanted, stores in (({}, 1), ({"kv": 3}, 3)):
+        with Playground(backend="minicluster", tag="t1", **wanted) as playground:
+            assert len(playground.topology.stores) == stores
+
+
 def test_clean_ends_one_that_runs(state: Path) -> None:
     with contextlib.suppress(ClusterError):
         Playground(kv=1, backend="minicluster", tag="t1", pd_port=free_port()).start().keep()

@@ -73,6 +73,8 @@ def playground(ctx: click.Context, /, background: bool, without_monitor: bool, *
         return
     for only_one_choice in ("pd", "mode"):  # accepted for compatibility with TiUP
         flags.pop(only_one_choice)
+    if ctx.get_parameter_source("kv") is click.core.ParameterSource.DEFAULT:
+        del flags["kv"]  # a restart then keeps its number of stores
     spec = Spec(monitor=not without_monitor, **flags)
     if background:
         _start_in_background(spec)
