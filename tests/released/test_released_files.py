@@ -64,6 +64,7 @@ def read_every_field(value):
     [
         *product(RELEASES[RELEASES.index("dd26457a") :], ["summary", "tikv", "tpcc", "capacity"]),
         *product(RELEASES[RELEASES.index("9e89d579") :], ["during"]),
+        *product(RELEASES[RELEASES.index("6b790a5e") :], ["lost"]),
     ],
 )
 def test_a_pickled_result_loses_nothing(release, name, tmp_path):
@@ -71,7 +72,7 @@ def test_a_pickled_result_loses_nothing(release, name, tmp_path):
     report, copy = unpacked(release, "pickles", tmp_path) / f"{name}.json", tmp_path / "copy.json"
     result = pickle.loads(report.with_suffix(".pickle").read_bytes())
     read_every_field(result)
-    if name in ("summary", "during"):
+    if name in ("summary", "during", "lost"):
         assert "UPDATE" in result._repr_html_()
         result = dataclasses.replace(read_document(str(report)), phases=(result,))
     write_document(pickle.loads(pickle.dumps(result)), str(copy))
@@ -88,6 +89,19 @@ def test_the_periods_of_a_report_are_shown(tmp_path):
     command("report", report)
     assert "add_stores" in (tmp_path / "during.html").read_text()
     assert "READ" in command("compare", report, copy)
+
+
+def test_the_lost_writes_and_the_downtime_of_a_report_are_shown(tmp_path):
+    report, copy = unpacked("6b790a5e", "pickles", tmp_path) / "lost.json", tmp_path / "copy.json"
+    document = read_document(str(report))
+    write_document(document, str(copy))
+    assert_within(json.loads(report.read_text()), json.loads(copy.read_text()))
+    [summary] = document.phases
+    assert (summary.write_check.lost, summary.write_check.lost_spans_s, document.exit_code) == (5, ((0.394, 0.595),), 3)
+    assert summary.impacts[0].during.downtime_s == 2.785017856
+    command("report", report)
+    assert "5 of 182 probe writes" in (tmp_path / "lost.html").read_text()
+    assert "downtime" in command("compare", report, copy).lower()
 
 
 def test_the_tables_of_a_sqlite_file(tmp_path):

@@ -1,6 +1,8 @@
 """The files of released versions."""
 
+import json
 import re
+import subprocess
 import tarfile
 from pathlib import Path
 
@@ -19,6 +21,7 @@ RELEASES = (
     "dd26457a",
     "81683839",
     "9e89d579",
+    "6b790a5e",
 )
 """The oldest first."""
 
@@ -29,6 +32,24 @@ def unpacked(release, name, folder):
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
         archive.extractall(folder)
     return folder
+
+
+def restore(server, dump):
+    """Write the text of a dump into a server."""
+    if server.database in ("mysql", "pg"):
+        server.sql(dump)
+    elif server.database == "redis":
+        subprocess.run(["redis-cli", "-p", str(server.port)], input=dump.encode(), capture_output=True, check=True)
+    elif server.database == "etcd":
+        for key, value in json.loads(dump).items():
+            server.cli("put", key, value)
+    else:
+        import pymongo
+        from bson import json_util
+
+        with pymongo.MongoClient(server.address) as client:
+            for name, documents in json_util.loads(dump).items():
+                client.ycsb[name].insert_many(documents)
 
 
 def give_tpcb_new_parameters(monkeypatch, folder):

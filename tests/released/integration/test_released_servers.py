@@ -3,11 +3,10 @@
 import asyncio
 import json
 import re
-import subprocess
 
 import pytest
 from click.testing import CliRunner
-from releases import unpacked
+from releases import restore, unpacked
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisStrings
 
 from ycsbpy.cli.app import app
@@ -24,23 +23,6 @@ ADDRESSES = {
     Etcd: "etcd -p etcd.endpoints=http://127.0.0.1:{port}",
     MongoDB: "mongodb -p mongodb.url=mongodb://127.0.0.1:{port}/other?w=1",  # its tables are in ycsb all the same
 }
-
-
-def restore(server, dump):
-    if server.database in ("mysql", "pg"):
-        server.sql(dump)
-    elif server.database == "redis":
-        subprocess.run(["redis-cli", "-p", str(server.port)], input=dump.encode(), capture_output=True, check=True)
-    elif server.database == "etcd":
-        for key, value in json.loads(dump).items():
-            server.cli("put", key, value)
-    else:
-        import pymongo
-        from bson import json_util
-
-        with pymongo.MongoClient(server.address) as client:
-            for name, documents in json_util.loads(dump).items():
-                client.ycsb[name].insert_many(documents)
 
 
 @pytest.fixture(scope="module")

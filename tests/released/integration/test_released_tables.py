@@ -1,0 +1,136 @@
+"""The probes that killed runs of a release have left, and its tables with the columns of a ``Workload`` class."""
+
+import json
+import sqlite3
+from contextlib import ExitStack, closing
+from types import SimpleNamespace
+
+import pytest
+from ownershipkit import AppDatabase
+from releases import restore, unpacked
+from serverkit import ask, invoke, notes
+from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisStrings
+
+from ycsbpy import read_document
+from ycsbpy.cluster import Playground
+
+RELEASE = "6b790a5e"
+
+
+class SQLite:
+    """A file that the kits take for a server."""
+
+    name = database = "sqlite"
+
+    def __init__(self, path):
+        self.properties = {"sqlite.db": str(path)}
+
+    def sql(self, statement):
+        with closing(sqlite3.connect(self.properties["sqlite.db"])) as connection:
+            rows = connection.execute(statement).fetchall()
+        return "\n".join(value.decode() if isinstance(value, bytes) else str(value) for [value] in rows)
+
+
+SQL_KINDS = (SQLite, PostgreSQL, MariaDB)
+
+
+@pytest.fixture(autouse=True)
+def short_wait_for_killed_runs(monkeypatch):
+    monkeypatch.setattr("ycsbpy.tables.heartbeat.HEARTBEAT_TIMEOUT_S", 0.5)
+    monkeypatch.setattr("ycsbpy.tables.probe_tables.HEARTBEAT_TIMEOUT_S", 0)
+
+
+@pytest.fixture
+def restored(shared_servers, kind, tmp_path):
+    """A function that unpacks the release's files into ``tmp_path``, and returns a database with one of its dumps."""
+
+    def database_with(name):
+        if kind is SQLite:
+            return SQLite(unpacked(RELEASE, "sqlite", tmp_path) / f"{name}.db")
+        database = shared_servers.of(kind)
+        if kind in SQL_KINDS:
+            database = cleanup.enter_context(AppDatabase(database))
+        restore(database, (unpacked(RELEASE, "servers", tmp_path) / f"{kind.name}.{name}.dump").read_text())
+        return database
+
+    with ExitStack() as cleanup:
+        yield database_with
+
+
+def sql_tables(database):
+    query = {
+        "sqlite": "SELECT name FROM sqlite_master WHERE type = 'table'",
+        "pg": "SELECT tablename FROM pg_tables WHERE schemaname = 'public'",
+        "mysql": "SHOW TABLES",
+    }[database.database]
+    return set(database.sql(query).split()) - {"ycsbpy_notes"}
+
+
+def probe_tables_of(database, table):
+    entries = notes(database, "ycsbpy_probes")
+    return [f"ycsbpy_probes_{name}" for name, text in entries.items() if json.loads(text)["table"] == table]
+
+
+def is_empty(database, table):
+    return ask(database, table, lambda _, opened: opened.is_empty())
+
+
+def assert_probes_are_dropped(database):
+    """One table of probes goes with its workload's table, and the other by its own name."""
+    [first], [second] = probe_tables_of(database, "probed"), probe_tables_of(database, "probed_too")
+    assert not is_empty(database, first)
+
+    assert first in invoke(database, "drop --yes", table="probed").output
+    assert [is_empty(database, table) for table in ("probed", first, second)] == [True, True, False]
+    assert not notes(database, "probed")
+    assert probe_tables_of(database, "probed") == []
+    assert probe_tables_of(database, "probed_too") == [second]
+
+    invoke(database, "drop --yes", table=second)
+    assert is_empty(database, second)
+    assert probe_tables_of(database, "probed_too") == []
+    assert "20 of 20 records" in invoke(database, "verify data", table="probed_too").output
+    invoke(database, "drop --yes", table="probed_too")
+
+
+@pytest.mark.parametrize("kind", [*SQL_KINDS, Redis, RedisStrings, Etcd, MongoDB], ids=lambda kind: kind.name)
+@pytest.mark.in_ci_with(kind=[SQLite, PostgreSQL, Redis])
+def test_the_probes_of_killed_runs_are_dropped(restored, kind):
+    database = restored("probes")
+    assert_probes_are_dropped(database)
+    if kind in SQL_KINDS:
+        assert not sql_tables(database)
+        assert not database.sql("SELECT name FROM ycsbpy_notes")
+
+
+@pytest.mark.release
+def test_the_probes_of_killed_runs_are_dropped_from_a_playground(tmp_path):
+    with Playground(kv=1, backend="minicluster", data_dir=unpacked(RELEASE, "playground", tmp_path)) as playground:
+        assert_probes_are_dropped(SimpleNamespace(database="tikv", properties={"tikv.pd": playground.endpoints[0]}))
+
+
+@pytest.mark.parametrize("kind", [SQLite])
+def test_the_probes_of_a_killed_run_do_not_disturb_the_next(restored, tmp_path):
+    database, report = restored("probes"), tmp_path / "run.json"
+    invoke(database, f"run -P workloada --check-writes --target 50 --json {report}", table="probed", operationcount=40)
+    [summary] = read_document(str(report)).phases
+    assert (summary.accounting.ok, summary.write_check.lost, summary.write_check.unknown) == (40, 0, 0)
+
+
+@pytest.mark.parametrize("kind", SQL_KINDS, ids=lambda kind: kind.name)
+@pytest.mark.parametrize(("name", "other"), [("declared", "sampled"), ("sampled", "declared")], ids=["Fields", "none"])
+def test_a_table_with_the_columns_of_a_workload_is_run_and_dropped(restored, tmp_path, name, other):
+    """No note names the columns, and only the run writes ``coupon``."""
+    database, workload, report = restored("columns"), f"-P {tmp_path / name}.py", tmp_path / "run.json"
+    invoke(database, f"run {workload} --json {report}", recordcount=20, operationcount=20)
+    assert read_document(str(report)).phases[0].accounting.ok == 20
+    for column, prefix in (("owner", "user"), ("itemList", "book"), ("coupon", "off")):
+        values = database.sql(f"SELECT {column} FROM {name} WHERE coupon IS NOT NULL")
+        assert set(values.split()) == {f"{prefix}{number}" for number in (4, 9, 14, 19)}
+    assert database.sql(f"SELECT COUNT(owner) FROM {name}") == "20"
+
+    invoke(database, f"drop {workload} --yes")
+    assert sql_tables(database) == {other}
+    invoke(database, f"drop -P {tmp_path / other}.py --yes")  # which no run has opened
+    assert not sql_tables(database)
+    assert not database.sql("SELECT name FROM ycsbpy_notes")
