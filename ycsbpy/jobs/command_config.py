@@ -13,7 +13,6 @@ from ycsbpy.config import Placed, written_value
 from ycsbpy.config.builtin_workloads import is_scenario_script
 from ycsbpy.config.config import read_config, to_property_text
 from ycsbpy.config.origins import Origin
-from ycsbpy.config.user_code import IS_SAMPLING_PROCESS
 from ycsbpy.drivers.registry import driver_properties, driver_specific_properties
 from ycsbpy.drivers.user_drivers import name_of_class
 from ycsbpy.errors import PropertyError, UsageError
@@ -66,8 +65,6 @@ def read_command_config(
 
     The other arguments are those of ``read_config``.
     """
-    if IS_SAMPLING_PROCESS.is_set():
-        raise UsageError("no command can start while a workload is sampled")
     files = [source for source in sources if isinstance(source, str) and not is_scenario_script(source)]
     objects = [source for source in sources if isinstance(source, Workload)]
     definitions = [source for source in sources if not isinstance(source, Workload)]
@@ -88,7 +85,8 @@ def read_command_config(
         extra = driver_specific_properties(database)
     for workload in objects:
         reason = f"this {type(workload).__name__} exists already; pass its class instead"
-        extra += [replace(entry, ignored=reason) for entry in properties_of_workload(type(workload))]
+        own = [entry for entry in properties_of_workload(type(workload)) if entry not in extra]  # not the driver's
+        extra += [replace(entry, ignored=reason) for entry in own]
     options |= {"arguments": arguments, "user_file": user_file}
 
     if len(files) < len(definitions):
