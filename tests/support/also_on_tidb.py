@@ -9,6 +9,7 @@ SHARED_TESTS = {
     "test_key_tables.py": (),
     "test_sql_scenario_tables.py": (),
     "test_server_contract.py": (),
+    "test_workload_columns.py": (),
 }
 """The files whose tests of MariaDB also run on TiDB, each with the tests that do not."""
 

@@ -1,22 +1,16 @@
 """Finding the columns of a user's workload never changes what it draws. The rules are the same on all SQL databases."""
 
-import itertools
 import sqlite3
 import subprocess
 import sys
-import tempfile
-import threading
 from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 import ycsbpy
-from ycsbpy import Fields, Operation, OpKind, Phase
-from ycsbpy.databases.sql.settings import max_value_length
-from ycsbpy.drivers.rowcodec import field_names
-from ycsbpy.jobs.job import Job
-from ycsbpy.workload import field_sample
+from ycsbpy import Fields, Operation, OpKind
+from ycsbpy.errors import RunError
 
 SQLITE = {"database": "sqlite", "properties": {"sqlite.db": "db"}}
 KEYS = [f"k{number:03}" for number in range(20)]
@@ -51,11 +45,6 @@ def stored():
     with closing(sqlite3.connect("db")) as connection:
         rows = connection.execute("SELECT CAST(YCSB_KEY AS TEXT), * FROM usertable ORDER BY 1")
         return [key for key, *_ in rows], [name.lower() for name, *_ in rows.description[2:]]
-
-
-def config_for(workload, command="load", **values):
-    config = ycsbpy.make_config({"recordcount": 20, **values})
-    return Job.from_config(command, "sqlite", config, workload=workload).config
 
 
 def program(*arguments, stdin=""):
@@ -111,46 +100,8 @@ def test_a_module_that_starts_commands_at_its_top_level_does_so_once():
     assert (stored()[0], Path("log").read_text()) == (KEYS, "x")
 
 
-def test_an_object_keeps_its_state_and_its_resources():
-    class Resourceful(Writes):
-        total = itertools.count()
-
-        def draw(self, phase, number):
-            with self.lock:
-                self.calls += 1
-                self.log.write(f"{next(self.total)}\n")
-                self.values = {self.keys.readline()[:1] or "k": "v"}
-            return super().draw(phase, number)
-
-    with Path("keys.csv").open() as keys, Path("log").open("w") as log, tempfile.NamedTemporaryFile() as temporary:
-        workload = Resourceful()
-        vars(workload).update(lock=threading.Lock(), calls=0, keys=keys, log=log, temporary=temporary)
-        next(keys)
-        assert field_names(config_for(workload)) == ["k"]
-        assert (workload.calls, next(workload.total), next(keys)) == (0, 0, "k001\n")
-        assert (Path("log").read_text(), Path(temporary.name).exists()) == ("", True)
-
-
-def test_the_sample_sees_what_the_program_has_changed_in_an_importable_class(monkeypatch):
-    monkeypatch.setattr(Writes, "values", {"changed": "x" * 300})
-    config = config_for(Writes())
-    assert (field_names(config), max_value_length(config)) == (["changed"], 1024)
-
-
-def test_both_phases_give_columns_and_each_needs_only_its_own_characters():
-    class Grows(Writes):
-        def draw(self, phase, number):
-            self.values = {"field0": "é" * 80} if phase == Phase.LOAD or number < 900 else {"note": "x" * 500}
-            return super().draw(phase, number)
-
-    config = config_for(Grows())
-    assert (field_names(config), max_value_length(config)) == (["field0", "note"], 1024)
-    assert config._columns.needed_lengths == {"field0": 80, "note": 0}
-
-
 @pytest.mark.parametrize("where", ["class", "object"])
-def test_nothing_is_called_on_trial_if_the_fields_are_declared(where, monkeypatch):
-    monkeypatch.delattr(field_sample, "sample_fields")
+def test_declared_fields_are_the_columns(where, monkeypatch):
     workload = Writes()
     monkeypatch.setattr(Writes if where == "class" else workload, "fields", Fields("owner", "rare"), raising=False)
     assert ycsbpy.load(workload, recordcount=20, **SQLITE).accounting.ok == 20
@@ -159,20 +110,54 @@ def test_nothing_is_called_on_trial_if_the_fields_are_declared(where, monkeypatc
 
 @pytest.mark.parametrize("content", [["other"], {"other": 5}, property(lambda _: 1 / 0)])
 def test_other_content_of_the_attribute_is_no_declaration(content, monkeypatch):
-    monkeypatch.setattr(field_sample, "sample_fields", lambda *_: field_sample.FieldSample({"owner": {}}))
     monkeypatch.setattr(Writes, "fields", content, raising=False)
-    assert field_names(config_for(Writes())) == ["owner"]
+    ycsbpy.load(Writes, recordcount=20, **SQLITE)
+    assert stored() == (KEYS, ["owner"])
 
 
-def test_nothing_is_sampled_without_need(monkeypatch):
-    class Tuned(ycsbpy.CoreWorkload): ...
+def test_each_threads_instance_gets_the_results_of_its_own_operations():
+    class PerThread(Writes):
+        def for_thread(self):
+            instances.append(PerThread())
+            instances[-1].in_flight = []
+            return instances[-1]
 
-    monkeypatch.delattr(field_sample, "sample_fields")
-    assert ycsbpy.load(Writes, database="memory", recordcount=3).accounting.ok == 3
-    assert ycsbpy.load(Tuned, recordcount=3, **SQLITE).accounting.ok == 3
+        def draw(self, phase, number):
+            self.in_flight.append(super().draw(phase, number))
+            return self.in_flight[-1]
+
+        def completed(self, phase, operation, result):
+            assert self.in_flight == [operation]
+            self.in_flight.clear()
+
+    instances = []
+    ycsbpy.load(PerThread, recordcount=20, threads=4, **SQLITE)
+    assert (stored(), len(instances)) == ((KEYS, ["owner"]), 4)
 
 
-def test_a_field_that_the_sample_has_missed_leads_to_the_declaration(monkeypatch):
-    monkeypatch.setattr(field_sample, "sample_fields", lambda *_: field_sample.FieldSample(has_errors=True))
-    summary = ycsbpy.load(Writes, recordcount=3, **SQLITE)
-    assert (summary.accounting.failed, "ycsbpy.Fields(" in summary.problems[-1].text) == (3, True)
+def test_a_bug_in_the_first_draw_leaves_the_table_as_it_is():
+    class Broken(Writes):
+        values = property(lambda _: 1 / 0)
+
+    ycsbpy.load(Writes, recordcount=20, **SQLITE)
+    with pytest.raises(RunError, match=r"test_own_fields.py:\d+: ZeroDivisionError"):
+        ycsbpy.load(Broken, recordcount=20, dropdata=True, **SQLITE)
+    assert stored() == (KEYS, ["owner"])
+
+
+@pytest.mark.parametrize("is_object", [False, True])
+def test_a_workload_may_share_its_properties_with_a_driver(is_object):
+    class Store(ycsbpy.MemoryDriver):
+        properties = [ycsbpy.Property("mine.size", ycsbpy.config.Kind.INT, "1", "A size.")]  # noqa: RUF012
+
+        @classmethod
+        def from_config(cls, config):
+            sizes.add(config.integer("mine.size"))
+            return cls()
+
+    class Shares(Writes):
+        properties = Store.properties
+
+    sizes = set()
+    summary = ycsbpy.load(Shares() if is_object else Shares, database=Store, recordcount=3, properties={"mine.size": 7})
+    assert (summary.accounting.ok, sizes, "mine.size" in str(summary.problems)) == (3, {7}, False)

@@ -3,18 +3,15 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError, YcsbpyError
 from ycsbpy.jobs.database import DatabaseUnderTest, make_database
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.ops import Phase
 from ycsbpy.tables.actions.drop import Dropped, TableDropper
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
 from ycsbpy.tables.probe_tables import drop_abandoned_probe_tables
-from ycsbpy.workload.own_fields import has_columns, with_columns_of_workload
-from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
+from ycsbpy.workload.registry import ConfigWithWorkload, find_user_workload_class
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -45,12 +42,6 @@ def drop(
     If ``UsageError`` is raised, nothing has been deleted. ``ClusterError`` means that the cluster is missing or has
     failed. The table may then be partly deleted; call this function again to delete the rest.
     """
-    is_custom = not isinstance(config, ConfigWithWorkload) and config.text("workload") not in CORE_WORKLOAD_NAMES
-    if is_custom and not all_keys and driver is None and has_columns(name):
-        with suppress(YcsbpyError):  # the class may need properties that only a load has
-            sized = config if config.was_set("recordcount") else config.with_value("recordcount", "1000", "drop")
-            sized = with_columns_of_workload(sized, make_workload(sized, 0), name, Phase.LOAD, 0)
-            config = replace(sized, settings=config.settings)
     database = make_database(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.can_manage_tables:
         raise _make_cannot_drop_error(database)
@@ -87,7 +78,10 @@ async def _drop_table(database: DatabaseUnderTest, notify: Notify, *, all_keys: 
         if (table := open_table(driver, config)) is None:
             raise _make_cannot_drop_error(database)
         await table.refresh_metadata()
-        dropped = await TableDropper(table, config, notify, all_keys=all_keys).run()
+        workload_class = None
+        with suppress(YcsbpyError):  # the table's metadata is usually enough
+            workload_class = find_user_workload_class(config)
+        dropped = await TableDropper(table, config, notify, all_keys=all_keys).run(workload_class)
         if remarks := await drop_abandoned_probe_tables(table, config):
             dropped.remarks = [*dropped.remarks, *remarks]
         return dropped

@@ -47,8 +47,6 @@ from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageEr
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
-    from ycsbpy.config.workload_columns import WorkloadColumns
-
 __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", "written_value"]
 
 
@@ -129,10 +127,6 @@ class Config:
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
-    _own_field_names: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
-    """The fields of a user's workload, which replace the numbered ones in an SQL table."""
-    _columns: WorkloadColumns | None = dataclasses.field(default=None, compare=False, repr=False, kw_only=True)
-    """The columns that a user's ``Workload`` needs; ``None`` for other workloads, and for databases without columns."""
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 import sys
-import threading
 import traceback
 from contextlib import contextmanager
 from pathlib import Path
@@ -20,7 +19,6 @@ if TYPE_CHECKING:
     from types import ModuleType
 
 __all__ = [
-    "IS_SAMPLING_PROCESS",
     "call_from_config",
     "format_error_with_location",
     "hint_if_shadowed",
@@ -29,10 +27,6 @@ __all__ = [
 ]
 
 PluginT = TypeVar("PluginT")
-
-IS_SAMPLING_PROCESS = threading.Event()
-"""Set in the throwaway process that samples a workload's fields. If it imports a module that loads or drops a table at
-its top level, that must not happen a second time."""
 
 
 @contextmanager

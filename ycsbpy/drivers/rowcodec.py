@@ -29,9 +29,7 @@ the data was loaded with a larger ``fieldcount``."""
 
 
 def field_names(config: Config) -> list[str]:
-    """Return a record's field names in order: by default, ``fieldnameprefix`` followed by 0, 1, 2 and so on."""
-    if own := config._own_field_names:  # noqa: SLF001  ours
-        return list(own)
+    """Return a record's field names in order: ``fieldnameprefix`` followed by 0, 1, 2 and so on."""
     prefix = config.text("fieldnameprefix")
     return [f"{prefix}{number}" for number in range(config.integer("fieldcount"))]
 

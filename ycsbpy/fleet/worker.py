@@ -255,10 +255,6 @@ class _CrossWorkerBarrier(PhaseStartBarrier):
         )
         return response.payloads_from_all_workers
 
-    async def wait_and_check_all_workers_ok(self, is_ok: bool) -> bool:
-        """Wait for all workers to call this method, and return whether all of them reported success."""
-        return all(await self.all_gather(is_ok))
-
     async def broadcast_from_first_worker(self, value: Any) -> Any:
         try:
             packed = messages.pack_with_cloudpickle(value)

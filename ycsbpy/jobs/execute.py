@@ -12,11 +12,13 @@ from __future__ import annotations
 import time
 from contextlib import AsyncExitStack, contextmanager, nullcontext
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
+from ycsbpy.jobs.fresh_values import set_seed_for_field_values
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
@@ -26,6 +28,7 @@ from ycsbpy.jobs.server_checks import (
     JobConnection,
     connect_job_to_database,
     find_or_start_database,
+    validate_columns,
     validate_job_against_server,
 )
 from ycsbpy.jobs.watchers import (
@@ -156,11 +159,15 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
 
 async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobConnection) -> None:
     """Prepare the table and run the benchmark. Nothing is written to the database before this call."""
+    set_seed_for_field_values(running.job, resources.workload)
+    if running.columns is not None:
+        await running.stop.unless_requested(validate_columns(running, running.columns, database, resources))
     running.job = with_server_monitoring(running.job, database, resources.driver)
     with _open_output_files(running, database) as files:
         async with database.record_cluster_events(running), create_table_and_mark_in_use(running, database, resources):
             phase_runner = with_impact_measurement(running.job.phase_runner, running, database)
-            running.job = replace(running.job, phase_runner=with_write_probes(phase_runner, running, database))
+            phase_runner = with_write_probes(phase_runner, running, database)
+            running.job = replace(running.job, phase_runner=partial(running.run_phase, phase_runner))
             await run_phases(
                 running,
                 resources.workload,

@@ -24,7 +24,7 @@ from ycsbpy.runner.phase_runner import CapacitySearchFunction, PhaseRunner, RunP
 from ycsbpy.runner.run_problems import without_advice_to_add_clients
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.workload.gaps import MissingRecordRanges
-from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, is_defined_by_ycsbpy, settings_of
+from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload, workload_property_names
 from ycsbpy.workload.table_override import warnings_if_table_option_ignored
 
@@ -165,10 +165,6 @@ class Job:
         if command == "run":  # a load may share its file with a run
             slos = resolve_slo_operations(slos, names)
         outputs = OutputSettings.from_config(config)
-        if driver is None and not is_defined_by_ycsbpy(workload.draw):
-            from ycsbpy.workload.own_fields import with_columns_of_workload
-
-            config = with_columns_of_workload(config, workload, database, phase, None if is_object else seed)
         workload_warnings = (*workload.warnings, *warnings_if_table_option_ignored(workload, config))
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload_warnings, *outputs.warnings))
         return cls(
@@ -294,8 +290,6 @@ class Job:
             context["load_parameters"] = own
         phases = tuple(phases)
         warnings = tuple(warnings)
-        if self.config._columns is not None:  # noqa: SLF001  ours
-            warnings += self.config._columns.advice_after(error.error for one in phases for error in one.errors)  # noqa: SLF001
         for warning in (*self.warnings, *warnings):
             if isinstance(warning, NoEffectWarning):
                 context.setdefault("unused_settings", {}).update(warning.reasons)

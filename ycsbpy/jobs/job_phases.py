@@ -24,8 +24,7 @@ from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.ops import Phase
-from ycsbpy.runner.phase_runner import RunPhaseArguments
-from ycsbpy.runner.phases import run_phase
+from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process
 from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
@@ -67,7 +66,6 @@ async def run_phases(
     if table is not None and table.has_accepted_write:  # so the address is no replica's
         errors = measured.insert_retries.transient_from_start | READ_ONLY_ERRORS
         measured = replace(measured, insert_retries=replace(measured.insert_retries, transient_from_start=errors))
-    set_seed_for_field_values(job, workload)
     if problem := noop_update_warning(job, driver):
         running.problems.append(problem)
     with closing(SystemClock()) as clock:
@@ -174,9 +172,10 @@ async def _run_unmeasured_phase(
     warm-up."""
     is_load = plan.phase == Phase.LOAD
     start = None if is_load else running.start_barrier
-    summary = await run_phase(
-        plan, workload, driver, clock, stop=running.stop, observer=running.observer, start=start, notify=running.notify
+    request = RunPhaseArguments(
+        plan, workload, driver, clock, running.stop, running.observer, start_barrier=start, notify=running.notify
     )
+    summary = await running.run_phase(run_in_process, request)
     if script_errors := select_user_script_errors(summary.problems):
         if is_load:
             raise ScriptError(script_errors, running.job.config.files)

@@ -78,7 +78,8 @@ async def drop_data(job: Job, table: BenchmarkTable, notify: Notify) -> None:
     with_metadata = BenchmarkTable(table.driver, table.catalog, table.name)
     with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh_metadata()
-    for line in f"dropdata: {await TableDropper(with_metadata, job.config, notify).run()}".splitlines():
+    dropped = await TableDropper(with_metadata, job.config, notify).run(job.workload)
+    for line in f"dropdata: {dropped}".splitlines():
         notify(line)
     await table.refresh_metadata()
 

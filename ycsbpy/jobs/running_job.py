@@ -17,12 +17,14 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.jobs.job import Job, Notify
+    from ycsbpy.jobs.workload_columns import JobColumns
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.store_poller import StorePoller
     from ycsbpy.report.document import Document
     from ycsbpy.runner.common_start import PhaseStartBarrier
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.tables.progress.checkpoints import Checkpointer
 
@@ -65,6 +67,14 @@ class RunningJob:
     events: list[ClusterEvent] = field(default_factory=list)
     store_poller: StorePoller | None = None
     """Lists PD's stores, if this process records the cluster's events."""
+    columns: JobColumns | None = None
+    """Prepares the table's columns, if the workload is a user's class and the database has columns."""
+
+    async def run_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        """Run a phase with ``run``, once the table has the columns for it."""
+        if self.columns is None:
+            return await run(request)
+        return await self.columns.run_phase(run, request)
 
     @property
     def pre_splits_table(self) -> bool:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
 from ycsbpy.jobs.finalize import check_output_paths
@@ -28,6 +29,7 @@ from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, with_record_range
+from ycsbpy.workload.legacy import is_defined_by_ycsbpy
 from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
@@ -37,6 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.jobs.workload_columns import JobColumns
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -45,6 +48,7 @@ __all__ = [
     "connect_job_to_database",
     "find_or_start_database",
     "make_heartbeat_info",
+    "validate_columns",
     "validate_job_against_server",
 ]
 
@@ -90,7 +94,7 @@ async def connect_job_to_database(
     """
     connection = await stack.enter_async_context(AsyncExitStack())
     await _open_job_driver(running, database, connection)
-    resources, deferred = await _build_job_connection(running.job, database), running.job.config_to_complete_from_db
+    resources, deferred = await _build_job_connection(running, database), running.job.config_to_complete_from_db
     if deferred is None:
         return resources
     config = deferred.user_supplied_config
@@ -105,7 +109,7 @@ async def connect_job_to_database(
     if database.reconfigure(running.job.database_config):  # an open driver cannot change its record format
         await connection.aclose()
         await _open_job_driver(running, database, connection)
-    return await _build_job_connection(running.job, database)
+    return await _build_job_connection(running, database)
 
 
 async def _check_table_has_data(table: BenchmarkTable) -> None:
@@ -129,7 +133,8 @@ async def _open_job_driver(running: RunningJob, database: DatabaseUnderTest, sta
     running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
 
-async def _build_job_connection(job: Job, database: DatabaseUnderTest) -> JobConnection:
+async def _build_job_connection(running: RunningJob, database: DatabaseUnderTest) -> JobConnection:
+    job = running.job
     driver = database.driver()
     is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
     table = None if is_new else open_table(driver, job.config, job.workload.table)
@@ -137,6 +142,12 @@ async def _build_job_connection(job: Job, database: DatabaseUnderTest) -> JobCon
         await _refresh_table_metadata(
             table, is_needed=job.command == "load" or job.config_to_complete_from_db is not None
         )
+        is_users_class = not is_defined_by_ycsbpy(job.workload.draw)
+        if is_users_class and database.user_driver is None and isinstance(table.catalog, ColumnCatalog):
+            from ycsbpy.jobs.workload_columns import JobColumns
+
+            running.columns = JobColumns(job, table, table.catalog, running.notify, running.warn_once)
+            await running.columns.manager.refresh()
     return JobConnection(driver, table, job.workload, is_new)
 
 
@@ -171,6 +182,19 @@ async def validate_job_against_server(
     if table is not None and job.command == "load" and database.capabilities.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
+
+
+async def validate_columns(
+    running: RunningJob, columns: JobColumns, database: DatabaseUnderTest, resources: JobConnection
+) -> None:
+    """Find the columns of a user's workload, and repeat the server's checks with them.
+
+    This comes after all other checks, because it draws operations, which may use up the user's keys.
+    """
+    await columns.plan_first_phase(resources.workload, running.start_barrier)
+    if database.capabilities.check_server_can_run_job is not None:
+        intent = to_job_to_validate(running.job, running.warn_once, is_new=resources.database_starts_empty)
+        await database.capabilities.check_server_can_run_job(resources.driver, intent)
 
 
 async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:

@@ -50,13 +50,13 @@ class PhaseStartBarrier:
 
         return cls(first)
 
-    async def wait_and_check_all_workers_ok(self, is_ok: bool) -> bool:
-        """Return whether all worker processes report success. ``is_ok`` is this process's own status.
+    async def all_gather(self, value: object) -> tuple[Any, ...]:
+        """Wait for all workers, and return each one's ``value``, or ``None`` for a worker that has ended."""
+        return (value,)
 
-        By default there is no connection to other processes, so the result is ``is_ok``. Subclasses override this to
-        wait for every worker's status.
-        """
-        return is_ok
+    async def wait_and_check_all_workers_ok(self, is_ok: bool) -> bool:
+        """Wait for all workers to call this method, and return whether all of them reported success."""
+        return all(await self.all_gather(is_ok))
 
     async def broadcast_from_first_worker(self, value: Any) -> Any:
         """Wait for all workers, and return the first worker's ``value``, or ``None`` if that worker has ended."""

@@ -15,15 +15,14 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import deque
-from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.engine import OperationQueue
-from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import generate_batch
+from ycsbpy.runner.first_operations import clone_operation_or_batch, count_due_operations
 from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.python_delays import SlowOpGenerationDetector
 from ycsbpy.workload.base import Workload
@@ -47,7 +46,6 @@ _OPS_TO_CHECK_FOR_NATIVE_SUPPORT = 1000
 in Python."""
 _INITIAL_QUEUE_FILL_TIMEOUT_S = 0.2
 """The time limit for each round of pregenerating operations before the measurement starts."""
-_UNLIMITED_COUNT = 2**62
 
 
 class _NondeterministicInsertKeyError(Exception):
@@ -82,7 +80,7 @@ class OperationPregenerator:
             has_ttls=statements is None and bool(workload.own_calls(driver, plan.phase)),  # only in a trace replay
             due_ns=None if plan.trace_schedule is None else plan.trace_schedule.due_ns,
         )
-        self._count = self._count_operations_to_generate()
+        self._count = count_due_operations(plan, spare=1)  # or the engine would run out of work, and end early
         self._generate_once: Callable[[Phase, int], Any] = (
             workload.draw if plan.batch_size == 1 else self._generate_batch
         )
@@ -100,24 +98,6 @@ class OperationPregenerator:
         """Operations that were generated but that the engine will not send."""
         self._watch = SlowOpGenerationDetector(is_paced=self._times is not None)
 
-    def _count_operations_to_generate(self) -> int:
-        """Return how many operations to generate.
-
-        With a time limit and a target rate, this includes one operation that is due after the limit. Without that extra
-        operation, the C++ engine would run out of work and end the phase early.
-        """
-        plan = self._plan
-        count = _UNLIMITED_COUNT if plan.shard_operation_count is None else plan.shard_operation_count
-        if self._times is None or plan.time_limit_s is None:
-            return count
-        return min(
-            count,
-            plan.shard.operations_in_shard(
-                self._times.count_operations_due_before(round(plan.time_limit_s * NS_PER_SECOND))
-            )
-            + 1,
-        )
-
     def _generate_batch(self, phase: Phase, batch_index: int) -> list[Operation]:
         return generate_batch(self._workload, phase, batch_index, self._plan.batch_size, self._plan.max_operations)
 
@@ -132,7 +112,7 @@ class OperationPregenerator:
         if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
             return generated
         self._generate = self._generate_once
-        first = _clone_operation_or_batch(generated)
+        first = clone_operation_or_batch(generated)
         second = self._generate_once(phase, number)
         if _inserted_keys(second) == keys:
             return first
@@ -148,7 +128,7 @@ class OperationPregenerator:
 
         def generate_and_keep(phase: Phase, number: int) -> Any:
             generated = self._generate(phase, number)
-            self._unsent_operations.append(_clone_operation_or_batch(generated))
+            self._unsent_operations.append(clone_operation_or_batch(generated))
             return generated
 
         self._enqueue_initial_operations(generate_and_keep, min(_OPS_TO_CHECK_FOR_NATIVE_SUPPORT, self._count))
@@ -167,7 +147,8 @@ class OperationPregenerator:
             and not self.queue.is_full()
             and time.monotonic() < until
         ):
-            self._generate_and_enqueue(generate, count)
+            self._generate_chunk(generate, count)
+            self.queue.submit_buffered_operations()
 
     async def run_engine_and_refill_queue(
         self, run_engine: Callable[[], Awaitable[EngineResult]], state: PhaseState
@@ -194,19 +175,19 @@ class OperationPregenerator:
                     await has_space.wait()
                     continue
                 first = self.queue.added_operation_count
-                if waiting_since_ns := self._generate_and_enqueue(self._generate, self._count):
+                self._generate_chunk(self._generate, self._count)
+                if state.column_watch is not None and state.column_watch.is_change_pending:
+                    await state.column_watch.alter_during_phase()
+                    self.queue.submit_buffered_operations()  # the clients have waited for the database, not for Python
+                elif waiting_since_ns := self.queue.submit_buffered_operations():
                     self._add_time_waited_for_generator(state, first, waiting_since_ns)
                 await asyncio.sleep(0)
         finally:
             self.queue.close()
             loop.remove_reader(self.queue.not_full_event_fd())
 
-    def _generate_and_enqueue(self, generate: Callable[[Phase, int], Any], count: int) -> int:
-        """Generate the next chunk of operations, and queue them for the C++ engine. ``count`` limits the total across
-        all calls.
-
-        If clients were waiting for work, return the time at which their wait began; otherwise return 0.
-        """
+    def _generate_chunk(self, generate: Callable[[Phase, int], Any], count: int) -> None:
+        """Generate the next operations into the queue's buffer. ``count`` limits the total across all calls."""
         plan, queue = self._plan, self.queue
         try:
             queue.generate_operations(
@@ -224,7 +205,6 @@ class OperationPregenerator:
         self._is_generation_done = (
             self._error is not None or bool(self._unsupported_reason()) or queue.added_operation_count == self._count
         )
-        return queue.submit_buffered_operations()
 
     def _add_time_waited_for_generator(self, state: PhaseState, index: int, waiting_since_ns: int) -> None:
         """Record how long a client waited for the operation at this queue index to be generated."""
@@ -307,20 +287,3 @@ def _inserted_keys(generated: Any) -> list[bytes]:
     """Return the keys that an operation or a batch inserts."""
     rows = generated if type(generated) is list else [generated]
     return [row.key for row in rows if isinstance(row, Operation) and row.kind == OpKind.INSERT]
-
-
-def _clone_operation_or_batch(generated: Any) -> Any:
-    """Copy an operation or a batch, because the workload may reuse its objects for the next operation."""
-    if type(generated) is list:
-        return [_clone_operation_or_batch(row) for row in generated]
-    if type(generated) is not Operation or generated.key is None:
-        return generated
-    return Operation(
-        generated.number,
-        generated.kind,
-        generated.key,
-        key_number=generated.key_number,
-        fields=copy(generated.fields) if isinstance(generated.fields, list) else generated.fields,
-        values=copy(generated.values) if isinstance(generated.values, dict) else generated.values,
-        scan_length=generated.scan_length,
-    )

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.python_delays import EventLoopDelayDetector, GilContentionWatch, SlowOpGenerationDetector
     from ycsbpy.runner.stop import StopSignal
-    from ycsbpy.workload.base import Workload
+    from ycsbpy.workload.base import ColumnWatch, Workload
 
 __all__ = ["NOT_STARTED_RESULT", "DbResponseVerifier", "FinalClientStats", "PhaseState"]
 
@@ -67,6 +67,7 @@ class PhaseState:
         *,
         in_engine: bool = False,
         origin_ns: int | None = None,
+        column_watch: ColumnWatch | None = None,
     ) -> None:
         """Create the schedule, counters and latency recorders of a benchmark phase that starts at ``origin_ns`` (by
         default, now).
@@ -76,6 +77,7 @@ class PhaseState:
         self.plan = plan
         self.workload = workload
         self.driver = driver
+        self.column_watch = column_watch
         if not in_engine:
             self.set_python_workload(workload)
         self.clock = clock
@@ -162,7 +164,7 @@ def _sum_call_counters(tally: DbCallCounters) -> dict[str, Any]:
     """Return the total calls, keys and bytes for one operation type, including the keys and bytes of its SQL
     statements."""
     sums = dict(tally.db_call_stats)
-    for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written"):
+    for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written", "rows_changed"):
         sums[name] += sum(getattr(counts, name) for counts in tally.statements.values())
     return sums
 

@@ -98,10 +98,23 @@ async def run_phase(
             observer.problem(connections.cache_warning)
         engine = clients.native_engine
         counting_engine = engine or await clients.start_native_network_layer()
+        columns = workload._ycsbpy_column_watch  # noqa: SLF001  ours
+        if columns is not None:  # for the operations in the engine's queue
+            await stop.unless_requested(columns.alter_during_phase())
         restore_gc_threshold()
         origin_ns, late_ns = await _wait_for_start(start, plan, clock, stop, engine)
         in_engine = engine is not None
-        state = PhaseState(plan, clients.workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
+        state = PhaseState(
+            plan,
+            clients.workload,
+            driver,
+            clock,
+            stop,
+            sinks,
+            in_engine=in_engine,
+            origin_ns=origin_ns,
+            column_watch=columns,
+        )
         connections.clear()
         summary = await _BenchmarkPhaseExecutor(state, observer, sinks, clients, counting_engine).run()
     if late_ns:
@@ -430,6 +443,7 @@ class _BenchmarkPhaseExecutor:
         accounting = replace(counts.accounting, **self._dispenser.count_unstarted()._asdict())
         if not accounting.adds_up:  # a bug in ycsbpy: report no wrong numbers
             raise AssertionError(f"operations do not add up: {accounting}")
+        adapter = self._connected.engine_adapter
         counts = replace(
             counts,
             elapsed_ns=self._phase_end_time_ns(result.ended_ns) - self._state.origin_ns,
@@ -443,6 +457,7 @@ class _BenchmarkPhaseExecutor:
             short_batch=self._unused_capacity_of_last_batch(),
             stores={} if self._counting_engine is None else self._counting_engine.addresses_by_store_id(),
             connections_per_store=0 if self._counting_engine is None else self._counting_engine.connections_per_store(),
+            is_store_size_assumed=adapter is not None and adapter.is_server_size_assumed(),
         )
         summary = self._plan.build_summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)

@@ -74,7 +74,7 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
             client.abandon_call(shared)
 
     with phase.stop.listening(lambda: end(phase.stop.reason, at_once=phase.stop.forced)), shared.delays:
-        _start_threads(threads, shared)
+        _start_threads(threads, shared, phase)
         try:
             await done
         except asyncio.CancelledError:
@@ -88,7 +88,7 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
     return FinalClientStats(ended_ns, client_bottleneck_detector=shared.delays)
 
 
-def _start_threads(threads: list[threading.Thread], shared: _ClientThreadCoordinator) -> None:
+def _start_threads(threads: list[threading.Thread], shared: _ClientThreadCoordinator, phase: PhaseState) -> None:
     """Start the clients' threads. If the system refuses one, end the phase with an error."""
     for started, thread in enumerate(threads):
         try:
@@ -101,6 +101,9 @@ def _start_threads(threads: list[threading.Thread], shared: _ClientThreadCoordin
             for _ in threads[started:]:
                 shared.on_thread_exit(error)
             return
+        # The first thread's workload has drawn the first operation in advance, and must get its result.
+        while phase.column_watch is not None and not phase.dispenser.issued_operation_count and thread.is_alive():
+            thread.join(_YIELD_S)
 
 
 class _ThreadLimitError(RunError):
@@ -149,6 +152,7 @@ class _BlockingBenchmarkClient:
     def __init__(self, phase: PhaseState, workload: Workload) -> None:
         self.phase = phase
         self.workload = workload
+        self._loop = asyncio.get_running_loop()
         self._key_order_slot = None if workload.key_order is None else workload.key_order.new_client_handle()
         self.ended_ns = phase.origin_ns
         self._in_flight: list[tuple[Operation, int, int]] = []
@@ -229,7 +233,10 @@ class _BlockingBenchmarkClient:
                 return
 
     def _call_driver(self, methods: HandlersByOperationType, operation: Operation) -> Result:
+        columns = self.phase.column_watch
         try:
+            if columns is not None and columns.is_change_pending:
+                asyncio.run_coroutine_threadsafe(columns.alter_during_phase(), self._loop).result()
             return check_driver_return_type(methods[operation.kind](operation))
         except Exception as error:  # noqa: BLE001  an error in a driver must not end the run
             return result_from_exception(operation.kind, error)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from inspect import signature
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import NotSupportedError, UsageError
@@ -48,13 +48,23 @@ class Fields:
         self.length = length
 
 
+class ColumnWatch(Protocol):
+    """Sees each operation before it is sent, and gives an SQL table the columns for it. Only ycsbpy uses this."""
+
+    is_change_pending: bool
+
+    def observe(self, operation: Operation) -> None: ...
+
+    async def alter_during_phase(self) -> None: ...
+
+
 class Workload(ABC):
     """Generates the operations of a benchmark. Each thread needs its own instance; see ``for_thread``.
 
     A subclass may also have these two attributes. If one has any other content, ycsbpy leaves it alone.
 
-    - ``fields``: a ``Fields`` object. Without it, ycsbpy finds the columns of an SQL table by calling ``draw`` in a
-      throwaway process.
+    - ``fields``: a ``Fields`` object. Without it, an SQL table gets its columns from the operations that are about
+      to be sent.
     - ``properties``: a list of ``Property`` objects, as in a driver. ``from_config`` can read their values.
     """
 
@@ -116,6 +126,8 @@ class Workload(ABC):
     """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""
     _ycsbpy_tpmc_operation: str = ""
     """The operation whose rate per minute is reported as tpmC."""
+    _ycsbpy_column_watch: ColumnWatch | None = None
+    """Set during a phase whose operations may need further columns."""
     _ycsbpy_generates_ops_lazily: bool = False
     """Whether each operation is generated just before it is sent, rather than in advance.
 

@@ -13,7 +13,7 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field, replace
 from importlib import import_module
 from importlib.metadata import entry_points
-from inspect import getattr_static
+from inspect import getattr_static, ismemberdescriptor
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import PROPERTY_TABLE, Config, Placed, Property
@@ -21,7 +21,7 @@ from ycsbpy.config.property_class import Role
 from ycsbpy.config.user_code import format_error_with_location, hint_if_shadowed, import_path_for
 from ycsbpy.errors import UsageError, YcsbpyError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
-from ycsbpy.workload.base import Workload
+from ycsbpy.workload.base import Fields, Workload
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin
 from ycsbpy.workload.table_override import instantiate_workload
 from ycsbpy.workload.user_errors import check_draw_method, locate_workload_errors
@@ -36,6 +36,8 @@ __all__ = [
     "CORE_WORKLOAD_NAMES",
     "ConfigWithWorkload",
     "ConfigWithWorkloadClass",
+    "declared_fields",
+    "find_user_workload_class",
     "make_workload",
     "properties_of_named_workload",
     "properties_of_workload",
@@ -102,6 +104,28 @@ def workload_names() -> list[str]:
     return ["core", BANK_TRANSFER_WORKLOAD_NAME, *sorted(point.name for point in entry_points(group=ENTRY_POINT_GROUP))]
 
 
+def declared_fields(workload: Workload | type[Workload]) -> Fields | None:
+    """Return the ``Fields`` that an object or a class declares. An attribute with other content is its own matter."""
+    workload = getattr(workload.draw, "__self__", workload)  # the user's object, if this is a proxy
+    declared = getattr_static(workload, "fields", None)
+    if ismemberdescriptor(declared):  # it has __slots__
+        declared = getattr(workload, "fields", None)
+    return declared if isinstance(declared, Fields) else None
+
+
+def find_user_workload_class(config: Config) -> type[Workload] | None:
+    """Return the user's class that the configuration names, or ``None`` for a built-in workload or a scenario.
+
+    Raises ``UsageError`` if it cannot be imported.
+    """
+    if isinstance(config, ConfigWithWorkloadClass):
+        return config.find_workload_class()
+    name = config.text("workload")
+    if isinstance(config, ConfigWithWorkload) or name in (BANK_TRANSFER_WORKLOAD_NAME, *CORE_WORKLOAD_NAMES):
+        return None
+    return _import_workload_class(name, config.origin("workload"))
+
+
 def properties_of_workload(workload_class: type[Workload]) -> list[Property]:
     """Return the properties that a class declares. An attribute ``properties`` with other content is its own matter."""
     declared = getattr_static(workload_class, "properties", ())
@@ -137,10 +161,8 @@ def make_workload(config: Config, seed: int) -> Workload:
         from ycsbpy.workload.closed_economy import BankTransferWorkload
 
         return BankTransferWorkload.from_config(config, seed)
-    if isinstance(config, ConfigWithWorkloadClass):
-        workload_class = config.find_workload_class()
-    else:
-        workload_class = _import_workload_class(name, config.origin("workload"))
+    workload_class = find_user_workload_class(config)
+    assert workload_class is not None
     with locate_workload_errors():
         try:
             return adapt_legacy_workload_plugin(instantiate_workload(workload_class, config, seed))

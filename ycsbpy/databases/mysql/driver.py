@@ -37,7 +37,7 @@ from ycsbpy.databases.mysql.session_setup import (
     set_up_session,
     sql_to_reset_session_variables,
 )
-from ycsbpy.databases.mysql.table_design import parse_table_ddl_options
+from ycsbpy.databases.mysql.table_design import OWNER_CLAUSE, parse_table_ddl_options
 from ycsbpy.databases.mysql.variables import session_variables, set_and_verify_variable
 from ycsbpy.databases.mysql.waits import create_mysql_wait_sampler
 from ycsbpy.databases.sql.dialect import (
@@ -80,6 +80,7 @@ _MYSQL_PORT, _TIDB_PORT = 3306, 4000
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
 _ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NO_PRIVILEGE_ERROR)
 _ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE_ERROR, 1615: "need_reprepare", **tidb_errors.ERROR_NAMES}
+_NOT_IN_PLACE_ERROR_CODES = (1845, 1846)
 _NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, 1615, 3101, *tidb_errors.NOT_APPLIED_CODES})
 """Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout,
 missing or invalid column values, a prepared statement whose table has changed, and a rollback by Group Replication."""
@@ -361,7 +362,8 @@ class _MysqlDialect(Dialect):
         columns = {}
         for name, kind, nullable, _, default, extra, *_ in rows:
             is_required = nullable == "NO" and default is None and not extra
-            columns[name.lower()] = _parse_column_type(kind, is_required=is_required)
+            spelling = "" if name.isupper() else name  # go-ycsb writes FIELD0 for field0
+            columns[name.lower()] = _parse_column_type(kind, is_required=is_required)._replace(spelling=spelling)
         return columns
 
     async def fetch_key_index(self, connection: SqlConnection, table: TableName) -> KeyIndexInfo:
@@ -463,20 +465,31 @@ class _MysqlDialect(Dialect):
         self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
     ) -> None:
         """Create the YCSB table, with VARCHAR fields as in go-ycsb, or LONGTEXT fields if the row would be too wide."""
+        key_option = self._key_clustering.sql_clause + OWNER_CLAUSE
         needs_moving = not self._fields_fit_in_innodb_row(len(fields), length + 1)
-        as_in_go = self.create_table_sql(table, fields, f"VARCHAR({length})", self._key_clustering.sql_clause)
-        if (length > _INNODB_INLINE_VARCHAR_BYTES or not needs_moving) and await _try_create_table(
-            connection, as_in_go
-        ):
+        as_in_go = self.create_table_sql(table, fields, f"VARCHAR({length})", key_option)
+        if (length > _INNODB_INLINE_VARCHAR_BYTES or not needs_moving) and await _try_definition(connection, as_in_go):
             return
         long_type = "LONGTEXT"
         if needs_moving and length <= _INNODB_ALWAYS_INLINE_BYTES:
             long_type += " CHARACTER SET utf16"  # doubles the size, so that values can be stored off-page
-        definition = self.create_table_sql(table, fields, long_type, self._key_clustering.sql_clause)
-        if await _try_create_table(connection, definition):
+        definition = self.create_table_sql(table, fields, long_type, key_option)
+        if await _try_definition(connection, definition):
             return
         await _set_strict_mode(connection, "OFF", len(fields))
         await connection.execute_unprepared(definition)
+
+    async def add_columns(self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int) -> None:
+        if not await _try_definition(connection, self.alter_table_sql(table, "ADD", names, f"VARCHAR({length})")):
+            await connection.execute_unprepared(self.alter_table_sql(table, "ADD", names, "LONGTEXT"))
+
+    async def widen_columns(
+        self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int
+    ) -> None:
+        """Widen the columns in place, which cannot shrink them except on TiDB, or else make them LONGTEXT."""
+        in_place = self.alter_table_sql(table, "MODIFY", names, f"VARCHAR({length})") + ", ALGORITHM=INPLACE"
+        if self.is_tidb or not await _try_definition(connection, in_place):
+            await connection.execute_unprepared(self.alter_table_sql(table, "MODIFY", names, "LONGTEXT"))
 
 
 async def _fetch_and_store_session_id(connection: MysqlConnection, identity_query: str) -> None:
@@ -494,12 +507,12 @@ async def _set_strict_mode(connection: SqlConnection, value: str, field_count: i
         ) from error
 
 
-async def _try_create_table(connection: SqlConnection, definition: str) -> bool:
-    """Try to create a table. Return false if the server rejects its rows as too wide."""
+async def _try_definition(connection: SqlConnection, definition: str) -> bool:
+    """Try to create or alter a table. Return false if its rows would be too wide, or it cannot be altered in place."""
     try:
         await connection.execute_unprepared(definition)
     except MySQLError as error:
-        if error.args[0] not in (ER.TOO_BIG_FIELDLENGTH, ER.TOO_BIG_ROWSIZE):
+        if error.args[0] not in (ER.TOO_BIG_FIELDLENGTH, ER.TOO_BIG_ROWSIZE, *_NOT_IN_PLACE_ERROR_CODES):
             raise
         return False
     return True
@@ -558,6 +571,7 @@ class MysqlDriver(SqlDriver):
         create_engine_adapter=MysqlAdapter,
         skips_noop_updates=True,
         supports_tidb=True,
+        unusual_durability_marks=("ENGINE=",),
         check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
     )
     dialect: _MysqlDialect

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import re
 
-from ycsbpy.databases.sql.layout import TableDdlOptions
+from ycsbpy.databases.sql.layout import OWNER_COMMENT, TableDdlOptions
 from ycsbpy.wording import format_count
 
-__all__ = ["NONCLUSTERED_KEY_LABEL", "parse_table_ddl_options"]
+__all__ = ["NONCLUSTERED_KEY_LABEL", "OWNER_CLAUSE", "parse_table_ddl_options"]
 
 NONCLUSTERED_KEY_LABEL = "a NONCLUSTERED primary key"
+OWNER_CLAUSE = f" COMMENT '{OWNER_COMMENT}'"
 
 _STRING_LITERAL_PATTERN = r"'(?:[^'\\]|\\.|'')*'"
 _FREE_TEXT_OPTION_PATTERN = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_STRING_LITERAL_PATTERN}", re.DOTALL)
@@ -43,10 +44,18 @@ def parse_table_ddl_options(definition: str, default_engine: str) -> TableDdlOpt
         traits.append("compressed columns")
     if others := " ".join(_IGNORED_TABLE_OPTIONS_PATTERN.sub("", options).split()):
         traits.append(others)
-    if re.search(r"\bCOMMENT[ =]'", definition):
+    if re.search(r"\bCOMMENT[ =]'", definition.replace(OWNER_CLAUSE, "")):
         admin_attributes.append("comments")
     why_not_emptied = "its history cannot be emptied" if "SYSTEM VERSIONING" in options else ""
-    return TableDdlOptions(tuple(traits), tuple(admin_attributes), engine, why_not_emptied)
+    first_column = body.partition(",\n")[0]
+    return TableDdlOptions(
+        tuple(traits),
+        tuple(admin_attributes),
+        engine,
+        why_not_emptied,
+        has_owner_comment=OWNER_CLAUSE in definition,
+        has_bytewise_key="utf8mb4_bin" in (first_column if "COLLATE" in first_column else options),
+    )
 
 
 def _describe_partitions(clause: str) -> str:

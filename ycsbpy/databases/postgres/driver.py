@@ -7,7 +7,7 @@ import re
 import secrets
 import string
 import struct
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
@@ -37,7 +37,7 @@ from ycsbpy.databases.sql.dialect import (
     proves_write_not_applied,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
-from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions
+from ycsbpy.databases.sql.layout import OWNER_COMMENT, Column, KeyIndexInfo, TableDdlOptions
 from ycsbpy.databases.sql.native import SqlNativeEngineAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX
@@ -336,8 +336,23 @@ class PostgresDialect(Dialect):
     async def create_table(
         self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
     ) -> None:
-        value_type = f"VARCHAR({length})" if length <= _MAX_VARCHAR_LENGTH else "TEXT"
-        await connection.execute_unprepared(self.create_table_sql(table, fields, value_type))
+        await connection.execute_unprepared(self.create_table_sql(table, fields, _text_type(length)))
+        with suppress(asyncpg.PostgresError):  # a compatible server may have no comments
+            await connection.execute_unprepared(
+                f"COMMENT ON COLUMN {self.qualified_name(table)}.{KEY_COLUMN} IS '{OWNER_COMMENT}'"
+            )
+
+    async def add_columns(self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int) -> None:
+        await connection.execute_unprepared(self.alter_table_sql(table, "ADD", names, _text_type(length)))
+
+    async def widen_columns(
+        self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int
+    ) -> None:
+        """Remove the columns' limit, which rewrites no row."""
+        await connection.execute_unprepared(self.alter_table_sql(table, "ALTER", names, "TYPE VARCHAR"))
+
+    def sql_to_hide_length(self, column: str) -> str:
+        return f"{column}::varchar"
 
 
 async def _is_passthrough_proxy(connection: SqlConnection, name: str) -> bool:
@@ -376,6 +391,10 @@ def _add_pgpool_routing_hint(sql: str) -> str:
     if sql.startswith("SELECT"):
         return ROUTE_TO_PRIMARY_HINT + _PGPOOL_FORCE_PRIMARY_PREFIX + sql
     return ROUTE_TO_PRIMARY_HINT + sql if sql.startswith("EXPLAIN") else sql
+
+
+def _text_type(length: int) -> str:
+    return f"VARCHAR({length})" if length <= _MAX_VARCHAR_LENGTH else "TEXT"
 
 
 def _parse_column_type(kind: str, *, is_required: bool) -> Column:
@@ -435,7 +454,9 @@ class PostgresAdapter(SqlNativeEngineAdapter):
 
 
 class PostgresDriver(SqlDriver):
-    _ycsbpy_capabilities = replace(SqlDriver._ycsbpy_capabilities, create_engine_adapter=PostgresAdapter)
+    _ycsbpy_capabilities = replace(
+        SqlDriver._ycsbpy_capabilities, create_engine_adapter=PostgresAdapter, unusual_durability_marks=("UNLOGGED",)
+    )
     name: ClassVar[str] = "pg"
     table_manager_class_path = "ycsbpy.databases.postgres.scenario_tables:PostgresTableManager"
     properties: ClassVar[Sequence[Property]] = PROPERTIES

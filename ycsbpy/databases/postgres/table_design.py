@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.sql.layout import TableDdlOptions
+from ycsbpy.databases.sql.layout import OWNER_COMMENT, TableDdlOptions
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -40,7 +40,10 @@ EXISTS (SELECT FROM pg_catalog.pg_attribute AS a JOIN pg_catalog.pg_type ON pg_t
 relacl IS NOT NULL OR EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = t.oid AND attacl IS NOT NULL)
     AS "grants",
 pg_get_userbyid(relowner) <> current_user AS "its owner",
-obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments"
+obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments",
+col_description(t.oid, 1) AS key_comment,
+(SELECT collname FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_collation AS c ON c.oid = attcollation
+    WHERE attrelid = t.oid AND attnum = 1) AS key_collation
 FROM pg_catalog.pg_class AS t WHERE t.oid = $1::text::regclass) AS facts"""
 """The query for a table's partitions, indexes and other customisations, as JSON. Boolean columns have readable names,
 such as "row security", because reports print these names."""
@@ -56,6 +59,8 @@ async def read_table_ddl_options(connection: SqlConnection, table: str) -> Table
         non_default_options=tuple(_describe_table_ddl_options(info)),
         privileges_and_comments=tuple(name for name in _NON_PERFORMANCE_TABLE_OPTIONS if info[name]),
         reports_inserted_rows_reliably=bool(info["partitioning"]) or not info["children"],
+        has_owner_comment=info["key_comment"] == OWNER_COMMENT,
+        has_bytewise_key=info["key_collation"] == "C",
     )
 
 

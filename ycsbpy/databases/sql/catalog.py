@@ -13,15 +13,15 @@ from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 from ycsbpy.databases.sql.layout import KeyIndexInfo, TableDdlOptions, TableLayout, TableName
 from ycsbpy.databases.sql.optional_queries import BestEffortQueryRunner
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
-from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
+from ycsbpy.drivers.catalog import UNMEASURED_S
+from ycsbpy.drivers.columns import UNLIMITED_LENGTH, ColumnCatalog, TableColumns, WorkloadColumns
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Sequence
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
 
-    from ycsbpy.config.workload_columns import WorkloadColumns
     from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
@@ -43,7 +43,7 @@ _CHILD_TABLES_QUERY = """WITH RECURSIVE children (oid) AS (SELECT inhrelid FROM 
     SELECT (pg_identify_object('pg_class'::regclass, oid, 0)).identity FROM children ORDER BY 1"""
 
 
-class SqlTableAdmin(Catalog):
+class SqlTableAdmin(ColumnCatalog):
     _ycsbpy_drop_is_atomic = True
 
     def __init__(
@@ -54,7 +54,6 @@ class SqlTableAdmin(Catalog):
         clients: Pool[SqlConnection],
         statements: YcsbSqlBuilder,
         length: int,
-        workload_columns: WorkloadColumns | None = None,
     ) -> None:
         """Set up table management. ``length`` is the field size in bytes for new tables.
 
@@ -66,8 +65,9 @@ class SqlTableAdmin(Catalog):
         self._admin_pool = admin_pool
         self._clients = clients
         self._statements = statements
-        self._value_length = length
-        self._workload_columns = workload_columns
+        self.value_length = length
+        self.fields_of_new_table: Sequence[str] = statements.fields
+        self._workload_columns: WorkloadColumns | None = None
         self._names: dict[str, TableName] = {}
         self._recreate_reasons: dict[str, str] = {}
         """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only
@@ -126,8 +126,8 @@ class SqlTableAdmin(Catalog):
         """Create the table unless it exists. Raises ``UsageError`` if an existing table cannot hold the records."""
         layout = await self.refresh_table_definition(table)
         if not layout.exists:
-            fields = self._statements.fields
-            create = partial(self._dialect.create_table, table=layout.name, fields=fields, length=self._value_length)
+            fields = self.fields_of_new_table
+            create = partial(self._dialect.create_table, table=layout.name, fields=fields, length=self.value_length)
             await self.run_admin_call(create, *_CONCURRENT_CREATE_ERRORS)
             await self.refresh_table_definition(table)
         self.check_columns(table, writes=True)
@@ -141,7 +141,7 @@ class SqlTableAdmin(Catalog):
         if not layout.exists:
             return []
         if not layout.is_key_value_table:
-            _check_is_ycsb_table(layout, selection, set(map(self._dialect.fold_column_case, self._statements.fields)))
+            _check_is_ycsb_table(layout, selection, set(map(self._dialect.fold_column_case, self.fields_of_new_table)))
         children = await self.child_tables([self._dialect.qualified_name(layout.name)])
         remarks = (
             [f"that includes the rows of {', '.join(printable(name, 300) for name in children)}"] if children else []
@@ -186,6 +186,48 @@ class SqlTableAdmin(Catalog):
             remarks.append(f"if it had {lost_with_rows}, they are lost")
         return remarks
 
+    # -- the columns of a user's workload
+
+    def expect_columns(self, table: str, columns: WorkloadColumns) -> None:
+        self._workload_columns = columns
+        self.fields_of_new_table = columns.fields
+        self.value_length = max(self.value_length, columns.length)
+        self._use_layout(table, self._statements.layout(table))
+
+    async def read_columns(self, table: str) -> TableColumns:
+        before = self._statements.layout(table)
+        layout = await self._fetch_layout(await self._resolve_name_cached(table))
+        self._use_layout(table, replace(layout, can_upsert=layout.can_upsert and before.can_upsert))
+        columns = dict(layout.columns)
+        key = columns.pop(KEY_COLUMN.lower(), None)
+        if key is None:
+            return TableColumns({})
+        options = layout.ddl_options
+        has_legacy_key = key.max_length == MAX_KEY_LENGTH and options.has_bytewise_key and not options.has_owner_comment
+        are_optional_texts = all(column.holds_text and not column.is_required for column in columns.values())
+        have_one_type = len({column.type for column in columns.values()}) == 1
+        return TableColumns(
+            {name.lower(): column.max_length or UNLIMITED_LENGTH for name, column in columns.items()},
+            is_created_by_ycsbpy=options.has_owner_comment,
+            has_legacy_definition=has_legacy_key and are_optional_texts and have_one_type,
+        )
+
+    async def add_columns(self, table: str, names: Sequence[str]) -> None:
+        await self._alter(self._dialect.add_columns, table, names)
+
+    async def widen_columns(self, table: str, names: Sequence[str]) -> None:
+        await self._alter(self._dialect.widen_columns, table, names)
+
+    async def _alter(self, change: Callable[..., Awaitable[None]], table: str, names: Sequence[str]) -> None:
+        name = await self._resolve_name_cached(table)
+        await self.run_with_long_timeout(lambda connection: change(connection, name, names, self.value_length))
+
+    @property
+    def knows_fields(self) -> bool:
+        """False if the workload's fields come from its operations, and none has had a field yet."""
+        workload = self._workload_columns
+        return workload is None or not workload.may_grow or bool(workload.needed_lengths)
+
     # -- for the driver and its checks
 
     def decide_whether_to_truncate(self, table: str, max_key_bytes: int) -> bool:
@@ -211,7 +253,10 @@ class SqlTableAdmin(Catalog):
         return not why_replaced
 
     def _columns_match_workload(self, layout: TableLayout) -> bool:
-        lengths = {KEY_COLUMN: MAX_KEY_LENGTH} | dict.fromkeys(self._statements.fields, self._value_length)
+        workload = self._workload_columns
+        if workload is not None and workload.may_grow and not layout.ddl_options.has_owner_comment:
+            return False  # a run could not add its columns
+        lengths = {KEY_COLUMN: MAX_KEY_LENGTH} | dict.fromkeys(self.fields_of_new_table, self.value_length)
         wanted = {self._dialect.fold_column_case(name): length for name, length in lengths.items()}
         return wanted == {name: column.max_length for name, column in layout.columns.items()}
 
@@ -219,21 +264,26 @@ class SqlTableAdmin(Catalog):
         """Fetch and cache a table's definition (columns, key and options). The SQL for YCSB operations is then
         generated from the new definition."""
         layout = await self._fetch_layout(await self._resolve_name_cached(table))
-        if self._workload_columns is not None and self._workload_columns.reads_other_columns:
-            self._use_columns_of_table(layout, self._workload_columns)
-        self._statements.set_layout(table, layout)
+        self._use_layout(table, layout)
         return layout
 
-    def _use_columns_of_table(self, layout: TableLayout, workload: WorkloadColumns) -> None:
-        """Make a table's text columns the fields of a record, unless the workload and the table both have YCSB's."""
+    def _use_layout(self, table: str, layout: TableLayout) -> None:
+        if self._workload_columns is not None:
+            self._statements.set_fields(self._fields_of_record(layout, self._workload_columns))
+            self._statements.columns_may_widen = self._workload_columns.may_grow
+        self._statements.set_layout(table, layout)
+
+    def _fields_of_record(self, layout: TableLayout, workload: WorkloadColumns) -> Sequence[str]:
+        """Return those of a table's columns that belong to a workload's records, as the workload spells them."""
         fold = self._dialect.fold_column_case
-        has_all_fields = layout.columns.keys() >= set(map(fold, self._statements.fields))
-        if KEY_COLUMN.lower() not in layout.columns or (has_all_fields and not workload.has_own_names):
-            return
-        known = {fold(name) for name in (KEY_COLUMN, *workload.needed_lengths)}
-        others = [name for name, column in layout.columns.items() if column.holds_text and name == fold(name)]
-        if fields := [*workload.needed_lengths, *(name for name in others if name not in known)]:
-            self._statements.set_fields(fields)
+        fields = {fold(name): name for name in (*workload.fields, *workload.earlier_fields)}
+        fields = {column: name for column, name in fields.items() if column in layout.columns}
+        fields |= {fold(name): name for name in workload.needed_lengths if fold(name) in fields}
+        if workload.reads_other_columns or not fields:
+            for name, column in layout.columns.items():
+                if column.holds_text and name == fold(name) and name != KEY_COLUMN.lower():
+                    fields.setdefault(name, column.spelling or name)
+        return list(fields.values()) or workload.fields
 
     def cached_table_definition(self, table: str) -> TableLayout:
         """Return a table's definition (columns, key and options), as cached by the last
@@ -254,7 +304,7 @@ class SqlTableAdmin(Catalog):
         """Return why inserts would fail although the table has all columns, or an empty string if they would work."""
         written = {self._dialect.fold_column_case(name) for name in (KEY_COLUMN, *self._statements.fields)}
         for name, column in layout.columns.items():
-            if column.is_required and name not in written:
+            if column.is_required and name not in written and self.knows_fields:
                 return f"needs a value for {printable(name)}, which records lack"
         key = layout.columns.get(KEY_COLUMN.lower())
         if key is not None and key.max_length is not None and key.max_length < max_key_bytes:
@@ -278,8 +328,8 @@ class SqlTableAdmin(Catalog):
         """
         width = partial(
             self._dialect.check_user_may_create_wide_table,
-            count=len(self._statements.fields),
-            length=self._value_length,
+            count=len(self.fields_of_new_table),
+            length=self.value_length,
         )
         await self.optional_queries.try_query("the width of a row", width)
         query = partial(self._dialect.may_create_table, table=await self._resolve_name_cached(table))
@@ -300,16 +350,18 @@ class SqlTableAdmin(Catalog):
         return self._why_columns_are_unusable(layout, writes=writes)
 
     def _why_columns_are_unusable(self, layout: TableLayout, *, writes: bool) -> str:
-        for name in (KEY_COLUMN, *self._statements.fields):
+        lengths: Mapping[str, int] = dict.fromkeys(self._statements.fields, self.value_length)
+        if self._workload_columns is not None:
+            lengths = self._workload_columns.needed_lengths
+            if writes and layout.ddl_options.has_owner_comment:  # the job will add and widen columns
+                lengths = {name: 0 for name in lengths if self._dialect.fold_column_case(name) in layout.columns}
+        for name, needed in {KEY_COLUMN: 0, **lengths}.items():
             column = layout.columns.get(self._dialect.fold_column_case(name))
             if column is None:
                 return f"has no column {printable(name)}"
             if not column.holds_text or (name == KEY_COLUMN and column.type.startswith("binary")):
                 return f"has the type {printable(column.type)} for {printable(name)}, which needs VARCHAR"
-            needed = self._value_length
-            if self._workload_columns is not None:
-                needed = self._workload_columns.needed_lengths.get(name, 0)
-            if writes and name != KEY_COLUMN and column.max_length is not None and column.max_length < needed:
+            if writes and column.max_length is not None and column.max_length < needed:
                 return f"holds {column.max_length:,} bytes in {printable(name)}, but values have up to {needed:,}"
         return ""
 

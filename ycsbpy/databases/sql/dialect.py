@@ -388,7 +388,25 @@ class Dialect(Connector[SqlConnection]):
     async def create_table(
         self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
     ) -> None:
-        """Create a table of records, unless it exists."""
+        """Create a table of records with ``OWNER_COMMENT``, unless it exists."""
+
+    @abstractmethod
+    async def add_columns(self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int) -> None:
+        """Add text columns for at least ``length`` characters."""
+
+    @abstractmethod
+    async def widen_columns(
+        self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int
+    ) -> None:
+        """Widen text columns to at least ``length`` characters. A column that is already wider must not shrink."""
+
+    def alter_table_sql(self, table: TableName, action: str, names: Sequence[str], definition: str) -> str:
+        changes = ", ".join(f"{action} COLUMN {self.quoted(name)} {definition}" for name in names)
+        return f"ALTER TABLE {self.qualified_name(table)} {changes}"
+
+    def sql_to_hide_length(self, column: str) -> str:
+        """Return an expression for a column with which a prepared query stays valid if the column is widened."""
+        return column
 
     def create_table_sql(self, table: TableName, fields: Sequence[str], value_type: str, key_option: str = "") -> str:
         columns = [f"{KEY_COLUMN} {self.key_column_type(MAX_KEY_LENGTH)} PRIMARY KEY{key_option}"]

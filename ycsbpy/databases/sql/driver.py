@@ -97,15 +97,8 @@ class SqlDriver(Driver):
         self._pool = Pool(dialect)
         self._admin_pool = Pool(dialect, 1)
         """A dedicated connection for the catalog, so that metadata queries and clients do not block each other."""
-        self._value_length = max_value_length(config)
         self._catalog = SqlTableAdmin(
-            dialect,
-            self._calls,
-            self._admin_pool,
-            self._pool,
-            self.statements,
-            self._value_length,
-            config._columns,  # noqa: SLF001  ours
+            dialect, self._calls, self._admin_pool, self._pool, self.statements, max_value_length(config)
         )
         self._table = config.text("table")
         self._scenario_table_names: Sequence[str] = ()
@@ -156,7 +149,8 @@ class SqlDriver(Driver):
     def rows_per_insert(self) -> int:
         """The maximum number of records that fit into one INSERT."""
         count = len(self.statements.fields)
-        by_size = self.dialect.max_statement_bytes // self.statements.estimate_insert_bytes(count * self._value_length)
+        record_bytes = self.statements.estimate_insert_bytes(count * self._catalog.value_length)
+        by_size = self.dialect.max_statement_bytes // record_bytes
         return max(1, min(by_size, self.dialect.max_parameters // (1 + count)))
 
     def describe(self) -> Mapping[str, str]:

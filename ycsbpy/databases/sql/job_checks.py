@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR
-from ycsbpy.databases.sql.settings import KEY_COLUMN, max_value_length, schema_and_table
+from ycsbpy.databases.sql.settings import KEY_COLUMN, schema_and_table
 from ycsbpy.errors import NotSupportedError, RunError, UsageError
 
 if TYPE_CHECKING:
@@ -106,12 +106,12 @@ class SqlPreflightChecker:
             raise NotSupportedError(f"records have up to {self.planned_job.max_record_bytes:,} bytes, and {reason}")
 
     def _check_table_width(self) -> None:
-        count, length = len(self.sql_builder.fields), max_value_length(self.planned_job.config)
+        count, length = len(self.table_admin.fields_of_new_table), self.table_admin.value_length
         if reason := self.dialect.why_table_is_too_wide(count, length):
             raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
 
     def _warn_if_table_too_wide(self) -> None:
-        count, length = len(self.sql_builder.fields), max_value_length(self.planned_job.config)
+        count, length = len(self.table_admin.fields_of_new_table), self.table_admin.value_length
         if reason := self.dialect.why_row_exceeds_default_limits(count, length):
             self.planned_job.warn(
                 f"a server with the usual settings rejects {count:,} fields of {length:,} bytes: {reason}; lower "
@@ -131,15 +131,15 @@ class SqlPreflightChecker:
             raise RunError(f"no such table: {table}; {advice}")
         if not self.planned_job.writes_data:
             return
-        self._check_table_width()
+        if self.table_admin.knows_fields:
+            self._check_table_width()
         if not await self.table_admin.may_create_table(self.planned_job.table):
             user = printable(self.dialect.login.user)
             raise UsageError(
                 f"the user {user} may not create the table {table}; grant CREATE, or let another user load it"
             )
-        if cost := self.dialect.wide_row_warning(
-            len(self.sql_builder.fields), max_value_length(self.planned_job.config)
-        ):
+        cost = self.dialect.wide_row_warning(len(self.table_admin.fields_of_new_table), self.table_admin.value_length)
+        if cost and self.table_admin.knows_fields:
             self.planned_job.warn(cost)
         if no_schema:
             self.planned_job.warn(f"{no_schema}, so the new table has the name {table}, with the dot")

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["VERSION_COLUMN", "Column", "KeyIndexInfo", "TableDdlOptions", "TableLayout", "TableName"]
+__all__ = ["OWNER_COMMENT", "VERSION_COLUMN", "Column", "KeyIndexInfo", "TableDdlOptions", "TableLayout", "TableName"]
 
+OWNER_COMMENT = "created by ycsbpy"
+"""The comment on the key column of a table of records. It proves that ycsbpy may alter the table."""
 VERSION_COLUMN = "ycsbpy_version"
 """The name of the row version column in a scenario's key-value table (``key_value_table.py``)."""
 
@@ -32,6 +34,8 @@ class Column(NamedTuple):
     """Whether the server pads shorter values to ``max_length``."""
     is_required: bool
     """Whether an INSERT must supply a value for this column."""
+    spelling: str = ""
+    """The column's name in mixed case, if the server keeps that."""
 
 
 class KeyIndexInfo(NamedTuple):
@@ -57,6 +61,9 @@ class TableDdlOptions:
     default_options_to_report: tuple[str, ...] = ()
     """Table features to list in the report even though the user did not customise them, such as TiDB's clustered
     primary key."""
+    has_owner_comment: bool = False
+    has_bytewise_key: bool = False
+    """Whether the key column has the collation that ycsbpy gives it."""
 
 
 @dataclass(frozen=True, slots=True)

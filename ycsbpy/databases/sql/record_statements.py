@@ -33,6 +33,8 @@ class YcsbSqlBuilder:
     def __init__(self, dialect: Dialect, fields: Sequence[str]) -> None:
         self.set_fields(fields)
         self._dialect = dialect
+        self.columns_may_widen = False
+        """Whether prepared queries must survive the widening of a column. Set it before ``set_layout``."""
         self._layouts: dict[str, TableLayout] = {}
         cached = lru_cache(maxsize=4096)
         self.read, self.read_many, self.scan = (
@@ -129,7 +131,11 @@ class YcsbSqlBuilder:
 
     def _select_expression_for_column(self, layout: TableLayout, name: str, quoted_name: str) -> str:
         column = layout.columns.get(self._dialect.fold_column_case(name))
-        return self._dialect.sql_to_trim_padding(quoted_name) if column and column.is_padded else quoted_name
+        if column and column.is_padded:
+            return self._dialect.sql_to_trim_padding(quoted_name)
+        if column and column.max_length and self.columns_may_widen and name != KEY_COLUMN:
+            return self._dialect.sql_to_hide_length(quoted_name)
+        return quoted_name
 
     def _qualified_name(self, table: str) -> str:
         return self._dialect.qualified_name(self.layout(table).name)

@@ -183,7 +183,6 @@ def check_table_and_field_names(config: Config) -> None:
 
 def max_value_length(config: Config) -> int:
     """Return the maximum length of a field value, which determines the column size."""
-    least = 0 if config._columns is None else config._columns.length  # noqa: SLF001  ours
     if config.text("fieldlengthdistribution") == "histogram":
-        return max(least, read_length_histogram(Path(config.text("fieldlengthhistogram")).expanduser()).max_length)
-    return max(1, least, config.integer("fieldlength"))
+        return read_length_histogram(Path(config.text("fieldlengthhistogram")).expanduser()).max_length
+    return max(1, config.integer("fieldlength"))

@@ -41,8 +41,6 @@ class SqliteDriver(SyncDriver):
         fields = field_names(config)
         self._catalog = SqliteCatalog(self._pool, fields, config.integer("fieldlength"))
         self._positions = {name: position for position, name in enumerate(fields)}
-        spellings = {"YCSB_KEY": ""} | {name.upper(): name for name in fields}
-        self._field_names = lru_cache(lambda columns: [spellings.get(name.upper(), name) for name, *_ in columns])
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -119,7 +117,7 @@ class SqliteDriver(SyncDriver):
     ) -> Result:
         wanted = sorted(fields, key=lambda name: self._positions.get(name, 0)) if fields else ()
         cursor = connection.execute(_statement(template, table, *wanted), arguments)
-        names = self._field_names(cursor.description) if fields is None else wanted
+        names = self._catalog.field_names(cursor.description) if fields is None else wanted
         found = cursor.fetchall()
         rows = [
             {name: value for name, value in zip(names, values, strict=False) if name and value is not None}

@@ -13,14 +13,18 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
+from ycsbpy.tables.metadata.fields import recorded_fields
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY, Manifest
 from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
 from ycsbpy.wording import format_count
+from ycsbpy.workload.legacy import is_defined_by_ycsbpy
+from ycsbpy.workload.registry import declared_fields
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
@@ -28,6 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.ops import Row
     from ycsbpy.tables.table import BenchmarkTable
+    from ycsbpy.workload.base import Workload
 
 __all__ = ["Dropped", "TableDropper"]
 
@@ -113,6 +118,8 @@ class TableDropper:
         self.result = Dropped(name, was_described=stored is not None, _were_scenario_tables_dropped=has_scenario_tables)
         named = Manifest.from_config(config)
         self._recognizer = BenchmarkDataRecognizer(named, stored)
+        self._class_fields: set[str] = set()
+        self._is_before_load = config.boolean("dropdata")
         self._checked_records = 0
         self._has_ycsb_rows = not (stored or named).is_from_scenario
         self._key_predicate = (
@@ -135,13 +142,14 @@ class TableDropper:
         self.say = notify
         self._last_progress_s = time.monotonic()
 
-    async def run(self) -> Dropped:
-        """Delete the table and its metadata.
+    async def run(self, workload: Workload | type[Workload] | None = None) -> Dropped:
+        """Delete the table and its metadata. ``workload`` is the one that the command names.
 
         Raises ``UsageError`` if another command is writing to the table, and ``ClusterError`` if the database fails.
         """
         table = self._table
         try:
+            self._class_fields = {name.lower() for name in await self._find_fields_of_classes(workload)}
             if not table.metadata and await self._can_drop_atomically():
                 await self._drop_table_atomically()
             else:
@@ -160,6 +168,21 @@ class TableDropper:
                 raise ClusterError(f"{table} cannot be dropped ({error}); it stays as it was") from None
             raise ClusterError(f"{table} is not dropped yet ({error}); repeat the command") from None
         return self.result
+
+    async def _find_fields_of_classes(self, workload: Workload | type[Workload] | None) -> Iterable[str]:
+        """Return the columns that users' ``Workload`` classes have written. No operation is drawn to find them."""
+        table = self._table
+        recorded = recorded_fields(table)
+        if workload is None or is_defined_by_ycsbpy(workload.draw) or not isinstance(table.catalog, ColumnCatalog):
+            return recorded
+        declared = declared_fields(workload)
+        if declared is not None:
+            return [*recorded, *declared.names]
+        columns = await table.catalog.read_columns(table.name)
+        was_loaded_without_metadata = columns.is_created_by_ycsbpy and not table.metadata
+        if columns.has_legacy_definition or was_loaded_without_metadata:
+            return columns.lengths
+        return columns.lengths if self._is_before_load and await table.is_empty() else recorded
 
     async def _can_drop_atomically(self) -> bool:
         """Return whether the drop cannot be left half done, because the table is empty or is dropped atomically.
@@ -224,12 +247,12 @@ class TableDropper:
         self.result.is_whole = self.result._was_table_truncated = True  # noqa: SLF001  of this module
 
     def check_fields(self, names: Iterable[str]) -> None:
-        """Raise ``UsageError`` unless every column has a benchmark's name (``field0``, ``field1``, …).
+        """Raise ``UsageError`` unless every column has YCSB's name (``field0``, …), or is a field of a user's class.
 
         ``--all-keys`` disables this check.
         """
         for name in names:
-            if not self.all_keys and not self._recognizer.is_benchmark_field(name):
+            if name.lower() not in self._class_fields and not self._recognizer.is_benchmark_field(name):
                 self.refuse(f'it has the field "{printable(name)}", which is not fieldnameprefix and a number')
 
     async def check_records(

@@ -56,6 +56,8 @@ def test_values_that_fit_an_existing_table_are_written(server, table):
     assert ycsbpy.load(Accents, **where).accounting.ok == 5
     assert ycsbpy.run(Accents, operationcount=5, **where).accounting.ok == 5
     ycsbpy.load("workloada", fieldlength=79, dropdata=True, **where)
+    assert "widened the column field0" in str(ycsbpy.run(Accents, operationcount=5, **where).problems)
+    server.sql(f"DROP TABLE {table}; CREATE TABLE {table} (YCSB_KEY VARCHAR(64) PRIMARY KEY, field0 VARCHAR(79))")
     with pytest.raises(UsageError, match="values have up to 80"):
         ycsbpy.run(Accents, operationcount=5, **where)
 
@@ -98,16 +100,3 @@ def test_declared_fields_become_the_columns(server, table):
     columns = f"SELECT sum(character_maximum_length) FROM information_schema.columns WHERE table_name = '{table}'"
     assert server.sql(columns).strip() == str(64 + 2 * 90)
     assert ycsbpy.drop(Declared, **where).is_whole
-
-
-@on(MariaDB, PostgreSQL)
-@pytest.mark.parametrize("late", [{"rare": "v"}, {"usual": "v" * 999}], ids=["field", "length"])
-def test_what_the_sample_has_missed_leads_to_the_declaration(server, table, late):
-    class Late(ycsbpy.Workload):
-        def draw(self, phase, number):
-            values = late if number == 1000 else {"usual": "v"}
-            return ycsbpy.Operation(number, ycsbpy.OpKind.INSERT, f"k{number}", values=values)
-
-    where = {"database": server.database, "properties": server.properties, "table": table}
-    summary = ycsbpy.load(Late, recordcount=1001, threads=8, **where)
-    assert (summary.accounting.failed, "ycsbpy.Fields(" in str(summary.problems)) == (1, True)

@@ -1,0 +1,66 @@
+"""The catalog interface of the databases that store each field in a column."""
+
+from __future__ import annotations
+
+import sys
+from abc import abstractmethod
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.catalog import Catalog
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+__all__ = ["UNLIMITED_LENGTH", "ColumnCatalog", "TableColumns", "WorkloadColumns"]
+
+UNLIMITED_LENGTH = sys.maxsize
+
+
+@dataclass(frozen=True, slots=True)
+class WorkloadColumns:
+    """What a user's ``Workload`` needs from a table, as far as that is known yet."""
+
+    fields: Sequence[str]
+    """The columns of a new table."""
+    length: int
+    """The length of new columns, unless ``fieldlength`` is greater."""
+    needed_lengths: Mapping[str, int]
+    """The fields that the workload uses, each with the number of characters that its column must hold."""
+    earlier_fields: Sequence[str]
+    """The fields that earlier jobs have written. They belong to a record if the table still has them."""
+    reads_other_columns: bool
+    """Whether all text columns of an existing table belong to a record."""
+    may_grow: bool
+    """Whether later operations may need more, because the class has not declared its fields."""
+
+
+@dataclass(frozen=True, slots=True)
+class TableColumns:
+    """The columns of a table, without its key."""
+
+    lengths: Mapping[str, int]
+    """The number of characters that each column holds, by its name in lower case. Empty if the table is missing, or
+    the user may not see its columns."""
+    is_created_by_ycsbpy: bool = False
+    has_legacy_definition: bool = False
+    """Whether the columns are defined as by the releases that stored no list of a table's fields."""
+
+
+class ColumnCatalog(Catalog):
+    """A catalog whose tables need a column for each field."""
+
+    @abstractmethod
+    def expect_columns(self, table: str, columns: WorkloadColumns) -> None:
+        """Use these columns instead of YCSB's from now on, in statements, checks and new tables. Nothing is written."""
+
+    @abstractmethod
+    async def read_columns(self, table: str) -> TableColumns:
+        """Read a table's current columns from the database."""
+
+    @abstractmethod
+    async def add_columns(self, table: str, names: Sequence[str]) -> None:
+        """Add columns of the expected length. This may fail if another process adds one of them first."""
+
+    async def widen_columns(self, table: str, names: Sequence[str]) -> None:
+        """Give columns at least the expected length. This must never undo a greater widening by another process."""
