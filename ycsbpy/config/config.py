@@ -127,6 +127,9 @@ class Config:
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
+    # Earlier releases accepted these two keywords. They have no effect.
+    _own_field_names: dataclasses.InitVar[object] = dataclasses.field(default=(), kw_only=True)
+    _columns: dataclasses.InitVar[object] = dataclasses.field(default=None, kw_only=True)
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""
