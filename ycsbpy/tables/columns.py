@@ -29,7 +29,7 @@ _NO_COLUMN = -1
 """The length of a missing column, which is too short even for an empty value."""
 _SHOW_PROGRESS_AFTER_S = 5.0
 _TIMEOUT_DURING_PHASE_S = 60
-_ADVICE = 'declare the columns in the class, as in fields = ycsbpy.Fields("owner", "items", length=200)'
+_ADVICE = 'to get all columns before the clock starts, declare them: fields = ycsbpy.Fields("a", "b", length=200)'
 
 
 class ColumnManager:
@@ -164,16 +164,17 @@ class ColumnManager:
                 return
             try:
                 async with asyncio.timeout(_TIMEOUT_DURING_PHASE_S):
-                    await self._alter(f"for a later operation, so the timing may include this; {_ADVICE}")
+                    await self._alter("for a later operation, so the timing may include this")
             except (UsageError, ClusterError) as error:
                 self._give_up(str(error))
             except TimeoutError:
                 self._give_up(f"{self._table} could not be altered within {_TIMEOUT_DURING_PHASE_S} s")
+            self._warn(_ADVICE)
 
     def _give_up(self, reason: str) -> None:
         self._has_given_up = True
         self.is_change_pending = False
-        self._warn(f"{reason}; to find this before the clock starts, {_ADVICE}")
+        self._warn(reason)
 
     async def _alter(self, when: str) -> None:
         await self.refresh()

@@ -54,9 +54,9 @@ def where(server, table, monkeypatch, tmp_path):
 
 
 def alterations(summary):
-    """The warnings about altered columns, each as its verb, and whether it advises ``Fields``."""
+    """The warnings about altered columns, each as its verb, and whether the result advises ``Fields``."""
     texts = [problem.text for problem in summary.problems if " the column" in problem.text]
-    return [(text.split()[0], "Fields(" in text) for text in texts]
+    return [(text.split()[0], "Fields(" in str(summary.problems)) for text in texts]
 
 
 def added_and_widened(server, *, is_late):
