@@ -84,6 +84,8 @@ class Impact:
     - ``notes``: sentences on how the end was determined, and on what set the pace.
     - ``log``: the file with the command's output.
     - ``requests``: each store's share of the requests before and after, if the native TiKV driver sent them.
+    - ``probes_succeeded``: whether probes of ``check_writes`` succeeded during its downtime; ``None`` without probes
+      or downtime.
     """
 
     kind: str
@@ -102,6 +104,7 @@ class Impact:
     notes: tuple[str, ...] = ()
     log: str = ""
     requests: Mapping[int, tuple[float, float]] = field(default_factory=dict)
+    probes_succeeded: bool | None = None
 
     @property
     def periods(self) -> dict[str, Period]:
