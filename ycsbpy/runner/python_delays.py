@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, get_underlying_driver
+from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad
 
@@ -58,6 +59,7 @@ _MIN_GIL_WAIT_NS = 1_000_000
 """The minimum wake-up delay after a sleep that counts as a wait for the GIL. Time spent waiting for a CPU is subtracted
 first."""
 _MIN_GIL_SAMPLES = 10
+_BUSY_MACHINE_ADVICE = "stop other programs, or give the client a machine of its own"
 _MODULES_CALLING_USER_CODE = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The ycsbpy modules that call the user's code. They mark where that code begins in a stack sample."""
 
@@ -76,12 +78,14 @@ class EventLoopDelayDetector:
         self._begun = begun
         self._blocked_ns: Counter[str] = Counter()
         self._stalled_ns = self._elapsed_ns = self._asleep_ns = 0
+        self._without_cpu_ns = self._stalled_without_cpu_ns = 0
         self._stopped = threading.Event()
 
     def __enter__(self) -> Self:
         self._before = _read_wall_cpu_and_queue_ns()
         self._response_wait_ns = -_total_response_queue_time_ns(self._adapter)
-        self._thread = threading.Thread(target=self._sample_stacks, args=(threading.get_ident(),), daemon=True)
+        thread_ids = (threading.get_ident(), threading.get_native_id())
+        self._thread = threading.Thread(target=self._sample_stacks, args=thread_ids, daemon=True)
         self._thread.start()
         return self
 
@@ -90,6 +94,7 @@ class EventLoopDelayDetector:
             now - then for now, then in zip(_read_wall_cpu_and_queue_ns(), self._before, strict=True)
         )
         self._asleep_ns = self._elapsed_ns - cpu - waited
+        self._without_cpu_ns = waited
         self._response_wait_ns += _total_response_queue_time_ns(self._adapter)
         if self._has_server:  # otherwise the database itself may be what keeps the thread busy
             self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
@@ -110,33 +115,61 @@ class EventLoopDelayDetector:
         return detect_thread_saturation(self.load, self._response_wait_ns / max(1, service_ns), advice)
 
     def _detect_blocking_user_code(self, advice: str) -> Problem | None:
-        """Return a problem if user code blocked the event loop for too long."""
-        elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
-        # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
-        harmful = blocked if self._has_server else min(blocked, self._asleep_ns)
-        often = harmful >= max(_MIN_PYTHON_DELAY_TO_WARN_NS, _MAX_BLOCKED_TIME_FRACTION * elapsed)
-        if not often and self._stalled_ns < max(_MIN_PYTHON_DELAY_TO_WARN_NS, _MAX_STALLED_TIME_FRACTION * elapsed):
+        """Return a problem if the event loop stood in user code for too long.
+
+        A thread that loses its core stands in whatever code it was running. So the code is blamed only for the time
+        that waits for a core cannot explain.
+        """
+        elapsed = self._elapsed_ns
+        sampled = self._blocked_ns.total()
+        if not self._is_harmful(sampled, self._stalled_ns):
+            return None
+        blocked = sampled - self._without_cpu_ns
+        stalled = self._stalled_ns - self._stalled_without_cpu_ns
+        if self._is_harmful(blocked, stalled):
+            return make_problem(
+                ProblemKind.DELAYED_BY_PYTHON,
+                f"your code held up all clients for {min(1, max(blocked, stalled) / elapsed):.0%} of the time, mostly "
+                f"at {self._blocked_ns.most_common(1)[0][0]}, so the results are not the database's; await instead of "
+                f"blocking, or {advice}",
+            )
+        if self._without_cpu_ns < HIGH_CPU_WAIT_FRACTION * elapsed:
             return None
         return make_problem(
             ProblemKind.DELAYED_BY_PYTHON,
-            f"your code held up all clients for {min(1, blocked / elapsed):.0%} of the time, mostly at "
-            f"{self._blocked_ns.most_common(1)[0][0]}, so the results are not the database's; await instead of "
-            f"blocking, or {advice}",
+            f"the machine is busy: the clients' thread lacked a core for {self._without_cpu_ns / elapsed:.0%} of the "
+            f"time, so the results are not the database's; {_BUSY_MACHINE_ADVICE}",
         )
 
-    def _sample_stacks(self, thread: int) -> None:
+    def _is_harmful(self, blocked_ns: int, stalled_ns: int) -> bool:
+        """Whether so much time in user code distorts the results. No operation began during ``stalled_ns`` of it."""
+        # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
+        harmful = blocked_ns if self._has_server else min(blocked_ns, self._asleep_ns)
+        often = harmful >= max(_MIN_PYTHON_DELAY_TO_WARN_NS, _MAX_BLOCKED_TIME_FRACTION * self._elapsed_ns)
+        return often or stalled_ns >= max(_MIN_PYTHON_DELAY_TO_WARN_NS, _MAX_STALLED_TIME_FRACTION * self._elapsed_ns)
+
+    def _sample_stacks(self, thread: int, native_id: int) -> None:
         """Sample the event loop's stack periodically, to find user code that blocks the loop.
 
         Harmless code is rarely sampled, because this thread gets the GIL only when the loop blocks or computes for
         milliseconds.
         """
         last_ns, last_begun = time.monotonic_ns(), -1
+        last_queue_ns = 0
+        was_stalled = False
         while not self._stopped.wait(_SAMPLE_INTERVAL_S):
             location = _user_code_location(sys._current_frames().get(thread))  # noqa: SLF001  documented
             now_ns, begun = time.monotonic_ns(), self._begun()
+            is_stalled = bool(location) and begun == last_begun
+            if location or was_stalled:
+                queue_ns = _read_queue_ns(f"self/task/{native_id}")
+                if is_stalled or was_stalled:  # the kernel counts a wait only when it ends
+                    self._stalled_without_cpu_ns += queue_ns - last_queue_ns
+                last_queue_ns = queue_ns
+            was_stalled = is_stalled
             if location:
                 self._blocked_ns[location] += now_ns - last_ns
-                self._stalled_ns += (now_ns - last_ns) * (begun == last_begun)
+                self._stalled_ns += (now_ns - last_ns) * is_stalled
             last_ns, last_begun = now_ns, begun if location else -1
 
 
@@ -241,7 +274,7 @@ def detect_thread_saturation(
     state = f"ran or waited for a core for {min(1, load.cpu + load.waiting):.0%} of the time"
     if load.waiting >= load.cpu:
         state = f"ran for {load.cpu:.0%} of the time, lacked a core for {load.waiting:.0%},"
-        advice = "stop other programs, or give the client a machine of its own"
+        advice = _BUSY_MACHINE_ADVICE
     return make_problem(
         ProblemKind.DELAYED_BY_PYTHON,
         f"its thread {state} and operations waited for it, so the results are not the database's; {advice}",
@@ -283,8 +316,13 @@ def _module_name(frame: FrameType) -> str:
 
 def _read_wall_cpu_and_queue_ns() -> tuple[int, int, int]:
     """Return the monotonic time, this thread's CPU time, and its run-queue wait (Linux only), in nanoseconds."""
-    try:
-        waited = int(Path("/proc/thread-self/schedstat").read_bytes().split()[1])
-    except OSError:
-        waited = 0
+    waited = _read_queue_ns("thread-self")
     return time.monotonic_ns(), time.thread_time_ns(), waited
+
+
+def _read_queue_ns(proc_entry: str) -> int:
+    """Return how long a thread has waited for a core, or 0 if the system does not tell."""
+    try:
+        return int(Path(f"/proc/{proc_entry}/schedstat").read_bytes().split()[1])
+    except OSError:
+        return 0
