@@ -139,13 +139,19 @@ def _trie_regex(names: Iterable[str]) -> str:
     return f"(?:{'|'.join(first + (_trie_regex(rest) if any(rest) else '') for first, rest in rests.items())})"
 
 
-_METRIC_LINE_PATTERN = re.compile(rf"\n({_trie_regex(_METRIC_BY_PROMETHEUS_NAME)})(\{{.*\}})? (?!0\n)(\S+)".encode())
+_METRIC_LINE_PATTERN = re.compile(
+    rf"\n({_trie_regex(_METRIC_BY_PROMETHEUS_NAME)})(?:(?<=thread_cpu_seconds_total)|(?!.* 0\n))"
+    r"(\{.*\})? (\S+)".encode()
+)
 _LABEL_PATTERN = re.compile(r'(\w+)="([^"]*)"')
 _MAX_LINE_BYTES = 1 << 16
 
 
 def parse_metrics(chunks: Iterable[bytes]) -> dict[str, float]:
-    """Parse the text of ``/metrics`` into the metrics for the diagnosis. Zero and non-numeric values are skipped."""
+    """Parse the text of ``/metrics`` into the metrics for the diagnosis. Zero and non-numeric values are skipped.
+
+    Only a thread's CPU time is kept if it is zero, because it shows that TiKV already lists the thread.
+    """
     lines, rest = [], b"\n"
     for chunk in chunks:
         text = rest + chunk
@@ -161,7 +167,9 @@ def parse_metrics(chunks: Iterable[bytes]) -> dict[str, float]:
             value = float(number)
         except ValueError:
             continue
-        if name and 0 < value < math.inf:
+        if value == 0 and name.startswith("thread."):
+            metrics.setdefault(name, 0.0)
+        elif name and 0 < value < math.inf:
             metrics[name] = max(metrics[name], value) if name == "quick_syncs" else metrics[name] + value
     return dict(metrics)
 
@@ -193,6 +201,12 @@ def _pool_of_thread(name: str) -> str:
     if found := _THREAD_NAME_PATTERN.match(name):
         return str(found.lastgroup)
     return "compaction" if name.startswith(_COMPACTION_THREAD_NAMES) else "other"
+
+
+def _is_of_new_thread(name: str, last: Mapping[str, float]) -> bool:
+    """Whether a metric belongs to a thread that the previous scrape did not list."""
+    kind, _, thread = name.partition(".")
+    return kind in ("thread", "io") and name not in last and f"thread.{thread}" not in last
 
 
 class _CumulativeStoreMetrics(NamedTuple):
@@ -277,10 +291,12 @@ class MetricDeltas:
             self._rocksdb.add(
                 {name: deltas.pop(name) for name in _ROCKSDB_COUNTERS if name in deltas}, self._seconds, seconds
             )
+            histories = {name: deltas.pop(name) for name in list(deltas) if _is_of_new_thread(name, last)}
             self._seconds += seconds
             for name, value in deltas.items():
                 if name not in _GAUGE_METRICS:
                     self._deltas[name] += value
+            self._add_share_of_new_threads(histories)
             if "data" in last and "data" in scraped:
                 self._deltas["data_growth"] += scraped["data"] - last["data"]
         elif self._totals:
@@ -288,6 +304,21 @@ class MetricDeltas:
         metrics = self._aggregate_metrics()
         cpu, syncs, sync_s = (metrics.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
         self._totals.add(_CumulativeStoreMetrics(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
+
+    def _add_share_of_new_threads(self, histories: Mapping[str, float]) -> None:
+        """Add the run's share of the counters of threads that TiKV lists for the first time.
+
+        TiKV renews its list only every 15 s to 10 min, so they may have worked long before the run. Their share is
+        estimated from the process's CPU time that no listed thread has used.
+        """
+        new_cpu_s = [value for name, value in histories.items() if name.startswith("thread.")]
+        if not new_cpu_s:
+            return
+        listed_s = sum(value for name, value in self._deltas.items() if name.startswith("thread."))
+        unlisted_s = max(0.0, self._deltas["cpu"] - listed_s)  # give or take a second
+        share = min(1.0, unlisted_s / sum(new_cpu_s), self._seconds / max(new_cpu_s))
+        for name, value in histories.items():
+            self._deltas[name] += share * value
 
     def attach_metrics_to_store(self, store: Store, phase_start_s: float) -> Store:
         """Return a copy of ``store`` with the accumulated metrics. Timestamps are made relative to the start of the
