@@ -7,7 +7,7 @@ import pytest
 from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.diagnosis.scraper import scrape_interval_s, status_address
 from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
-from ycsbpy.measure.store_info import Store
+from ycsbpy.measure.store_info import Store, diff_stores
 
 TEXT = b"""process_cpu_seconds_total 27
 # TYPE tikv_grpc_msg_duration_seconds histogram
@@ -90,6 +90,37 @@ def test_a_thread_that_ends_keeps_its_writes_and_data_can_shrink():
     growth.add(2, {"io.apply.1": 30, "data": 70})
     figures = growth.attach_metrics_to_store(Store(1, ""), 0).figures
     assert figures == {"written": 120, "written.compaction": 100, "data_growth": -20}
+
+
+def scrape_of(process_s, *threads_s):
+    """Each thread has written 1,000 bytes for each second of its CPU time."""
+    page = f"process_cpu_seconds_total {process_s}\n"
+    for tid, seconds in enumerate(threads_s):
+        page += f'tikv_thread_cpu_seconds_total{{name="apply_0",tid="{tid}"}} {seconds}\n'
+        page += f'tikv_threads_io_bytes_total{{io="write",name="apply_0",tid="{tid}"}} {1000 * seconds}\n'
+    return parse_metrics([page.encode()])
+
+
+@pytest.mark.parametrize(
+    ("scrapes", "used_s"),
+    [
+        pytest.param([(900, 10), (905, 15, 500), (912, 20, 502)], 12, id="listed late, and idle until then"),
+        pytest.param([(900, 10), (913, 15, 500), (920, 20, 502)], 20, id="listed late, and busy"),
+        pytest.param([(900, 10), (908, 15, 3)], 8, id="started during the run"),
+        pytest.param([(900, 10, 0), (907, 15, 3)], 8, id="listed before its first work"),
+    ],
+)
+def test_a_new_thread_counts_only_with_its_work_during_the_run(scrapes, used_s):
+    growth = MetricDeltas()
+    for number, scrape in enumerate(scrapes):
+        growth.add(10 * number, scrape_of(*scrape))
+    figures = growth.attach_metrics_to_store(Store(1, ""), 0).figures
+    assert (figures["cpu"], figures["cpu.apply"], figures["written"]) == (used_s, used_s, 1000 * used_s)
+
+
+def test_only_the_hash_of_a_build_is_shortened():
+    old, new = ([Store(1, "", git_hash=build)] for build in ("ycsbpy-0.10.0", "0123456789abcdef"))
+    assert diff_stores(old, new) == [("build", "ycsbpy-0.10.0", "0123456789")]
 
 
 @pytest.mark.parametrize("host", ["0.0.0.0", "[::]", "127.0.0.1", "a.invalid"])

@@ -115,7 +115,7 @@ def summarize_stores(stores: Sequence[Store]) -> dict[str, str]:
     info = {
         "stores": str(len(stores)),
         "version": _format_setting_across_stores(store.version for store in stores if store.version),
-        "build": _format_setting_across_stores(store.git_hash[:10] for store in stores if store.git_hash),
+        "build": _format_setting_across_stores(_shorten_git_hash(store.git_hash) for store in stores if store.git_hash),
         "cores": _format_setting_across_stores(f"{store.cores:g}" for store in stores if store.cores),
         **{
             f"label {name}": _format_setting_across_stores(store.labels.get(name, "unset") for store in stores)
@@ -130,6 +130,11 @@ def summarize_stores(stores: Sequence[Store]) -> dict[str, str]:
         },
     }
     return {name: text for name, text in info.items() if text}
+
+
+def _shorten_git_hash(build: str) -> str:
+    """Abbreviate a commit's hash. Other names of a build stay whole, such as an embedded store's ``ycsbpy-0.10.0``."""
+    return re.sub(r"^([0-9a-f]{10})[0-9a-f]+", r"\1", build)
 
 
 def _format_setting_across_stores(values: Iterable[str]) -> str:
