@@ -11,6 +11,7 @@ from click.testing import CliRunner
 from ycsbpy.cli.app import app
 from ycsbpy.config import RunSettings, load_config
 from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
+from ycsbpy.report.terminal.live_progress import without_zero_errors
 
 
 @pytest.fixture(autouse=True)
@@ -139,3 +140,15 @@ def test_files_from_other_editors():
     assert read_length_histogram(Path("lengths")) == LengthHistogram(8, (2, 3))
     result = CliRunner().invoke(app, ["shell", "memory"], input="INSERT k field0=é\r\n\r\nread k".encode("utf-8-sig"))
     assert (result.exit_code, "é" in result.stdout) == (0, True)
+
+
+@pytest.mark.parametrize("command", ["load", "run -v --allow-errors 5"])
+def test_a_clean_job_never_prints_the_word_error(command):
+    flags = "-P workloada -p silence=false -p verbose=true -p debug.pprof=:0 --target 700 --interval 1"
+    result = ran(f"{command} basic {flags}", name="go-ycsb")
+    assert "error" not in (result.stdout + result.stderr).lower()
+
+
+@pytest.mark.parametrize(("errors", "is_kept"), [("0", False), ("10", True), ("1,000", True)])
+def test_a_progress_line_keeps_real_errors(errors, is_kept):
+    assert ("error" in without_zero_errors(f"p99 1 ms   {errors} errors   0:21 left")) == is_kept

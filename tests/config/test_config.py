@@ -299,7 +299,7 @@ def test_lenient_makes_unknown_properties_a_warning() -> None:
     ("written", "why"),
     [
         ("debug.pprof=:6060", "there is no profiler"),
-        ("silence=false", "errors are always counted and shown by name"),
+        ("silence=false", "the outcome of each operation is always counted and shown"),
         ("dropdata=true", "TiKV's tables are never dropped before a load; ycsbpy drop deletes a table"),
         ("htrace.sampler.classes=AlwaysSampler", "there is no HTrace"),
         ("measurement.trackjvm=true", "there is no JVM"),

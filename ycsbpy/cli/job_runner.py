@@ -169,7 +169,7 @@ def run_and_report(
     If the job fails, its most severe problem is raised as an exception.
     """
     job = with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
-    line = make_live_progress()
+    line = make_live_progress(as_go_ycsb=job.outputs.as_go_ycsb)
     printer = make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.force_human_readable)
 
     unprinted_warnings = list(job.config.warnings)

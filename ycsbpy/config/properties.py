@@ -734,7 +734,7 @@ _IGNORED_PROPERTIES = (
     _define_ignored_property("dotransactions", "the command, load or run, decides", _TOOLS_BOTH_YCSBS),
     _define_ignored_property("command", "the command, load or run, decides", _TOOLS_GO_YCSB),
     _define_ignored_property(
-        "silence", "errors are always counted and shown by name", _TOOLS_GO_YCSB, "true", Kind.BOOL
+        "silence", "the outcome of each operation is always counted and shown", _TOOLS_GO_YCSB, "true", Kind.BOOL
     ),
     _define_ignored_property(
         "verbose", "ycsbpy trace prints the operations, and -v all properties", _TOOLS_GO_YCSB, "false", Kind.BOOL

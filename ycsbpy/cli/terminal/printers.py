@@ -23,6 +23,7 @@ from ycsbpy.report.formatting.details import format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.impacts import format_costs, format_impacts
 from ycsbpy.report.formatting.stages import format_rate_stage_table
+from ycsbpy.report.terminal.live_progress import without_zero_errors
 from ycsbpy.runner.run_problems import reword_to_cite_earlier_warning
 from ycsbpy.runner.stop import MISTAKE
 from ycsbpy.wording import format_rate
@@ -163,7 +164,8 @@ class ResultPrinter(ABC):
         if self._queries is not None and interval.seconds:
             qps = f"   {(self._queries - self._queries_before_interval) / interval.seconds:,.0f} QPS"
             self._queries_before_interval = self._queries
-        return glance.line(interval.end_ns / NS_PER_SECOND) + qps + target
+        line = glance.line(interval.end_ns / NS_PER_SECOND) + qps + target
+        return without_zero_errors(line) if self._job.outputs.as_go_ycsb else line
 
 
 class HumanReadablePrinter(ResultPrinter):
@@ -238,7 +240,10 @@ class MachineReadablePrinter(ResultPrinter):
     def _print_header_once(self) -> None:
         if not self._header_printed:
             self._header_printed = True
-            self._print_info_lines(format_properties(self._job.properties_for_display(include_defaults=self._verbose)))
+            properties = self._job.properties_for_display(include_defaults=self._verbose)
+            if self._outputs.as_go_ycsb:  # its scripts search the output for "error"
+                properties.pop("allowerrors", None)
+            self._print_info_lines(format_properties(properties))
 
     def progress(self, progress: PhaseProgress) -> None:
         # A script error may end the run before its first result.

@@ -29,21 +29,33 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.ops import Phase
 
-__all__ = ["LiveProgress", "format_cluster_event", "format_progress", "format_store_metrics", "make_live_progress"]
+__all__ = [
+    "LiveProgress",
+    "format_cluster_event",
+    "format_progress",
+    "format_store_metrics",
+    "make_live_progress",
+    "without_zero_errors",
+]
 
 
-def make_live_progress(stream: TextIO | None = None) -> LiveProgress | None:
+def make_live_progress(stream: TextIO | None = None, *, as_go_ycsb: bool = False) -> LiveProgress | None:
     """Create a live progress display, or return ``None`` if the stream (default: stderr) is not a capable terminal."""
     stream = stream or sys.stderr
     if not stream.isatty() or os.environ.get("TERM", "").lower() in ("dumb", "unknown"):
         return None
-    return LiveProgress(stream)
+    return LiveProgress(stream, as_go_ycsb=as_go_ycsb)
+
+
+def without_zero_errors(line: str) -> str:
+    """Remove "0 errors" from a progress line. Scripts for go-ycsb take the word "error" for a failure."""
+    return line.replace("   0 errors", "")
 
 
 class LiveProgress:
     """Draws a run's live progress on a terminal. Use it as a context manager."""
 
-    def __init__(self, stream: TextIO) -> None:
+    def __init__(self, stream: TextIO, *, as_go_ycsb: bool = False) -> None:
         from rich.console import Console
         from rich.progress import BarColumn, Progress, SpinnerColumn, TextColumn
         from rich.text import Text
@@ -68,6 +80,7 @@ class LiveProgress:
         )
         self._task: TaskID | None = None
         self._phase: Phase | None = None
+        self._as_go_ycsb = as_go_ycsb
 
     def __enter__(self) -> Self:
         self._bars.start()
@@ -89,11 +102,12 @@ class LiveProgress:
             line for line in (format_store_metrics(progress), *map(format_cluster_event, progress.events)) if line
         ]
         fraction = _fraction_done(progress)
+        facts = format_progress(progress)
         self._bars.update(
             self._task,
             total=1.0 if fraction is not None else None,
             completed=fraction or 0.0,
-            facts=format_progress(progress),
+            facts=without_zero_errors(facts) if self._as_go_ycsb else facts,
         )
         self._bars.refresh()
 
