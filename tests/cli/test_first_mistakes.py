@@ -64,6 +64,13 @@ def last_line(arguments, exit_code=2):
         ("run memory -P workloadg", "tpcb, tpcc"),
         ("run memory -P script.sql", "docs/reference/custom-sql.md"),
         ("run memory -p smile=1", "unknown property"),
+        ("run pg -f x.bench", "docs/coming-from/pgbench.md"),
+        ("run pg --file=x.bench@2", "docs/coming-from/pgbench.md"),
+        ("run memory -p workload.seed=1", '; did you mean "seed"?'),
+        ("run mysql -p mysql.socket=none -p workload.seed=1", '; did you mean "seed"?'),
+        ("run memory -p workload.sede=1", '; did you mean "seed"?'),
+        ("run memory -p ycsb.threads=1", '; did you mean "threadcount"?'),
+        ("run memory -p workload.xy=1", "unknown property"),
     ],
 )
 def test_the_hint_is_our_word_or_nothing(arguments, ending):
@@ -134,3 +141,45 @@ def test_a_terminal_gets_whole_words_below_the_labels():
             *("ok    pd   one two-three", "           four five six", "           seven"),
             *("ycsbpy: one two three four", "  five six"),
         ]
+
+
+@pytest.mark.parametrize("flags", ["", "--lenient"])
+@pytest.mark.parametrize(
+    "script",
+    [
+        "\\set aid random(1, 9)\nSELECT :aid;",
+        "-- pay\n/* twice */\nBEGIN;",
+        "BEGIN ISOLATION LEVEL SERIALIZABLE;",
+        "select a\nfrom t",
+        "SELECT 1;",
+        "UPDATE t SET n = 1",
+    ],
+)
+def test_a_pgbench_script_is_no_property_file(script, flags):
+    Path("x.bench").write_text(script)
+    assert "pgbench.md" in last_line(f"run memory -P workloada -P x.bench {flags}")
+
+
+@pytest.mark.parametrize("text", ["update 0.5\nlabel=a;", "select = SELECT 1;", "# SELECT 1;", "q=\\\n SELECT 1;"])
+def test_a_property_file_may_contain_sql(text):
+    Path("file").write_text(text)
+    last_line("load memory -P workloada -P file --lenient", 0)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "meant"),
+    [
+        ("run memory -P workloadc --report x.json", "--json"),
+        ("run memory -P workloadc --junit x.json", "--json"),
+        ("compare a b --report x.json", "--json"),
+        ("compare a b --json x.html", "--report"),
+        ("merge a -o x.html", "--report"),
+        ("report a --csv x.json", "--json"),
+        ("walk --json x.html --kv 0", "--report"),
+        ("chaos --json x.xml --kv 0", "--junit"),
+    ],
+)
+def test_a_misleading_extension_names_the_flag_for_that_format(arguments, meant):
+    first_line = CliRunner().invoke(app, arguments).stderr.splitlines()[0]
+    assert first_line.startswith("warning:")
+    assert meant in first_line

@@ -25,8 +25,17 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from pathlib import Path
 
-__all__ = ["PropertyEntry", "format_properties", "parse_properties", "read_properties"]
+__all__ = ["PGBENCH_SCRIPT_ADVICE", "PropertyEntry", "format_properties", "parse_properties", "read_properties"]
 
+PGBENCH_SCRIPT_ADVICE = "to translate a pgbench script, see docs/coming-from/pgbench.md"
+_SQL_SCRIPT_PATTERN = r"""(?isx)
+    (?> \s | (?:--|\#)[^\r\n]* | /\*.*?\*/ )*+
+    (?: \\(?:set|setrandom|setshell|shell|sleep|if|startpipeline)\s
+      | (?:begin|start\s+transaction) [a-z, ]* ;
+      | (?:select|insert|update|delete|merge|with|call|do|set|lock|create|drop|truncate) \s++ (?![=:])
+        (?>[^\n#]|\n(?![\w.-]+=))*? (?: ; | \( | \s(?:from|set|values)\s )
+    )"""
+"""Matches the start of an SQL or pgbench script, but not a property such as ``update 0.5``."""
 _MAX_FILE_SIZE = MIB
 _MAX_PROPERTIES = 10_000
 _WHITESPACE = " \t\f"
@@ -48,7 +57,7 @@ class PropertyEntry(NamedTuple):
 def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
     r"""Read a properties file. `display_name` is its name in error messages (default: the path).
 
-    Raises ``UsageError`` if the file cannot be read or contains a malformed ``\uXXXX`` escape.
+    Raises ``UsageError`` if the file cannot be read, is an SQL script, or contains a malformed ``\uXXXX`` escape.
     """
     display_name = display_name or str(path)
     pipe = _cache_key_if_pipe(path)
@@ -59,6 +68,11 @@ def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
         text.encode()
     except UnicodeEncodeError:
         text = text.encode(errors="surrogateescape").decode("latin-1")
+    if re.match(_SQL_SCRIPT_PATTERN, text):
+        raise UsageError(
+            f"{display_name}: is an SQL script, not a property file; {PGBENCH_SCRIPT_ADVICE}, and for plain SQL "
+            "docs/reference/custom-sql.md"
+        )
     return parse_properties(text, display_name)
 
 

@@ -93,6 +93,8 @@ def hint_for_property(name: str, table: Mapping[str, Property], extra: Sequence[
     """
     if name.startswith((";", "//", "[")):
         return "; a comment begins with #"
+    if name.startswith(("{", "<", "---")):
+        return "; a property file has lines of NAME=VALUE, not JSON, XML or YAML"
     if name in ("workers", "report", "json", "baseline", "junit"):  # only scenarios have the property workers
         return f"; write --{name}"
     if hint := _hint_for_driver_property(name.lower(), table, extra):
@@ -100,6 +102,9 @@ def hint_for_property(name: str, table: Mapping[str, Property], extra: Sequence[
     if meant := guess_property(name, table):
         return f'; did you mean "{meant}"?'
     known = [entry.name for entry in table.values() if not entry.name.endswith(".*")]
+    prefix, _, rest = name.lower().partition(".")
+    if rest and prefix in known and not any(other.startswith(f"{prefix}.") for other in known):
+        name = rest  # workload.sede is no misspelling of workload
     return did_you_mean(name.lower(), get_close_matches(name.lower(), known, cutoff=_MIN_SIMILARITY))
 
 
@@ -154,8 +159,19 @@ def _hint_for_driver_property(name: str, table: Mapping[str, Property], extra: S
             return f'; did you mean "{meant}"?'
     if option in ("url", "uri", "dsn") and (is_jdbc or prefix in driver_prefixes):
         return '; write the URL, without "jdbc:", in place of the database\'s name'
+    return _hint_for_wrong_prefix(name, prefix, table)
+
+
+def _hint_for_wrong_prefix(name: str, prefix: str, table: Mapping[str, Property]) -> str:
+    """Suggest the property without its prefix, or a session variable of the driver with ``prefix``, or return ""."""
+    if get_close_matches(name, table, cutoff=_MIN_TYPO_SIMILARITY):
+        return ""
+    option = name.partition(".")[2]
+    unprefixed = guess_property(option, table)  # such as seed for workload.seed
+    if unprefixed and not unprefixed.startswith("tikv.") and not guess_property(name, table):
+        return f'; did you mean "{unprefixed}"?'
     may_be_variable = f"{prefix}.session.*" in table and (option or name.startswith(("tidb_", "innodb_")))
-    if may_be_variable and not get_close_matches(name, table, cutoff=_MIN_TYPO_SIMILARITY):
+    if may_be_variable:
         return f"; a session variable is set with -p {prefix}.session.NAME=VALUE"
     return ""
 

@@ -18,6 +18,7 @@ import click
 from ycsbpy.config.builtin_workloads import find_builtin_workload, is_scenario_script
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import PROPERTY_TABLE
+from ycsbpy.config.properties_file import PGBENCH_SCRIPT_ADVICE
 from ycsbpy.config.property_hints import guess_property
 from ycsbpy.drivers.registry import driver_names
 
@@ -88,6 +89,7 @@ _AMBIGUOUS_SHORT_FLAGS = {
 """Short flags whose meaning differs between benchmark tools, with ycsbpy's equivalent for each tool."""
 _RUN_FLAG_TO_CAPACITY_FLAG = {"--duration": "--minutes", "--target": "--max-rate", "-p operationcount": "--minutes"}
 """Maps flags of ``run`` to the flag to suggest for ``ycsbpy capacity``, which chooses rates and durations itself."""
+_SCRIPT_FILE_FLAGS = ("-f", "--file", "--script")
 _CONNECTION_FLAG_PATTERN = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
 _OLTP_PARAMETER_PATTERN = re.compile(
     r"rand_(type|spec_(iter|pct|res)|pareto_h|zipfian_exp)|skip_trx|auto_inc|range_size|(point|range)_selects"
@@ -139,6 +141,8 @@ def _unknown_flag_hint(flag: str, command: click.Command, arguments: Collection[
     if meant == _DATABASE_URL_ARGUMENT:
         return _server_address_hint(usages)
     if usage := _format_suggested_flag(command, meant):
+        if flag in _SCRIPT_FILE_FLAGS:
+            return f"; write {usage} for a property file or a scenario; {PGBENCH_SCRIPT_ADVICE}"
         return f"; write {usage}"
     if flag.startswith("--"):
         return _spelling_hint(flag, [known for known in usages if known.startswith("--")])

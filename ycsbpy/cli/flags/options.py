@@ -38,6 +38,7 @@ __all__ = [
     "configured_pd_endpoints",
     "connect_to_pd",
     "database_options",
+    "output_file_option",
     "override_flag_help",
     "pd_option",
     "playground_options",
@@ -45,7 +46,6 @@ __all__ = [
     "regression_threshold_option",
     "remove_options",
     "warmup_option",
-    "warn_of_wrong_extension",
     "workers_option",
 ]
 
@@ -228,7 +228,7 @@ def _reject_workload_as_database(name: str) -> None:
         raise UsageError(f"{name} is a workload, not a database; write -P {name}")
 
 
-def warn_of_wrong_extension(
+def _warn_of_wrong_extension(
     file_format: str, ctx: click.Context, option: click.Parameter, file: str | None
 ) -> str | None:
     """Warn if an output file's extension does not match its ``file_format``. This is a click callback."""
@@ -239,16 +239,19 @@ def warn_of_wrong_extension(
     return file
 
 
+def output_file_option(
+    file_format: str, *names: str, text: str
+) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Declare a flag for a result file, which warns if the file's extension suggests another format."""
+    callback = partial(_warn_of_wrong_extension, file_format)
+    return click.option(*names, metavar="FILE", type=FILE_NAME_TYPE, callback=callback, help=text)
+
+
 def add_html_report_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--report FILE`` to a command. The command's function receives the path as its argument
     ``html_file``."""
-    return click.option(
-        "--report",
-        "html_file",
-        metavar="FILE",
-        type=FILE_NAME_TYPE,
-        callback=partial(warn_of_wrong_extension, "an HTML report"),
-        help="Write a report with charts to this HTML file.",
+    return output_file_option(
+        "an HTML report", "--report", "html_file", text="Write a report with charts to this HTML file."
     )(command)
 
 
@@ -349,14 +352,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         is_flag=True,
         help="Do not ask PD what happens in the cluster during the run.",
     )
-    @click.option(
-        "--json",
-        "json_file",
-        metavar="FILE",
-        type=FILE_NAME_TYPE,
-        callback=partial(warn_of_wrong_extension, "JSON"),
-        help="Write the full report, histograms included, as JSON.",
-    )
+    @output_file_option("JSON", "--json", "json_file", text="Write the full report, histograms included, as JSON.")
     @add_html_report_option
     @click.option(
         "--summary",

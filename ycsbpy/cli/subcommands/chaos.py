@@ -9,7 +9,13 @@ from typing import Any
 import click
 
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.options import FILE_NAME_TYPE, BenchArguments, add_html_report_option, playground_options
+from ycsbpy.cli.flags.options import (
+    FILE_NAME_TYPE,
+    BenchArguments,
+    add_html_report_option,
+    output_file_option,
+    playground_options,
+)
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.subcommands.verify import verify_logged_writes
 from ycsbpy.cli.terminal import echo
@@ -44,7 +50,7 @@ POSITIVE_INT = click.IntRange(1)
 )
 @click.option("--transactions", is_flag=True, help="Use transactions, and also transfer money.")
 @click.option("--history", type=click.Path(path_type=Path), metavar="FILE", help="Keep the history of all calls.")
-@click.option("--json", "json_file", type=FILE_NAME_TYPE, metavar="FILE", help="Write the full report as JSON.")
+@output_file_option("JSON", "--json", "json_file", text="Write the full report as JSON.")
 @add_html_report_option
 def chaos(
     seconds: float, records: int | None, threads: int, seed: int | None, transactions: bool, history: Path | None,

@@ -6,7 +6,12 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli.flags.options import FILE_NAME_TYPE, add_html_report_option, regression_threshold_option
+from ycsbpy.cli.flags.options import (
+    FILE_NAME_TYPE,
+    add_html_report_option,
+    output_file_option,
+    regression_threshold_option,
+)
 from ycsbpy.cli.terminal import echo
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
@@ -52,10 +57,8 @@ def _repeat_flag_before_each_file(arguments: Sequence[str]) -> Iterator[str]:
     "--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a regression cannot be ruled out."
 )
 @click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
-@click.option("--json", "json_file", metavar="FILE", type=FILE_NAME_TYPE, help="Write the result as JSON.")
-@click.option(
-    "--junit", "junit_file", metavar="FILE", type=FILE_NAME_TYPE, help="Write the result as JUnit XML, for CI."
-)
+@output_file_option("JSON", "--json", "json_file", text="Write the result as JSON.")
+@output_file_option("JUnit XML", "--junit", "junit_file", text="Write the result as JUnit XML, for CI.")
 @add_html_report_option
 def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], markdown: bool, **rest: Any) -> None:
     """Compare new runs with old ones to detect regressions and improvements.

@@ -13,6 +13,7 @@ from ycsbpy.cli.flags.options import (
     BenchArguments,
     add_acked_writes_log_option,
     bench_options,
+    output_file_option,
     pre_split_option,
     regression_threshold_option,
     warmup_option,
@@ -36,7 +37,7 @@ def regression_check_options(command: Callable[..., None]) -> Callable[..., None
                   help="Compare the result with this earlier report, as compare does. Can be repeated.")  # fmt: skip
     @regression_threshold_option
     @click.option("--fail-inconclusive", is_flag=True, help="Also fail if a --fail-on regression cannot be ruled out.")
-    @click.option("--junit", metavar="FILE", type=FILE_NAME_TYPE, help="Write SLO results and problems as JUnit XML.")
+    @output_file_option("JUnit XML", "--junit", text="Write SLO results and problems as JUnit XML.")
     @wraps(command)
     def wrapped(
         *arguments: Any,

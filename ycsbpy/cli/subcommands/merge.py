@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import click
 
-from ycsbpy.cli.flags.options import FILE_NAME_TYPE
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, output_file_option
 
 __all__ = ["merge"]
 
 
 @click.command()
 @click.argument("files", nargs=-1, required=True, metavar="REPORT...", type=FILE_NAME_TYPE)
-@click.option("-o", "--output", metavar="FILE", type=FILE_NAME_TYPE,
-              help="Write the merged report as JSON.")  # fmt: skip
+@output_file_option("JSON", "-o", "--output", text="Write the merged report as JSON.")
 def merge(files: tuple[str, ...], output: str | None) -> None:
     """Merge the reports of all shards of a load or run, written with --shard and --json.
 

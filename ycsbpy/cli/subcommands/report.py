@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 import click
 
-from ycsbpy.cli.flags.options import FILE_NAME_TYPE, warn_of_wrong_extension
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, output_file_option
 from ycsbpy.cli.terminal import echo
 
 __all__ = ["report"]
@@ -14,15 +12,13 @@ __all__ = ["report"]
 
 @click.command()
 @click.argument("names", nargs=-1, metavar="[RUN.json | FOLDER]…", type=FILE_NAME_TYPE)
-@click.option(
+@output_file_option(
+    "an HTML report",
     "-o",
     "--output",
-    metavar="FILE",
-    type=FILE_NAME_TYPE,
-    callback=partial(warn_of_wrong_extension, "an HTML report"),
-    help="The HTML file. [default: the name of the JSON report, with .html; for several, report.html]",
+    text="The HTML file. [default: the name of the JSON report, with .html; for several, report.html]",
 )
-@click.option("--csv", "csv_file", metavar="FILE", type=FILE_NAME_TYPE, help="Also write the results as CSV.")
+@output_file_option("CSV", "--csv", "csv_file", text="Also write the results as CSV.")
 def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> None:
     """Make an HTML report from the JSON reports of --json. The result is a single file that works offline.
 

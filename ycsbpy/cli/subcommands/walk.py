@@ -13,7 +13,7 @@ import click
 
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.fraction_type import FRACTION_TYPE
-from ycsbpy.cli.flags.options import FILE_NAME_TYPE, add_html_report_option, playground_options
+from ycsbpy.cli.flags.options import add_html_report_option, output_file_option, playground_options
 from ycsbpy.cli.terminal.cluster_view import live_cluster_view
 from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.cli.terminal.progress import ProgressLine, progress_observer
@@ -74,13 +74,7 @@ POSITIVE_INT = click.IntRange(1)
               help="Timeout for balancing.")  # fmt: skip
 @click.option("--keep", is_flag=True, help="Keep the cluster running at the end.")
 @add_html_report_option
-@click.option(
-    "--json",
-    "json_file",
-    metavar="FILE",
-    type=FILE_NAME_TYPE,
-    help="Write the results of all steps to this JSON file.",
-)
+@output_file_option("JSON", "--json", "json_file", text="Write the results of all steps to this JSON file.")
 def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: Any) -> None:
     """Start a cluster, load data, verify the replication, add stores under load, verify that Regions moved to them and
     that no record was lost, and clean up.

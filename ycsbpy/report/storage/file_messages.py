@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 __all__ = ["files_written_message", "wrong_extension_warning"]
 
-_EXPECTED_EXTENSIONS = {"an HTML report": ".html", "JSON": ".json"}
+_EXPECTED_EXTENSIONS = {"an HTML report": ".html", "JSON": ".json", "JUnit XML": ".xml", "CSV": ".csv"}
 _HINT_BY_EXTENSION = {
     ".html": "--report writes an HTML report",
     ".json": "--json writes JSON",
@@ -28,7 +28,7 @@ _HINT_BY_EXTENSION = {
 def wrong_extension_warning(file: str, content: str) -> str:
     """Return a warning if a file's extension suggests another format than ``content``; otherwise empty.
 
-    ``content`` is ``"an HTML report"`` or ``"JSON"``.
+    ``content`` is ``"an HTML report"``, ``"JSON"``, ``"JUnit XML"`` or ``"CSV"``.
     """
     extension = PurePath(file).suffix.lower()
     if extension == _EXPECTED_EXTENSIONS[content] or extension not in _HINT_BY_EXTENSION:
