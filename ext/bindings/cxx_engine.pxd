@@ -85,6 +85,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         RecorderIndexByKind recorded_as
         uint8_t absent_as
         uint64_t reads_per_batch
+        uint64_t max_clients
         vector[int64_t] backoff_ns
         vector[string] transient
         vector[string] transient_from_start
@@ -180,6 +181,7 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         string violation
         int64_t ended_ns
         int64_t worst_lag_ns
+        bool has_lacked_clients
 
     cdef cppclass RegionScanSummary:
         size_t count

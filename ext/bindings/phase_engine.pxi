@@ -41,6 +41,7 @@ cdef class LoadGeneratorBase:
         plan.batch_size = given.pop("batch_size", 1)
         plan.absent_as = given.pop("absent_as", 0)
         plan.reads_per_batch = given.pop("reads_per_batch", 1)
+        plan.max_clients = given.pop("max_clients", 0)
         plan.backoff_ns = given.pop("backoff_ns", ())
         plan.transient = [name.encode() for name in given.pop("transient", ())]
         plan.transient_from_start = [name.encode() for name in given.pop("transient_from_start", ())]
@@ -96,6 +97,7 @@ cdef class LoadGeneratorBase:
             "violation": totals.violation.decode(errors="replace"),
             "ended_ns": totals.ended_ns,
             "worst_lag_ns": totals.worst_lag_ns,
+            "has_lacked_clients": totals.has_lacked_clients,
         }
 
     def thread_cpu_times(self):

@@ -61,6 +61,7 @@ SUMS = {
     "client_load": (ClientLoad(2, 0.1, 0), ClientLoad(3, 0.5, 0), ClientLoad(5, 0.5, 0)),
     "stores": ({1: "a"}, {2: "b"}, {1: "a", 2: "b"}),
     "connections_per_store": (2, 3, 5),
+    "has_auto_clients": (False, True, True),
     "is_store_size_assumed": (False, True, True),
     "load_generators": ((ONE,), (OTHER,), (ONE, OTHER)),
     "problems": ((WARNING,), (FAILURE,), (FAILURE, WARNING)),

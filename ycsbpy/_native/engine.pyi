@@ -98,6 +98,8 @@ class LoadGeneratorBase:
     What to run:
 
     - ``threads``, ``clients``: the numbers of engine threads and of simulated clients.
+    - ``max_clients``: if not 0, clients start on demand up to this number, and ``clients`` is only the expected number.
+      Only for TiKV, with a schedule.
     - ``domain``: the phase, which is ``PHASE_LOAD``, ``PHASE_RUN`` or ``PHASE_WARMUP``.
     - ``count``: the number of operations, or of rows if they are batched. ``None`` means unlimited.
     - ``batch_size``: the maximum rows per batch. A batch has one operation type, and is measured as one operation.
@@ -145,6 +147,7 @@ class LoadGeneratorBase:
         - ``violations``, ``violation``: the number of data integrity violations, and the first one's message.
         - ``ended_ns``: when the last operation ended.
         - ``worst_lag_ns``: the longest delay of a scheduled start.
+        - ``has_lacked_clients``: whether an operation was due while ``max_clients`` were busy.
         """
 
     def thread_cpu_times(self) -> list[tuple[int, int, int]]:

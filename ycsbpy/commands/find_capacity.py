@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
+from ycsbpy.config.property_class import AUTO_CLIENTS
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
@@ -128,6 +129,8 @@ def max_rate_search_from_config(
         if not config.is_default(name) and not is_usual:
             config = config.with_warning(f"{config.origin(name)}: {name}: has no effect in a search; {advice}")
     config = config.with_value("maxexecutiontime", str(60 * minutes), "--minutes")
+    if config.value("threadcount") == AUTO_CLIENTS:
+        config = config.without("threadcount")  # a search chooses its clients anyway
     if not config.was_set("arrivals"):
         config = config.with_value("arrivals", "poisson", "capacity")  # real requests arrive at random
     job = Job.from_config("run", database, config, driver=driver, workload=workload, paced=True)

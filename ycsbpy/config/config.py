@@ -38,7 +38,7 @@ from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import ConfigFileLocation, Origin, builtin_workload_name_of, is_setting_source_one_of
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
-from ycsbpy.config.property_class import Property
+from ycsbpy.config.property_class import AUTO_CLIENTS, Property
 from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_misspelt_kwarg, hint_for_property
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
 from ycsbpy.config.variable_expansion import expand_references, find_references
@@ -50,6 +50,8 @@ if TYPE_CHECKING:
 __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", "written_value"]
 
 
+_CLIENTS_ASSUMED_FOR_AUTO = 64
+"""Stands in for ``threadcount=auto`` where it only sizes something, such as a pool."""
 _ADVICE_BY_FILE_EXTENSION = {
     ".sql": 'a few lines of Python run it: see "Run an SQL file" in docs/reference/custom-sql.md',
     ".js": "docs/coming-from/pgbench.md shows how to translate a script",
@@ -138,6 +140,8 @@ class Config:
     def integer(self, name: str) -> int:
         """Return the value of an integer property."""
         value = self.value(name)
+        if value == AUTO_CLIENTS and name == "threadcount":
+            return _CLIENTS_ASSUMED_FOR_AUTO
         if type(value) is not int:
             raise _wrong_type_error(name, value, "a whole number")
         return value

@@ -14,6 +14,10 @@ from ycsbpy.deprecated import resolve_deprecated_driver_name
 
 __all__ = ["Property", "Refusal", "Role", "Section", "Tool"]
 
+AUTO_CLIENTS = "auto"
+"""The value of ``threadcount`` with which clients start on demand."""
+MAX_CLIENTS = 100_000
+
 _PROPERTY_NAME_PATTERN = re.compile(r"[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.\*)?")
 
 
@@ -136,6 +140,8 @@ class Property:
         if self.aliases:
             text = resolve_deprecated_driver_name(text.strip()) if self.name == "tikv.driver" else text.strip()
             text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)
+        if self.name == "threadcount" and text.strip().lower() == AUTO_CLIENTS:
+            return AUTO_CLIENTS
         if self.name == "target" and text.strip().endswith("%"):
             raise ValueError("is a rate per second, not a share; ycsbpy capacity finds the highest one")
         return parse_value(self.kind, text, Bounds(self.choices, self.minimum, self.maximum))

@@ -264,6 +264,8 @@ async def _load_data_into_new_cluster(job: Job, running: RunningJob) -> None:
         return
     running.notify("loading the records first, unmeasured")
     config = _config_for_workers(job).without("target", "stages", "maxexecutiontime", "warmuptime", "allowerrors")
+    if job.has_auto_clients:  # they need a rate
+        config = config.with_value("threadcount", str(config.integer("threadcount")), Origin.WORKERS_FLAG)
     load = Job.from_config(
         "load", job.database, config, workload=job.workload if job.is_workload_user_supplied else None
     )

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.no_effect_warnings import NoEffectWarning
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
-from ycsbpy.config.property_class import Role
+from ycsbpy.config.property_class import AUTO_CLIENTS, Role
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
@@ -149,12 +149,17 @@ class Job:
         if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in slos):
             config = config.with_value("allowerrors", "100%", "the SLO for errors")  # the SLO is the limit
         settings = RunSettings.from_config(config, command, paced=paced)
-        if settings.threadcount < settings.shard.count:
+        is_auto = config.value("threadcount") == AUTO_CLIENTS
+        if settings.threadcount < settings.shard.count and not is_auto:
             config = _ensure_thread_for_each_shard(config, settings.shard.count)
             settings = replace(settings, threadcount=settings.shard.count)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_object = workload is not None
         workload = make_workload(config, seed) if workload is None else adapt_legacy_workload_plugin(workload)
+        if is_auto:
+            from ycsbpy.jobs.auto_clients import max_auto_clients
+
+            settings = replace(settings, threadcount=max_auto_clients(config, settings, workload))
         phase = Phase.LOAD if command == "load" else Phase.RUN
         names = workload.operation_names(phase)
         if not names:
@@ -211,6 +216,11 @@ class Job:
         if self.workload.table == self.config.text("table"):
             return self.config
         return self.config.with_value("table", self.workload.table, type(self.workload).__name__)
+
+    @property
+    def has_auto_clients(self) -> bool:
+        """Whether clients start on demand. ``settings.threadcount`` is then their limit."""
+        return self.config.value("threadcount") == AUTO_CLIENTS
 
     @property
     def drops_table(self) -> bool:

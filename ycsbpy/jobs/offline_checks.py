@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Rank
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import is_setting_from_resumed_load
+from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import JobToValidate, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
@@ -55,6 +56,7 @@ def validate_job_without_connecting(
     is_new = job.driver is None and not capabilities.keeps_data
     if job.needs_existing_data and is_new:
         raise ClusterError(f"{database.choice.name} keeps no data between commands, so there is nothing to verify")
+    _check_auto_clients(job, database)
     if is_local:
         check_records_fit_in_memory(job, database.choice if job.driver is None else None)
     if settings.batch > 1:
@@ -130,6 +132,14 @@ def to_job_to_validate(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate
         database=job.database,
     )
     return make_data_lifecycle(job.workload).add_workload_info_to_job_plan(intent)
+
+
+def _check_auto_clients(job: Job, database: DatabaseUnderTest) -> None:
+    are_clients_cheap = database.capabilities.needs_tikv and issubclass(database.choice.driver_class, Driver)
+    if job.has_auto_clients and not are_clients_cheap:
+        raise job.config.error(
+            "threadcount", "auto works only on TiKV, where clients share connections; write a number"
+        )
 
 
 def _check_dropdata_option(job: Job, warn: Notify) -> None:

@@ -34,6 +34,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         max_operations=settings.operations,
         clients=shard.operations_in_shard(settings.threadcount),
         clients_in_all_processes=0 if shard.is_unsharded else settings.threadcount,
+        has_auto_clients=job.has_auto_clients,
         can_split_across_processes=error_if_job_cannot_use_workers(job) is None
         and job.preload_record_count is None,  # replay has no --workers
         target_rate=settings.target,
@@ -75,7 +76,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         load = PhasePlan(
             phase=Phase.LOAD,
             max_operations=records,
-            clients=max(settings.threadcount, 16),
+            clients=max(job.config.integer("threadcount"), 16),
             insert_retries=measured.insert_retries,
             no_progress_timeout_s=measured.no_progress_timeout_s,
             engine="python" if measured.engine == "python" else "auto",

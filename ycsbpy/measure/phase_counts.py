@@ -81,6 +81,7 @@ class PhaseCounts:
     target: float | None = make_optional_mergeable_field(operator.add, work=False)
     targets: _RatePoints = make_mergeable_field(_sum_target_rate_schedules, default=(), work=False)
     batch: int = make_mergeable_field(max, default=1, work=False)
+    has_auto_clients: bool = make_mergeable_field(operator.or_, default=False, work=False)
     # Counted while the phase runs.
     begun: int = make_summed_field(default=0, work=False)
     """The number of operations started so far, including those in flight."""

@@ -308,6 +308,8 @@ class Summary(_WithReport):
     is_store_size_assumed: bool = False
     """Whether the threads and connections were chosen for an assumed size, because a TiKV store did not tell its
     own."""
+    has_auto_clients: bool = False
+    """Whether clients started on demand (``threads="auto"``). ``clients`` is then their limit."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:

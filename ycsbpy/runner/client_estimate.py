@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "TooFewClientsDetector",
+    "client_limit_problem",
     "clients_needed",
     "diagnose_too_few_clients",
     "has_stall_or_slowdown",
@@ -84,6 +85,16 @@ def clients_needed(rate: float, service_ns: float) -> int:
     """
     busy = rate * service_ns / NS_PER_SECOND
     return math.ceil(busy + 3 * math.sqrt(busy) + 2)
+
+
+def client_limit_problem(plan: PhasePlan) -> Problem:
+    """Return the warning that operations have waited for a client despite ``--threads auto``."""
+    clients = format_count(plan.clients_in_all_processes or plan.clients, "client")
+    return make_problem(
+        ProblemKind.FEW_CLIENTS,
+        f"--threads auto reached its limit of {clients}, so operations waited for a free one; "
+        "a lower --target or tikv.timeout needs fewer",
+    )
 
 
 def records_per_call(summary: Summary) -> float:

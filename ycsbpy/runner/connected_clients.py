@@ -56,11 +56,11 @@ class ConnectedClients:
             self.workload = self.operation_pregenerator.workload_for_rest_of_phase()
         driver = get_underlying_driver(self.driver)
         connect = self.workload._ycsbpy_try_open_client_sessions(  # noqa: SLF001
-            self.driver, self.plan.phase, self.plan.active_client_count
+            self.driver, self.plan.phase, self.plan.expected_client_count
         )
         if not await self.stop_signal.unless_requested(connect) and capabilities_of(driver).can_preconnect_clients:
             await self.stop_signal.unless_requested(
-                _notify_driver_of_client_count(driver, self.plan.active_client_count)
+                _notify_driver_of_client_count(driver, self.plan.expected_client_count)
             )
 
     async def start_native_network_layer(self) -> NativeEngineStatsReader | None:
@@ -71,7 +71,7 @@ class ConnectedClients:
         from ycsbpy.runner.engine import start_engine_for_network_io
 
         return await start_engine_for_network_io(
-            self.engine_adapter, self.workload.table, self.stop_signal, self.plan.active_client_count
+            self.engine_adapter, self.workload.table, self.stop_signal, self.plan.expected_client_count
         )
 
 

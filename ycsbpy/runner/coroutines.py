@@ -18,6 +18,7 @@ from ycsbpy.runner.driver_calls import (
     result_from_exception,
     with_custom_operation_handlers,
 )
+from ycsbpy.runner.pacing import count_due_operations
 from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, FinalClientStats
 from ycsbpy.runner.python_delays import EventLoopDelayDetector
 from ycsbpy.runner.read_modify_write import time_read_and_update_separately
@@ -60,17 +61,15 @@ async def run_clients_as_coroutines(phase: PhaseState, driver: Driver) -> FinalC
     if phase.column_watch is not None:
         methods = tuple(_wait_for_columns_before(method, phase.column_watch) for method in methods)
     clients = _CoroutineClients(phase, methods)
-    tasks = [
-        clients.start_client_task(number)
-        for number in plan.shard.to_global_operation_numbers(0, plan.active_client_count)
-    ]
+    clients.start_clients(plan.expected_client_count)
+    starter = asyncio.create_task(clients.start_clients_on_demand()) if plan.has_auto_clients else None
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None
 
     def on_stop() -> None:
         phase.dispenser.stop(phase.stop.reason, phase.clock.now_ns())
         if phase.retries is not None:
             phase.retries.stopped.set()
-        for task in tasks if phase.stop.forced else list(clients.sleeping_clients):
+        for task in list(clients.tasks if phase.stop.forced else clients.sleeping_clients):
             task.cancel()
 
     try:
@@ -78,11 +77,16 @@ async def run_clients_as_coroutines(phase: PhaseState, driver: Driver) -> FinalC
             phase.stop.listening(on_stop),
             EventLoopDelayDetector(lambda: phase.dispenser.operations_begun, driver) as watch,
         ):
-            await clients.wait_for_all(tasks)
+            await clients.wait_for_all()
     finally:
-        if watchdog is not None:
-            watchdog.cancel()
-    return FinalClientStats(clients.ended_ns, client_cpu_usage=watch.load, client_bottleneck_detector=watch)
+        for helper in filter(None, (watchdog, starter)):
+            helper.cancel()
+    return FinalClientStats(
+        clients.ended_ns,
+        client_cpu_usage=watch.load,
+        client_bottleneck_detector=watch,
+        has_lacked_clients=clients.has_lacked_clients,
+    )
 
 
 def _wait_for_columns_before(method: Callable[[Operation], Any], columns: ColumnWatch) -> Callable[[Operation], Any]:
@@ -98,6 +102,9 @@ class _CoroutineClients(ClientLoop):
 
     def __init__(self, phase: PhaseState, methods: HandlersByOperationType) -> None:
         self._phase = phase
+        self.tasks: list[asyncio.Task[None]] = []
+        self.has_lacked_clients = False
+        self._ended_tasks: asyncio.Queue[asyncio.Task[None]] = asyncio.Queue()
         self._is_aborted = False
         self._cancelled_by_others: set[object] = set()
         """The tasks of the clients whose last operation was cancelled by a driver or by the user's code."""
@@ -117,7 +124,32 @@ class _CoroutineClients(ClientLoop):
             for task in list(self.sleeping_clients):
                 task.cancel()
 
-    def start_client_task(self, number: int) -> asyncio.Task[None]:
+    def start_clients(self, count: int) -> None:
+        for number in self._phase.plan.shard.to_global_operation_numbers(len(self.tasks), count):
+            task = self._start_client_task(number)
+            task.add_done_callback(self._ended_tasks.put_nowait)
+            self.tasks.append(task)
+
+    async def start_clients_on_demand(self) -> None:
+        """Start a client for each operation that is due and that no client has taken, up to the plan's limit."""
+        plan, dispenser, clock = self._phase.plan, self._phase.dispenser, self._phase.clock
+        schedule = dispenser.schedule
+        assert schedule is not None
+        planned = count_due_operations(plan)
+        while (taken := dispenser.issued_operation_count) < planned:
+            await clock.sleep_until_ns(schedule.due_ns(plan.shard.to_global_operation_numbers(taken, 1)[0]))
+            if dispenser.stopped_by or self._is_aborted:
+                return
+            due = plan.shard.operations_in_shard(schedule.count_operations_due_before(clock.now_ns() + 1))
+            lacking = max(0, min(due, planned) - dispenser.issued_operation_count)
+            allowed = plan.active_client_count - len(self.tasks)
+            self.start_clients(min(lacking, allowed))
+            if lacking > allowed:
+                self.has_lacked_clients = True
+                return
+            await asyncio.sleep(0)  # the new clients take their operations
+
+    def _start_client_task(self, number: int) -> asyncio.Task[None]:
         """Create the asyncio task that runs one client. In scripted workloads, the task saves CPU time by resuming
         directly on a database response, bypassing asyncio's scheduler."""
         client = self.run_client(number)
@@ -176,20 +208,20 @@ class _CoroutineClients(ClientLoop):
         self._cancelled_by_others.add(task)
         return True
 
-    async def wait_for_all(self, tasks: list[asyncio.Task[None]]) -> None:
+    async def wait_for_all(self) -> None:
         """Wait until all client tasks have ended. A task that a forced stop has cancelled is not an error.
 
         If a task raises an exception, or this wait is cancelled, all tasks are cancelled and awaited before the
         exception propagates.
         """
         try:
-            ended, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
-            for task in ended:
+            for _ in self.tasks:  # the list may grow meanwhile
+                task = await self._ended_tasks.get()
                 if not task.cancelled():
                     task.result()
         except BaseException:
             self._is_aborted = True
-            for task in tasks:
+            for task in self.tasks:
                 task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await asyncio.gather(*self.tasks, return_exceptions=True)
             raise

@@ -63,7 +63,7 @@ async def connect_native_engine(
     The engine takes its operations from ``queue``, if given. If ``stop`` is requested, connecting is cancelled and the
     engine starts no operation.
     """
-    await stop.unless_requested(adapter.inspect_servers(plan.active_client_count * plan.batch_size))
+    await stop.unless_requested(adapter.inspect_servers(plan.expected_client_count * plan.batch_size))
     native = _make_engine(plan, adapter, workload, sinks, queue)
     try:
         await _connect_unless_stopped(native, stop)
@@ -236,8 +236,10 @@ class NativeEngineRunner(NativeEngineStatsReader):
 
 
 def _collect_client_stats(engine: LoadGeneratorBase, origin_ns: int) -> FinalClientStats:
+    totals = engine.operation_and_error_counts()
     return FinalClientStats(
-        ended_ns=int(engine.operation_and_error_counts()["ended_ns"]) or origin_ns,
+        ended_ns=int(totals["ended_ns"]) or origin_ns,
+        has_lacked_clients=bool(totals["has_lacked_clients"]),
         request_attempts=NativeEngineStatsReader(engine).request_counts(),
         client_cpu_usage=ClientLoad.of(engine.thread_cpu_times()),
     )
@@ -256,7 +258,8 @@ def _make_engine(
         source,
         workload.table,
         threads=plan.threads,
-        clients=plan.active_client_count,
+        clients=plan.expected_client_count,
+        max_clients=plan.active_client_count if plan.has_auto_clients else 0,
         domain=int(plan.phase),
         count=plan.max_operations,
         shard=(plan.shard.index, plan.shard.count),

@@ -10,11 +10,10 @@ import time
 from copy import copy
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.runner.engine_choice import why_workload_needs_db_results
-from ycsbpy.runner.pacing import make_send_schedule
+from ycsbpy.runner.pacing import UNLIMITED_COUNT, count_due_operations
 from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
@@ -23,14 +22,13 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import ColumnWatch, Workload
 
-__all__ = ["HeldWorkload", "clone_operation_or_batch", "count_due_operations"]
+__all__ = ["HeldWorkload", "clone_operation_or_batch"]
 
 _MAX_OPERATIONS = 1000
 _MAX_BYTES = 16 << 20
 _FIELD_OVERHEAD_BYTES = 100
 _MAX_SECONDS = 0.5
 """Limits the wait for a slow ``draw``. It must fit into the shards' pause after a warm-up."""
-_UNLIMITED_COUNT = 2**62
 
 
 class HeldWorkload:
@@ -128,21 +126,11 @@ class HeldWorkload:
         return inherit_table_override(self.workload, self.workload.for_thread())
 
 
-def count_due_operations(plan: PhasePlan, *, spare: int = 0) -> int:
-    """Return the most operations that this shard can begin, with ``spare`` more that are due after the time limit."""
-    count = _UNLIMITED_COUNT if plan.shard_operation_count is None else plan.shard_operation_count
-    times = plan.trace_schedule or make_send_schedule(plan)
-    if times is None or plan.time_limit_s is None:
-        return count
-    due = times.count_operations_due_before(round(plan.time_limit_s * NS_PER_SECOND))
-    return min(count, plan.shard.operations_in_shard(due) + spare)
-
-
 def _record_numbers(plan: PhasePlan) -> Iterator[int]:
     """Yield the first numbers that this shard passes to ``draw``, and with batches to ``draw_as``."""
     for batch in plan.shard.to_global_operation_numbers(0, min(_MAX_OPERATIONS, count_due_operations(plan))):
         first = batch * plan.batch_size
-        yield from range(first, min(first + plan.batch_size, plan.max_operations or _UNLIMITED_COUNT))
+        yield from range(first, min(first + plan.batch_size, plan.max_operations or UNLIMITED_COUNT))
 
 
 def _can_be_cloned(operation: Operation) -> bool:

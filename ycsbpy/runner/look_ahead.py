@@ -22,8 +22,8 @@ from ycsbpy._native.engine import OperationQueue
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import generate_batch
-from ycsbpy.runner.first_operations import clone_operation_or_batch, count_due_operations
-from ycsbpy.runner.pacing import make_send_schedule
+from ycsbpy.runner.first_operations import clone_operation_or_batch
+from ycsbpy.runner.pacing import count_due_operations, make_send_schedule
 from ycsbpy.runner.python_delays import SlowOpGenerationDetector
 from ycsbpy.workload.base import Workload
 

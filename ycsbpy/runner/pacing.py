@@ -24,8 +24,16 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.trace_schedule import TraceSchedule
 
-__all__ = ["CATCH_UP_POLICIES", "START_DELAY_TOLERANCE_NS", "Schedule", "make_send_schedule"]
+__all__ = [
+    "CATCH_UP_POLICIES",
+    "START_DELAY_TOLERANCE_NS",
+    "UNLIMITED_COUNT",
+    "Schedule",
+    "count_due_operations",
+    "make_send_schedule",
+]
 
+UNLIMITED_COUNT = 2**62
 CATCH_UP_POLICIES = {
     "burst": native.BACKLOG_POLICY_SEND_AT_ONCE,
     "paced": native.BACKLOG_POLICY_DOUBLE_SEND_RATE,
@@ -36,6 +44,16 @@ are sent at once (``burst``), sent at twice the target rate (``paced``), or drop
 
 _MAX_WAIT_TIME_BUCKETS = 1000
 _INT64_LIMIT = 2**63
+
+
+def count_due_operations(plan: PhasePlan, *, spare: int = 0) -> int:
+    """Return the most operations that this shard can begin, with ``spare`` more that are due after the time limit."""
+    count = UNLIMITED_COUNT if plan.shard_operation_count is None else plan.shard_operation_count
+    times = plan.trace_schedule or make_send_schedule(plan)
+    if times is None or plan.time_limit_s is None:
+        return count
+    due = times.count_operations_due_before(round(plan.time_limit_s * NS_PER_SECOND))
+    return min(count, plan.shard.operations_in_shard(due) + spare)
 
 
 def make_send_schedule(plan: PhasePlan) -> native.Schedule | _BatchSendSchedule | None:

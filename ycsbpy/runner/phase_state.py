@@ -50,6 +50,8 @@ class FinalClientStats:
     client_cpu_usage: ClientLoad | None = None
     client_bottleneck_detector: EventLoopDelayDetector | SlowOpGenerationDetector | GilContentionWatch | None = None
     """The monitor that reports whether Python delayed the operations."""
+    has_lacked_clients: bool = False
+    """Whether an operation was due while all clients that may start on demand were busy."""
 
 
 class PhaseState:

@@ -27,7 +27,7 @@ from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Accounting, Attempts
 from ycsbpy.ops import TOTAL
-from ycsbpy.runner.client_estimate import TooFewClientsDetector
+from ycsbpy.runner.client_estimate import TooFewClientsDetector, client_limit_problem
 from ycsbpy.runner.connected_clients import open_client_connections
 from ycsbpy.runner.coroutines import run_clients_as_coroutines
 from ycsbpy.runner.phase_state import PhaseState
@@ -252,6 +252,8 @@ class _BenchmarkPhaseExecutor:
         rest = await self._run_in_python()
         attempts = rest.request_attempts or Attempts(self._dispenser.operations_begun - begun_in_engine)
         ended_ns = max(rest.ended_ns, in_engine.ended_ns)
+        if in_engine.has_lacked_clients:
+            rest = replace(rest, has_lacked_clients=True)
         return replace(rest, ended_ns=ended_ns, request_attempts=attempts + (in_engine.request_attempts or Attempts(0)))
 
     async def _run_in_python(self) -> FinalClientStats:
@@ -317,7 +319,7 @@ class _BenchmarkPhaseExecutor:
         reach the target rate."""
         self._fetch_engine_counters()
         window = self._collector.close_window(now, stores=self._stores, is_sending=self._is_sending(now))
-        if self._dispenser.schedule:
+        if self._dispenser.schedule and not self._plan.has_auto_clients:
             self._client_count_check.warn_if_too_few_clients(window)
         counts = self._snapshot_counters()
         self._monitor.check_for_stalls_and_errors(
@@ -471,6 +473,8 @@ class _BenchmarkPhaseExecutor:
             *self._collector.time_series_warnings(),
         ]
         seen += current_connection_log().warnings_for_report()
+        if result.has_lacked_clients:
+            seen.append(client_limit_problem(self._plan))
         if self._slo_monitor.problem is not None:
             seen.append(self._slo_monitor.problem)
         return replace(summary, problems=find_problems(self._plan, summary, seen))

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 __all__ = ["AUTOMATIC_READS_PER_BATCH", "InsertRetryPolicy", "PhasePlan"]
 
 AUTOMATIC_READS_PER_BATCH = 0
+_EXPECTED_SERVICE_TIME_S = 0.001
+_MIN_EXPECTED_RECORDS = 16
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,6 +118,8 @@ class PhasePlan:
     reads_per_batch: int = 1
     """How many reads TiKV's native engine sends together in a phase that only reads. Unlike with ``batch_size``, each
     remains an operation of its own. With ``AUTOMATIC_READS_PER_BATCH``, the size of the records decides."""
+    has_auto_clients: bool = False
+    """Whether clients start when an operation is due and none is free. ``clients`` is then their limit."""
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
         """Build a phase's summary from its counters and this plan."""
@@ -123,6 +127,7 @@ class PhasePlan:
             counts,
             phase=self.phase.name.lower(),
             clients=self.clients,
+            has_auto_clients=self.has_auto_clients,
             target=self.shard_target_rate,
             targets=self.target_rate_curve,
             batch=self.batch_size,
@@ -159,6 +164,16 @@ class PhasePlan:
         rate, this is the average."""
         whole = mean_rate(self.stages) if self.stages else self.target_rate
         return None if whole is None else whole / self.shard.count
+
+    @property
+    def expected_client_count(self) -> int:
+        """The number of clients for which threads and connections are sized. It leaves out those that start only if
+        operations pile up."""
+        if not self.has_auto_clients:
+            return self.active_client_count
+        highest_rate = max((rate for _, rate in self.target_rate_curve), default=self.shard_target_rate or 0.0)
+        records = max(_MIN_EXPECTED_RECORDS, round(highest_rate * _EXPECTED_SERVICE_TIME_S))
+        return min(self.active_client_count, max(1, self.threads, records // self.batch_size))
 
     @property
     def active_client_count(self) -> int:

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.workload import Draw, OperationRngFactory, ScenarioFunctionCaller
+from ycsbpy.config.property_class import AUTO_CLIENTS, MAX_CLIENTS
 from ycsbpy.config.user_code import format_error_with_location
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
@@ -109,6 +110,8 @@ def bind_parameters(
         values[name] = config.value(name)
         if name == "threadcount" and TOTAL_CLIENT_COUNT.get():
             values[name] = TOTAL_CLIENT_COUNT.get()
+        elif name == "threadcount" and values[name] == AUTO_CLIENTS:
+            values[name] = MAX_CLIENTS  # outside of a phase; no client's index reaches it
     return partial(step.function, **values) if values else step.function
 
 

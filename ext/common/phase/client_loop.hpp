@@ -21,6 +21,7 @@
 #include "common/phase/operation_queue.hpp"
 #include "common/phase/read_batch_size.hpp"
 #include "common/phase/running_operations.hpp"
+#include "common/phase/spare_clients.hpp"
 #include "common/recording/samples.hpp"
 #include "network/loop/reactor.hpp"
 #include "network/loop/thread_clock.hpp"
@@ -77,15 +78,18 @@ class ClientLoop : public LoopThread {
           _plan(shared.plan),
           _number(number),
           _source(source),
-          _clients(clients),
+          _clients(shared.plan.max_clients == 0 ? clients : 1),
           _operations(_clients),
           _key_buffer(source.key_buffer_size()),
           _read_batch_size(shared.plan) {
         for (std::size_t i = 0; i < _clients.size(); ++i) {
-            _clients[i].batch = _plan.batch_size > 1 || batches_reads() ? std::make_shared<Batch>() : nullptr;
+            _clients[i].batch = new_batch_if_needed();
+        }
+        if (_plan.max_clients != 0) {
+            _spare.creatable = (_plan.max_clients - 1 - number) / _plan.threads;
         }
         if (_plan.queue != nullptr) {
-            _queue = &_plan.queue->add_reader(clients);
+            _queue = &_plan.queue->add_reader(_clients.size());
             _reactor.add(_queue->waker().fd(), loop::kReadable, kQueueEventId);
         }
     }
@@ -93,6 +97,8 @@ class ClientLoop : public LoopThread {
     // ---- hooks that a worker may override
 
     void on_phase_start() {}
+    /// Called for each client that is created after the thread has started.
+    void prepare_client(Client&) {}
     [[nodiscard]] std::span<const loop::Event> wait_for_events(std::int64_t until) { return _reactor.wait(until); }
     [[nodiscard]] bool has_work() const noexcept { return _running != 0; }
     /// Called after the rows of a batch are generated, before the batch is timed.
@@ -136,6 +142,7 @@ class ClientLoop : public LoopThread {
             }
             if (client.wait == Wait::due) {
                 --_clients_waiting_to_start;
+                _spare.on_wait_ended(timer.client);
                 start_due_operation(timer.client, now);
             } else {
                 self().on_timer(client, timer.client, now);
@@ -144,6 +151,9 @@ class ClientLoop : public LoopThread {
         while (_operations.oldest_client_index() != kNoClient &&
                _clients[_operations.oldest_client_index()].deadline_ns <= now) {
             self().on_operation_timeout(_operations.oldest_client_index(), now);
+        }
+        if (_spare.should_start_one()) [[unlikely]] {
+            start_spare_clients();
         }
     }
 
@@ -178,6 +188,9 @@ class ClientLoop : public LoopThread {
         record_outcome(client, outcome, error, detail, now);
         client.wait = Wait::nothing;
         ++client.turn;
+        if (_plan.max_clients != 0) [[unlikely]] {
+            return continue_or_become_spare(index, now);
+        }
         schedule_next_operation(index);
     }
 
@@ -196,6 +209,7 @@ class ClientLoop : public LoopThread {
 
   private:
     static constexpr std::uint64_t kMaxConsecutiveDrops = 10'000;  ///< late operations that a client may drop in a row
+    static constexpr int kMaxSpareStartsPerPass = 256;  ///< so that a thread that is behind still reads responses
 
     struct Timer {
         std::int64_t at;
@@ -208,6 +222,10 @@ class ClientLoop : public LoopThread {
 
     /// Whether each row of a batch is an operation of its own; see `PhasePlan::reads_per_batch`.
     [[nodiscard]] bool batches_reads() const noexcept { return _plan.reads_per_batch != 1; }
+
+    [[nodiscard]] std::shared_ptr<Batch> new_batch_if_needed() const {
+        return _plan.batch_size > 1 || batches_reads() ? std::make_shared<Batch>() : nullptr;
+    }
 
     /// Let each client take its first operation, and send the resulting requests.
     void start_all_clients() {
@@ -228,7 +246,7 @@ class ClientLoop : public LoopThread {
     }
 
     [[nodiscard]] std::int64_t next_wakeup_ns() noexcept {
-        std::int64_t at = has_clients_to_resume() ? 0 : self().next_poll_ns();
+        std::int64_t at = has_clients_to_resume() || _spare.should_start_one() ? 0 : self().next_poll_ns();
         const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
         if (!_timers.empty()) {
             earlier(_timers.top().at);
@@ -259,6 +277,57 @@ class ClientLoop : public LoopThread {
                 self().abort_operation(client, index, now);
             }
         }
+    }
+
+    // ---- clients on demand
+
+    /// Give each operation that is due a client, until one client has to wait for its operation.
+    [[gnu::noinline]] void start_spare_clients() {
+        for (int started = 0; started < kMaxSpareStartsPerPass && _spare.should_start_one(); ++started) {
+            if (_spare.idle.empty()) {
+                create_spare_client();
+            }
+            const std::uint32_t index = _spare.idle.back();
+            _spare.idle.pop_back();
+            ++_running;
+            schedule_next_operation(index);
+        }
+    }
+
+    void create_spare_client() {
+        const auto index = static_cast<std::uint32_t>(_clients.size());
+        _clients.add();
+        _clients[index].batch = new_batch_if_needed();
+        self().prepare_client(_clients[index]);
+        if (_queue != nullptr) {
+            _queue->set_client_count(_clients.size());
+        }
+        --_spare.creatable;
+        _spare.idle.push_back(index);
+    }
+
+    /// Let a client whose operation has ended take the next one, unless another client already waits for that.
+    [[gnu::noinline]] void continue_or_become_spare(std::uint32_t index, std::int64_t now) {
+        if (_spare.next == kNoClient) {
+            _has_lacked_clients = _has_lacked_clients || (_spare.is_exhausted() && is_operation_overdue(now));
+            return schedule_next_operation(index);
+        }
+        if (_queue != nullptr) {
+            _queue->finish_operation(index);
+        }
+        --_running;
+        _spare.idle.push_back(index);
+    }
+
+    /// Whether an operation that no client has taken was due before `now`. Python's queue does not tell, so then it is
+    /// assumed.
+    [[nodiscard]] bool is_operation_overdue(std::int64_t now) {
+        if (_queue != nullptr) {
+            return _begun < _plan.planned_operation_count();
+        }
+        const std::uint64_t taken = _shared.next.load(std::memory_order_relaxed);
+        const std::int64_t until = _plan.deadline_ns < 0 ? now : std::min(now, _plan.deadline_ns);
+        return taken < _plan.planned_operation_count() && _pacer.due_ns(_plan.shard + taken * _plan.shards) < until;
     }
 
     // ---- beginning operations
@@ -331,6 +400,7 @@ class ClientLoop : public LoopThread {
         } else if (taken == TakeResult::none_yet) {
             suspend_client(client);
             _idle.push_back(index);
+            _spare.next = index;
         } else if (client.batch != nullptr) {
             self().on_row_batch_generated(*client.batch);
         }
@@ -338,6 +408,7 @@ class ClientLoop : public LoopThread {
     }
 
     void end_client(Client& client) noexcept {
+        _spare.are_operations_left = false;
         client.wait = Wait::nothing;
         --_running;
     }
@@ -367,6 +438,7 @@ class ClientLoop : public LoopThread {
             const std::uint32_t index = _idle.back();
             _idle.pop_back();
             --_clients_waiting_to_start;
+            _spare.on_wait_ended(index);
             schedule_next_operation(index);
         }
     }
@@ -408,6 +480,7 @@ class ClientLoop : public LoopThread {
             } else {
                 ++_clients_waiting_to_start;
                 set_timer(client, index, start, Wait::due);
+                _spare.next = index;
             }
             return;
         }
@@ -454,9 +527,8 @@ class ClientLoop : public LoopThread {
         } else {
             acknowledge_inserts(client, Outcome::failed);
         }
-        client.wait = Wait::nothing;
         ++client.turn;
-        --_running;
+        end_client(client);
     }
 
     // ---- ending operations
@@ -567,6 +639,7 @@ class ClientLoop : public LoopThread {
 
     std::priority_queue<Timer, std::vector<Timer>, std::greater<>> _timers;
     std::uint64_t _clients_waiting_to_start = 0;
+    SpareClients _spare;  ///< stays exhausted unless the plan has `max_clients`
     bool _has_succeeded = false;
     OperationQueue::Reader* _queue = nullptr;  ///< null if the engine generates the operations
     std::vector<std::uint32_t> _idle;          ///< clients that wait for Python to fill the queue

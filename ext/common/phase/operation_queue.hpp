@@ -143,10 +143,7 @@ class OperationQueue {
         [[nodiscard]] TakeResult take(ClientStateBase& client, std::uint32_t index, QueuedOperationInfo& head) {
             const std::lock_guard lock(_queue._mutex);
             ClientPosition& position = _positions[index];
-            _queue._order.remove_operation(position.in_order, [this](const Waiter& waiter) {
-                waiter.reader->_unblocked.push_back(waiter.client);
-                waiter.reader->wake(waiter.reader != this);
-            });
+            release_key(position);
             if (_queue._blocks.empty()) {
                 _is_idle = true;
                 return _queue.handle_empty_queue();
@@ -159,6 +156,14 @@ class OperationQueue {
             }
             return TakeResult::one;
         }
+
+        /// Mark a client's operation as finished, without taking another.
+        void finish_operation(std::uint32_t index) {
+            const std::lock_guard lock(_queue._mutex);
+            release_key(_positions[index]);
+        }
+
+        void set_client_count(std::size_t clients) { _positions.resize(clients); }
 
         /// Whether the client must wait for an earlier operation on the same key. If so, the client is registered as a
         /// waiter, and `take_unblocked` returns it once the key is free.
@@ -199,6 +204,13 @@ class OperationQueue {
             Order::QueuePosition in_order;
             bool may_have_to_wait = false;
         };
+
+        void release_key(ClientPosition& position) {
+            _queue._order.remove_operation(position.in_order, [this](const Waiter& waiter) {
+                waiter.reader->_unblocked.push_back(waiter.client);
+                waiter.reader->wake(waiter.reader != this);
+            });
+        }
 
         void wake(bool may_be_asleep) noexcept {
             if (!_has_wakeup.exchange(true, std::memory_order_release) && may_be_asleep) {

@@ -31,6 +31,9 @@ using RecorderIndexByKind = std::array<std::uint8_t, kOpKinds>;
 struct PhasePlan {
     std::uint32_t threads = 1;
     std::uint64_t clients = 1;
+    /// If not 0, clients start on demand up to this number, which is at least `clients`. That is then only the expected
+    /// number of busy ones. Only paced phases of the TiKV engine support this.
+    std::uint64_t max_clients = 0;
     PhaseKind phase_kind = PhaseKind::run;
     std::uint64_t count = kNoCount;  ///< rows of the whole phase
     std::uint64_t shard = 0;         ///< this engine runs the operations `shard`, `shard + shards`, …

@@ -43,8 +43,10 @@ class PdQueryQueue {
         const std::lock_guard lock(_mutex);
         QueryState& query = _stores[store_id];
         query.repeat_until_ns = loop::now_ns() + kMaxStorePollNs;
-        query.enqueue(loop::now_ns());
-        _not_empty.notify_one();
+        if (!query.is_queued && !query.is_in_flight) {  // each retry of each waiting operation gets here
+            query.enqueue(loop::now_ns());
+            _not_empty.notify_one();
+        }
     }
     /// Queue a query for PD's current leader.
     void query_pd_leader() {

@@ -109,6 +109,9 @@ class RequestQueue {
             worker().handle_unreachable_leader(client, index, *address);
             return;
         }
+        if (client.attempts != 0 && worker().postpone_retry(client, index)) [[unlikely]] {
+            return;
+        }
         const bool is_transactional = worker()._plan.transactions.enabled;
         std::uint32_t rest = kNoClient;
         if (client.handles_part_of_batch()) {

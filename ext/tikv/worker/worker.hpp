@@ -20,6 +20,7 @@
 #include "tikv/regions/backoff.hpp"
 #include "tikv/regions/follower_reads.hpp"
 #include "tikv/regions/region_map.hpp"
+#include "tikv/regions/retry_throttle.hpp"
 #include "tikv/regions/retry_verdict.hpp"
 #include "tikv/worker/batch_parts.hpp"
 #include "tikv/worker/client.hpp"
@@ -68,7 +69,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
           _timestamps(*this, shared, _reactor) {
         _reactor.add(_shared.inboxes[_number].fd(), loop::kReadable, kInboxEventId);
         for (std::size_t i = 0; i < _clients.size(); ++i) {
-            _clients[i].transaction = _plan.transactions.enabled ? std::make_shared<Transaction>() : nullptr;
+            prepare_client(_clients[i]);
         }
     }
 
@@ -129,6 +130,11 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         Client& client = _clients[index];
         const std::int64_t sent_ns = std::exchange(client.sent_ns, now);  // the next request is usually sent at once
         _times.on_response(client.times, response, sent_ns, now);
+        if (response.has_region_error) [[unlikely]] {
+            _retry_throttle.on_rejected(client.revision, now);
+        } else {
+            _retry_throttle.on_served(client.revision);
+        }
         if (response.command == 0) {
             on_attempt_failed(client, index, "not_supported", "the store does not know this command",
                               {tikv::WriteOutcome::not_applied, tikv::RetryAction::give_up}, now);
@@ -167,10 +173,15 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
 
     static constexpr std::uint64_t kInboxEventId = ~std::uint64_t{0};
     static constexpr std::uint64_t kCallsEventId = kInboxEventId - 1;
+    static constexpr std::size_t kMinClientsToThrottle = 300;  ///< fewer send at most about 1,000 retries a second
     static constexpr std::int64_t kBackgroundCommitWaitNs =
         2'000'000'000;  ///< at shutdown, the maximum wait for the next background commit to finish
 
     // ---- the loop
+
+    void prepare_client(Client& client) const {
+        client.transaction = _plan.transactions.enabled ? std::make_shared<Transaction>() : nullptr;
+    }
 
     void on_phase_start() {
         if (_plan.calls != nullptr) {
@@ -405,6 +416,17 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         set_timer(client, index, std::min(now + pause, client.deadline_ns), Wait::pause);
     }
 
+    /// Let a retry pause again, unsent, if its Region gets enough retries. Returns whether it does.
+    [[nodiscard, gnu::noinline]] bool postpone_retry(Client& client, std::uint32_t index) {
+        const std::int64_t now = loop::now_ns();
+        if (_clients.size() < kMinClientsToThrottle || _retry_throttle.try_retry(client.revision, now)) {
+            return false;
+        }
+        const std::int64_t pause = tikv::pause_ns(tikv::BackoffKind::region, ++client.attempts, _rng.next());
+        set_timer(client, index, std::min(now + pause, client.deadline_ns), Wait::pause);
+        return true;
+    }
+
     void on_request_succeeded(Client& client, std::uint32_t index, const kvproto::Response& response,
                               std::int64_t now) {
         if (client.call != nullptr) {
@@ -452,6 +474,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
     CommandWriter _writer;
     TxnRequestEncoder _txn_request_encoder;
     tikv::RegionCacheReader _regions;
+    tikv::RetryThrottle _retry_throttle;
     SplitMix64 _rng;
     ConnectionPools<Worker> _connections;
     TimestampFetcher<Worker> _timestamps;  ///< only used by transactions, like `_txn_request_encoder`

@@ -213,6 +213,8 @@ def _describe_job_or_error(name: str, job: Job | UsageError) -> str:
         length = sum(stage.seconds for stage in settings.stages)
         count = f"about {mean_rate(settings.stages) * length:,.0f} operations in {format_seconds(length)}"
     clients = f"{settings.threadcount:,} client{'s' * (settings.threadcount != 1)}"
+    if job.has_auto_clients:
+        clients = f"up to {clients}"
     pace = f"{format_rate(settings.target)} per second" if settings.target else "as fast as possible"
     if settings.stages:
         pace = f"up to {format_rate(max(stage.end for stage in settings.stages))} per second in stages"

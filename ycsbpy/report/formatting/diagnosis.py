@@ -57,7 +57,7 @@ _LATENCY_CATEGORIES = {
     "waiting for its calls": ("calls",),
 }
 _WAIT_DESCRIPTIONS = {
-    "client": "for a free client",
+    "client": "to be sent",
     "python": "for Python",
     "engine": "for its engine",
     "core": "for a core",

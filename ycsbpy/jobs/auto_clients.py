@@ -1,0 +1,29 @@
+"""Decides how many clients ``--threads auto`` may start: so many that no operation has to wait for one."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.property_class import MAX_CLIENTS
+from ycsbpy.jobs.memory_check import count_clients_that_fit
+from ycsbpy.runner.client_estimate import clients_needed
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.config.settings import RunSettings
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["max_auto_clients"]
+
+
+def max_auto_clients(config: Config, settings: RunSettings, workload: Workload) -> int:
+    """Return the clients that are busy if every operation runs into its timeout, within the limits of clients and
+    memory. Raises ``PropertyError`` if the job has no rate."""
+    rates = [max(stage.start, stage.end) for stage in settings.stages]
+    highest_rate = max(rates, default=settings.target)
+    if not highest_rate:
+        raise config.error("threadcount", "auto needs a rate; add --target, or write a number")
+    needed = clients_needed(highest_rate / settings.batch, config.number("tikv.timeout") * NS_PER_SECOND)
+    allowed = min(MAX_CLIENTS, count_clients_that_fit(config, workload))
+    return max(settings.shard.count, min(needed, allowed))
