@@ -41,6 +41,7 @@ _CALL_COUNTER_HELP_TEXTS = {
     "keys_absent": "Keys that reads have not found, and empty scans.",
     "bytes_read": "Bytes of the keys and values that were found.",
     "bytes_written": "Bytes of the keys and values that were written.",
+    "rows_changed": "Rows that SQL statements or MongoDB commands have changed.",
     "transactions": "Transactions, not counting retries.",
     "repeated_transactions": "Retries of transactions after conflicts.",
     "swaps": "Calls of compare-and-swap that got a response.",
