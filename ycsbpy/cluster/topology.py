@@ -56,7 +56,7 @@ class Spec:
     """The settings for a new playground (a local TiKV cluster).
 
     - ``backend``: ``auto``, ``tiup``, ``binaries`` or ``minicluster``.
-    - ``kv``: the number of TiKV stores. A restart keeps its stores, and adds more only if you pass a higher number.
+    - ``kv``: the number of TiKV stores, by default 3. A restart adds stores only if you pass a higher number.
     - ``pd_port``, ``kv_port``: the ports of PD and of the first store; chosen automatically if ``None``.
     - ``pd_config``, ``kv_config``: TOML files that override ycsbpy's defaults for PD and TiKV.
     - ``region_split_size``: in bytes; 0 keeps the store's default.
