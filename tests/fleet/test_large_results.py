@@ -53,9 +53,11 @@ def test_a_worker_keeps_a_constant_number_of_windows():
 
 
 def test_a_result_reads_only_a_few_windows_of_an_indexed_log(monkeypatch):
-    summary = reportkit.summary(120)
+    summary = reportkit.summary(300)
     summary, read, from_json = replace(summary, windows=WindowLog(summary.windows)), [], Window.from_json
     get_time_series_cache(summary.windows)
     monkeypatch.setattr(Window, "from_json", lambda data: read.append(data) or from_json(data))
-    assert "Recovery" in as_text(ResultView(with_recovery_stats(replace(summary, diagnosis=diagnose(summary)), ())))
-    assert len(read) < 30
+    summary = with_recovery_stats(replace(summary, diagnosis=diagnose(summary)), ())
+    (outage,) = summary.impacts
+    assert outage.title in as_text(ResultView(summary))
+    assert len(read) < 30 + sum(period.seconds for period in outage.periods.values()) < 200

@@ -44,7 +44,7 @@ def steer(monkeypatch):
 
         def mask_log(self): ...
 
-    def run(timeline, *commands, **properties):
+    def run(timeline, *commands, steady_s=10, **properties):
         async def replay(request):
             request.sinks.on_phase_start(ORIGIN_S * SECOND, 0, paced=False)
             for window, activity in zip(timeline.windows, timeline.windows.activities, strict=True):
@@ -54,7 +54,7 @@ def steer(monkeypatch):
             return replace(timeline, windows=seen, stopped_by=running.stop.reason or "time limit")
 
         config = load_config(["workloadc"], arguments={"maxexecutiontime": len(timeline.windows), **properties})
-        job = build_job("run", "memory", config, during=plan_during(commands, 10))
+        job = build_job("run", "memory", config, during=plan_during(commands, steady_s))
         running = RunningJob(job, NullObserver(), lambda _: None, StopSignal())
         request = RunPhaseArguments(None, None, None, None, observer=Observer())
         return with_recovery_stats(asyncio.run(DuringRun(job.during, running, None).run(replay, request)), ())
@@ -111,6 +111,28 @@ def test_a_stall_after_a_command_that_returned_at_once_is_its_cost(steer):
     assert impact.after.seconds == 10
     assert [verdict.met for verdict in summary.objectives] == [False, True]
     assert list(dict.fromkeys(steer.shown)) == ["before", "during", "after"]
+
+
+@pytest.mark.parametrize("start", [35.5, 42.5])
+def test_the_run_does_not_end_within_a_later_outage(steer, start):
+    summary = steer(queue(99, [(21.2, 1.3), (start, 20)]), "1", steady_s=20)
+    assert sum(one.during.downtime_s for one in summary.impacts) == pytest.approx(21.3, abs=0.1)
+    assert (all(one.has_ended for one in summary.impacts), failures(summary)) == (True, [])
+
+
+@pytest.mark.parametrize(
+    ("later", "settings", "expected"),
+    [
+        ([(36, 999)], {}, ["not_settled"]),
+        ([(36, 999)], {"giveupafter": 20}, ["gave_up"]),
+        ([(at + 0.2, 1.5) for at in range(36, 200, 5)], {}, []),
+    ],
+)
+def test_the_wait_for_later_outages_ends(steer, later, settings, expected):
+    assert (
+        failures(steer(queue(200, [(21.2, 2), *later], service_s=lambda _: 0.05), "1", steady_s=20, **settings))
+        == expected
+    )
 
 
 def writes_fail_for_good(seconds, share=1):

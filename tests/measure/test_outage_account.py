@@ -9,13 +9,16 @@ from simulated_timelines import ORIGIN_S, SECOND, TimeLine, command, counts_of, 
 import ycsbpy
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.events import ClusterEvent
+from ycsbpy.measure.impacts import RESTART_NOTE
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.period_metrics import judge_period, measure_impacts
 from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.stalls import stall_warning, total_stall_ns
+from ycsbpy.measure.summary import ErrorCount
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import TOTAL, OpKind, Outcome
-from ycsbpy.report.formatting.impacts import describe_cost
+from ycsbpy.report.formatting.impacts import build_period_table, describe_cost
 
 BOTH = (OpKind.READ, OpKind.UPDATE)
 
@@ -160,6 +163,34 @@ def test_a_store_that_served_nothing_is_named(served_by_new_store, warnings):
     assert [problem.kind for problem in summary.problems] == ["not_affected"] * warnings
 
 
+@pytest.mark.parametrize("stall", [(12.1, 1.7), (12.9, 1.2), (12.5, 4)])
+def test_a_restart_has_one_figure(stall):
+    timeline = queue(40, [stall], fails=lambda _, at: stall[0] - 0.015 < at < stall[0])
+    summary = account(replace(timeline, problems=(stall_warning(timeline),)))
+    (impact,) = summary.impacts
+    assert impact.during.downtime_s == total_stall_ns(summary) / SECOND == pytest.approx(stall[1], abs=0.1)
+    assert summary.recovery.back_ns / SECOND == pytest.approx(impact.recovered_s)
+    assert summary.recovery.rate_before == impact.before.rate
+    assert summary.problems == (stall_warning(summary),) != (stall_warning(timeline),)
+
+
+def test_a_workload_that_pauses_or_slows_down_has_no_outage():
+    starts = [step / 100 for step in range(6000) if not 1200 < step < 1500]
+    ended = [(OpKind.READ, Outcome.OK, at, at, at + (0.7 if at == 40 else 0.001)) for at in starts]
+    assert not account(record(ended, 60)).impacts
+    assert not account(queue(90, [(40, 0.6)], target=80, service_s=lambda at: 0.01 if at < 20 else 0.03)).impacts
+
+
+@pytest.mark.parametrize(("error", "is_restart"), [("timeout", False), ("connection_lost", True)])
+def test_a_pause_with_a_timeout_is_described_as_it_was(error, is_restart):
+    ended = [(OpKind.READ, Outcome.OK, *[step / 100] * 3) for step in range(1400) if not 500 < step < 900]
+    ended += [(OpKind.UPDATE, Outcome.UNKNOWN, 5, 5, 8), (OpKind.READ, Outcome.OK, 8, 8, 9)]
+    lost, errors = make_problem(ProblemKind.CONNECTIONS_LOST, ""), (ErrorCount("UPDATE", "UNKNOWN", error, 1),)
+    (impact,) = account(replace(record(ended, 14), problems=(lost,), errors=errors), command(5, 0), steady_s=4).impacts
+    assert (RESTART_NOTE in impact.notes, impact.during.max_ns) == (is_restart, 3 * SECOND)
+    assert not any("worst" in row[0] for row in build_period_table(impact))
+
+
 def planted_run(rng, fault, start, length):
     """Return a minute of about 100 operations a second at random times, and a command from second 21 to 23."""
     target = rng.choice([None, 100])
@@ -201,3 +232,35 @@ def test_no_figure_contradicts_a_planted_fault(runs):
         elif start > 44.3:
             assert first.recovered_s == 0, case
             assert len(others) == 1 or (fault == "stall" and length < 1.1), case
+
+
+def run_with_outages(rng, outages, share, *, hangs):
+    """Return an open loop in which a share of the operations fail, or wait, in each (start, end) of ``outages``."""
+    ended = []
+    for at in (step / 100 for step in range(9000)):
+        until = next((end for start, end in outages if start <= at < end and rng.random() < share), at)
+        outcome = Outcome.OK if hangs or until == at else Outcome.FAILED
+        ended.append((rng.choice(BOTH), outcome, at, at, (until if hangs else at) + rng.expovariate(500)))
+    return record(ended, 90, 100)
+
+
+@pytest.mark.parametrize("runs", [10, pytest.param(200, marks=pytest.mark.release)])
+def test_partial_and_repeated_outages_have_the_same_figures_with_and_without_a_command(runs):
+    rng = random.Random(11)
+    for _ in range(runs):
+        share, hangs, pause = rng.choice([0.3, 0.5, 1]), rng.random() < 0.5, rng.choice([4, 14])
+        outages, start = [], rng.uniform(21.1, 23)
+        for _ in range(rng.randint(1, 3)):
+            outages.append((start, start + rng.uniform(1.2 if share == 1 else 3, 8)))
+            start = outages[-1][1] + pause
+        timeline, total_s = run_with_outages(rng, outages, share, hangs=hangs), sum(b - a for a, b in outages)
+        for summary in (account(timeline), account(timeline, command(21, 2), steady_s=20)):
+            impacts, case = summary.impacts, (share, hangs, outages, list(map(describe_cost, summary.impacts)))
+            ends = [one.started_wall_ns / SECOND - ORIGIN_S + one.recovered_s for one in impacts]
+            assert ends == pytest.approx([end for _, end in outages[0 if pause > 10 else -1 :]], abs=1.1), case
+            down_s = sum(one.during.downtime_s for one in impacts)
+            assert down_s == pytest.approx(total_s * (share == 1), abs=0.3 * len(outages)), case
+            assert sum(one.low_s for one in impacts) == pytest.approx(total_s, abs=1.5 * len(outages)), case
+            assert sum(one.during.errors for one in impacts) == summary.accounting.failed, case
+            if recovery := summary.recovery:
+                assert (recovery.first_error_ns + recovery.back_ns) / SECOND == pytest.approx(ends[0]), case

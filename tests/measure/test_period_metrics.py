@@ -87,7 +87,7 @@ def test_a_removal_and_each_outage_get_figures_and_explain_the_latency():
     assert [(one.kind, round(one.low_s)) for one in summary.impacts] == [("stores", 0), ("outage", 4), ("outage", 6)]
     assert all(one.before.p99_ns < SECOND / 50 for one in summary.impacts)
     assert [finding.rule for finding in summary.findings] == ["disruption"]
-    assert summary.recovery.first_error_ns == 50 * SECOND
+    assert summary.recovery.first_error_ns == pytest.approx(50 * SECOND, abs=SECOND / 10)
     assert with_recovery_stats(summary, events) == summary
 
 

@@ -55,7 +55,7 @@ def test_short_windows_show_that_the_rate_did_not_come_back() -> None:
 
 
 def test_a_store_that_does_not_answer_for_a_while() -> None:
-    rates = windows(90, 100, 110, 100, 60, 0, 0, 98, 30, 99, 101, 100, 50)
+    rates = windows(50, 90, 110, 100, 60, 0, 0, 98, 20, 99, 101, 100, 50)
     events = [
         event(1, "replicas", REPLICAS_RESTORED_TEXT),
         event(4.5, "lost"),
@@ -73,14 +73,14 @@ def test_a_store_that_does_not_answer_for_a_while() -> None:
         replicas_ns=round(6.5 * SECOND),
     )
     assert recovery.text == (
-        "first error after 4.5 s; the throughput was back to 95 % after 4.5 s; worst second 0 ops/s instead of 100; "
+        "first error after 4.5 s; the throughput was back after 4.5 s; worst second 0 ops/s instead of 100; "
         "no operation failed; all replicas complete after 6.5 s"
     )
 
 
 def test_the_worst_second_is_that_of_all_faults() -> None:
-    rates, events = windows(100, 100, 44, 100, 100, 100, 0, 100), [event(2, "lost"), event(6, "lost")]
-    assert "worst second 0 ops/s instead of 100, at 0:06" in measure_recovery(rates, START, events).text
+    rates, events = windows(100, 100, 44, *[100] * 13, 0, 100), [event(2, "lost"), event(16, "lost")]
+    assert "worst second 0 ops/s instead of 100, at 0:16" in measure_recovery(rates, START, events).text
     assert measure_recovery(rates, START, events, is_steady=False).worst_rate == 44
 
 
@@ -90,7 +90,7 @@ def test_failures_count_from_their_window() -> None:
     assert recovery is not None
     assert (recovery.first_error_ns, recovery.failed, recovery.unknown) == (2 * SECOND, 5, 1)
     assert (recovery.back_ns, recovery.worst_rate) == (None, 20)
-    assert "the throughput did not come back to 95 %" in recovery.text
+    assert "the throughput did not come back" in recovery.text
 
 
 @pytest.mark.parametrize("later", [100, 10])

@@ -5,12 +5,13 @@ from dataclasses import replace
 
 import pytest
 from phasekit import MS, OK, SECOND, go, taking
+from simulated_timelines import queue
 
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.server_info import LivenessProbe, ServerCounters
-from ycsbpy.measure.stalls import stall_warning
+from ycsbpy.measure.stalls import find_stalls, stall_warning
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
@@ -39,20 +40,21 @@ def frozen(begin_s, end_s, limit_s=10, plan=PLAN):
 
 
 @pytest.mark.parametrize(
-    ("times", "text"),
+    ("times", "start_s", "end_s"),
     [
-        ((0, 99), "from the start, until the end"),
-        ((0.1, 99), "in the first 1 s, until the end"),
-        ((0.1, 99, 0.3), "in the first 1 s, until the end"),
-        ((0.05, 8.5), "in the first 1 s, for at least 7 s"),
-        ((3.9, 99, 1), "about 4 s after the start, until the end"),
+        ((0, 99), 0, None),
+        ((0.1, 99), 0.1, None),
+        ((0.1, 99, 0.3), 0.1, None),
+        ((0.05, 8.5), 0.05, 8.5),
+        ((3.9, 99, 1), 3.9, None),
     ],
 )
-def test_a_silence_is_named_and_no_clients_are_advised(times, text):
+def test_a_silence_is_named_and_no_clients_are_advised(times, start_s, end_s):
     summary = frozen(*times)
-    assert [problem.text.endswith(f"operations got no response {text}") for problem in summary.problems].count(
-        True
-    ) == 1
+    (stall,) = find_stalls(summary)
+    assert stall.start_ns / SECOND == pytest.approx(start_s, abs=0.1)
+    assert (stall.end_ns / SECOND if stall.has_ended else None) == pytest.approx(end_s, abs=0.1)
+    assert sum(problem.text.endswith(stall_warning(summary).text) for problem in summary.problems) == 1
     assert not any(advice in str(summary.problems) for advice in ("queue", "--threads"))
     assert diagnose_too_few_clients(summary) is None
 
@@ -60,11 +62,9 @@ def test_a_silence_is_named_and_no_clients_are_advised(times, text):
 def test_each_silence_is_counted_without_a_target_too():
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, time_limit_s=8))
     assert list(map(str, summary.problems)) == [
-        "No responses: operations got no response about 3 s after the start, for at least 3 s"
+        "No responses: operations got no response about 2.9 s after the start, for about 3.2 s"
     ]
-    assert stall_warning(replace(summary, windows=[*summary.windows] * 2)).text.endswith(
-        "1 more time, last after about 3 s"
-    )
+    assert stall_warning(queue(12, [(2, 2), (7.3, 1.5)])).text.endswith("1 more time, last after about 7.3 s")
 
 
 STOPPED, ALIVE, UNKNOWN = "the server stopped responding", "responded to other requests meanwhile", ""
@@ -93,7 +93,7 @@ def test_only_a_probe_within_the_silence_tells_whether_the_server_had_stopped(pr
     ]
     diagnosed = with_diagnosis(summary, Diagnosis(1.0, _counters=ServerCounters(probes=tuple(sent))))
     text = str(diagnosed.problems)
-    assert text.count("about 3 s after the start") == 1
+    assert text.count("after the start") == 1
     assert [each for each in (STOPPED, ALIVE) if each in text] == ([verdict] if verdict else [])
 
 

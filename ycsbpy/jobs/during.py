@@ -10,11 +10,17 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.jobs.user_command import UserCommand, describe_action
-from ycsbpy.measure.disturbance import STEADY_PERIODS_TO_RECOVER, NormalLevel, find_end_of_disturbance
+from ycsbpy.measure.disturbance import (
+    CALM_S,
+    STEADY_PERIODS_TO_RECOVER,
+    NormalLevel,
+    find_end_of_disturbance,
+    steady_windows_before,
+)
 from ycsbpy.measure.downtime import Downtime
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.objectives import PeriodObjective
-from ycsbpy.measure.period_metrics import judge_period, measure_impacts, steady_windows_before, windows_of_operation
+from ycsbpy.measure.period_metrics import judge_period, measure_impacts, windows_of_operation
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import select_user_script_errors
@@ -208,7 +214,9 @@ class DuringRun:
             end = find_end_of_disturbance(index, normal, range(span.start, count), span.stop, steady_s)
             left_s = steady_s - index.seconds(range(end.after or count, count))
             if left_s < 0.5:
-                return True
+                after = range(end.after or count, count)
+                level = NormalLevel(index, after[: len(after) // 2]) if end.recovered is None else normal
+                return (yield from self._wait_for_later_outages(level, after.start))
             is_overdue = index.seconds(range(span.stop, count)) >= STEADY_PERIODS_TO_RECOVER * steady_s
             if is_overdue and end.after is None and (reason := self._why_waiting_is_futile()):
                 return self._fail(ProblemKind.NOT_SETTLED, reason)
@@ -217,6 +225,22 @@ class DuringRun:
             until_s = self._now_s + min(left_s, _STATUS_INTERVAL_S) - 0.5
             while self._now_s <= until_s:
                 yield "the steady period after the command is not over" if is_calm else "the clients have not recovered"
+
+    def _wait_for_later_outages(self, normal: NormalLevel, after: int) -> Generator[str, None, bool]:
+        """Wait until the clients are calm, so that neither the run's end nor the next command cuts an outage short."""
+        index, steady_s = self._index, self._plan.steady_s
+        calm_s, served_s = min(CALM_S, steady_s), 0.0
+        while True:
+            latest = steady_windows_before(index, len(index.ends_ns), calm_s, after)
+            spans = [one for one in normal.find_spans(latest, calm_s) if not normal.is_mild_dip(one)]
+            if all(normal.is_blip(one) and one.stop < latest.stop for one in spans):
+                return True
+            if (self._time_without_success().seconds or 0) < 1:  # a standstill has a limit of its own
+                served_s += index.seconds(latest[-1:])
+            if served_s >= STEADY_PERIODS_TO_RECOVER * steady_s:
+                reason = self._why_waiting_is_futile()
+                return not reason or self._fail(ProblemKind.NOT_SETTLED, reason)
+            yield "an outage after the command is not over"
 
     def _why_waiting_is_futile(self) -> str:
         """Say why the clients will not recover, although the database serves them; empty if they still may."""

@@ -6,27 +6,38 @@ Only the time line's index is read, so this is cheap enough to steer a run. Rang
 from __future__ import annotations
 
 import math
+from bisect import bisect_right
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.downtime import DowntimeMeter
-from ycsbpy.measure.impacts import LOW_SHARE
-from ycsbpy.statistics.noise import Noise
+from ycsbpy.measure.impacts import DEFAULT_STEADY_S, LOW_SHARE, MIN_DELAY_NS
+from ycsbpy.statistics.noise import MIN_SECONDS_FOR_NOISE, Noise
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
     from ycsbpy.measure.window_index import TimeSeriesCache
 
-__all__ = ["STEADY_PERIODS_TO_RECOVER", "DisturbanceEnd", "NormalLevel", "find_end_of_disturbance"]
+__all__ = [
+    "CALM_S",
+    "STEADY_PERIODS_TO_RECOVER",
+    "DisturbanceEnd",
+    "NormalLevel",
+    "find_end_of_disturbance",
+    "find_outages",
+    "steady_windows_before",
+]
 
 STEADY_PERIODS_TO_RECOVER = 5
 """A throughput that stays low for this many steady periods after an operation counts as its new level."""
-_CALM_S = 10.0
+CALM_S = 10.0
 """A disturbed span has ended once the clients are undisturbed for this long."""
 _MIN_BACKLOG_NS = 100_000_000
-_MIN_STALL_NS = 500_000_000
 _MIN_RATE_WITHOUT_GAPS = 10
 _DEEP_SHARE = 2 / 3
+_MIN_FAILED_SHARE = 0.1
 _MAX_BLIP_WINDOWS = 3
 _MAX_BLIP_DOWNTIME_S = 1.0
 _SEARCHED_SECONDS = 600
@@ -88,6 +99,27 @@ class NormalLevel:
             for number in span
         )
 
+    def outage_windows(self, span: range, *, counts_errors: bool, counts_delays: bool) -> set[int]:
+        """Return the windows that make a disturbed span an outage, although no command is known to have caused it.
+
+        Operations must have failed or waited. Otherwise, the workload itself may have paused or changed.
+        """
+        index = self._index
+        errors = [one for one in span if self.has_new_errors(one) and (counts_errors or not index.has_responses[one])]
+        has_waited = counts_delays and any(map(self._is_delayed, span)) and not any(map(index.was_client_paused, span))
+        if not errors and not has_waited:
+            return set()
+        sending = range(span.start, min(span.stop, index.whole_window_count))
+        found = {one for one in errors if one in sending and self._has_many_errors(one)}
+        if found or (self.downtime.measure(sending).seconds or 0) >= _MAX_BLIP_DOWNTIME_S:
+            found |= self.downtime.down_windows(sending)
+        for dip in self._find_dips(span):  # a partial outage, if operations hung and did not just queue up
+            ended = range(dip.start, span.stop if dip.stop == sending.stop else dip.stop + 1)
+            hung = [one for one in ended if index.max_service_ns[one] > max(NS_PER_SECOND, self._slow_ns)]
+            if hung and len(dip) > 1:
+                found.update(range(dip.start, min(dip.stop, hung[-1] + 1)))
+        return found | {one for one in errors if one + 1 in found}  # the first errors may be few
+
     def describe(self, span: range) -> str:
         """Name the worst symptom of a disturbed span."""
         if any(map(self.has_new_errors, span)):
@@ -110,21 +142,23 @@ class NormalLevel:
             total += seconds
         return total
 
+    def _has_many_errors(self, number: int) -> bool:
+        usual = max(1, _MIN_FAILED_SHARE * self._index.successes[number]) if self._index.has_responses[number] else 0
+        return self._index.failures[number] > usual
+
     def _is_delayed(self, number: int) -> bool:
         longest_ns = self._index.max_latencies_ns[number]
         return (
             self.has_backlog(number)
-            or longest_ns > max(_MIN_STALL_NS, self._slow_ns)
+            or longest_ns > max(MIN_DELAY_NS, self._slow_ns)
             or (longest_ns > self._slow_ns and self.has_backlog(max(0, number - 1)))  # the rest of a backlog
         )
 
     def _find_dips(self, span: range) -> list[range]:
         index, dips = self._index, []
         span = range(span.start, min(span.stop, index.whole_window_count))
-        for is_low, group in groupby(span, lambda number: index.rate(number) < LOW_SHARE * self._rate):
-            numbers = list(group)
-            dip = range(numbers[0], numbers[-1] + 1)
-            if is_low and (self._is_beyond_noise(dip, span) or min(map(index.rate, dip)) < self._surely_low_rate):
+        for dip in _consecutive(span, lambda number: index.rate(number) < LOW_SHARE * self._rate):
+            if self._is_beyond_noise(dip, span) or min(map(index.rate, dip)) < self._surely_low_rate:
                 dips.append(self._without_chance_edges(dip, span))
         return dips
 
@@ -149,6 +183,47 @@ class NormalLevel:
         return self._rate - self._index.mean_rate(dip) > margin
 
 
+def steady_windows_before(index: TimeSeriesCache, number: int, steady_s: float, earliest: int = 1) -> range:
+    """Return the steady period that ends before a window. The run's first second is left out, as it includes set-up."""
+    end_s = index.ends_ns[number - 1] / NS_PER_SECOND if number else 0.0
+    return range(max(earliest, index.window_at(end_s - steady_s + 0.5)), number)
+
+
+def find_outages(
+    index: TimeSeriesCache, *, has_one_rate: bool, counts_errors: bool, counts_delays: bool
+) -> Iterator[tuple[int, int, str]]:
+    """Yield the start, the end and the symptom of each stretch of an outage, in nanoseconds. Stretches may overlap.
+
+    Only the time around failed and slow operations is searched, each against the steady period before it.
+    """
+    suspects = {
+        bisect_right(index.ends_ns, start_ns - longest_ns)
+        for start_ns, longest_ns, failures in zip(index.starts_ns, index.max_service_ns, index.failures, strict=True)
+        if failures or longest_ns > MIN_DELAY_NS
+    }
+    searched_until, calm_from, before = 0, 1, range(0)
+    for first in sorted(suspects):
+        if first < searched_until:
+            continue
+        steady = steady_windows_before(index, first, DEFAULT_STEADY_S, calm_from)
+        if len(steady) >= min(len(before), MIN_SECONDS_FOR_NOISE):
+            before = steady
+        normal = NormalLevel(index, before, has_one_rate=has_one_rate)
+        searched_until = first + max(MIN_SECONDS_FOR_NOISE, len(before))
+        searched = range(first, min(searched_until + round(DEFAULT_STEADY_S), len(index.ends_ns)))
+        for span in (one for one in normal.find_spans(searched, CALM_S) if one.start < searched_until):
+            found = normal.outage_windows(span, counts_errors=counts_errors, counts_delays=counts_delays)
+            for part in _consecutive(span, found.__contains__):
+                yield normal.downtime.start_ns(part), index.ends_ns[part[-1]], normal.describe(part)
+                searched_until = max(searched_until, part.stop)
+                calm_from = span.stop if before else calm_from
+
+
+def _consecutive(span: range, is_included: Callable[[int], bool]) -> Iterator[range]:
+    groups = (list(group) for is_in, group in groupby(span, is_included) if is_in)
+    return (range(numbers[0], numbers[-1] + 1) for numbers in groups)
+
+
 class DisturbanceEnd(NamedTuple):
     """Where the effects of an operation end, as numbers of windows.
 
@@ -171,7 +246,7 @@ def find_end_of_disturbance(
     last = min(searched.stop, index.whole_window_count)
     if operation_end >= last:
         return DisturbanceEnd()
-    calm_s, searched = min(_CALM_S, steady_s), range(searched.start, last)
+    calm_s, searched = min(CALM_S, steady_s), range(searched.start, last)
     own, others = _assign_spans(index, normal, searched, operation_end, steady_s)
     calm = own[-1].stop if own else searched.start
     is_overdue = index.seconds(range(operation_end, last)) >= STEADY_PERIODS_TO_RECOVER * steady_s
@@ -195,7 +270,7 @@ def _assign_spans(
     Many commands only ask for a failover, and return at once. So if an operation has caused at most blips, it also
     gets the first span of the steady period after it.
     """
-    calm_s = min(_CALM_S, steady_s)
+    calm_s = min(CALM_S, steady_s)
     spans = normal.find_spans(searched, calm_s)
     own = [span for span in spans if index.seconds(range(operation_end, span.start)) < calm_s]
     later = [span for span in spans[len(own) :] if not normal.is_mild_dip(span)]

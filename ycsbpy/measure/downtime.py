@@ -65,13 +65,13 @@ class DowntimeMeter:
 
     def down_windows(self, span: range) -> set[int]:
         """Return the numbers of the windows that have any downtime."""
-        at = self._index.window_at
-        return {
-            number
-            for name in self._rates
-            for first_ns, last_ns in self._gaps(name, span)
-            for number in range(at(first_ns / NS_PER_SECOND), at((last_ns - 1) / NS_PER_SECOND) + 1)
-        }
+        gaps = (gap for name in self._rates for gap in self._gaps(name, span))
+        return {number for gap in gaps for number in self._index.windows_between(*gap)}
+
+    def start_ns(self, span: range) -> int:
+        """Return when the downtime in a span's first window began, or else the start of that window."""
+        starts = (first for name in self._rates for first, _ in self._gaps(name, span[:1]))
+        return min(starts, default=self._index.starts_ns[span.start])
 
     def ongoing(self) -> Downtime:
         """Return how long the worst operation has gone without a success, when the last operation was sent."""

@@ -17,6 +17,7 @@ from ycsbpy.measure.diagnosis import (
 from ycsbpy.measure.impacts import RESTART_NOTE
 from ycsbpy.measure.objectives import PeriodObjective
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
+from ycsbpy.measure.stalls import has_only_paused, stall_warning
 from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_seconds
 
 if TYPE_CHECKING:
@@ -44,7 +45,10 @@ _SYMPTOMS_OF_AN_OUTAGE = (
 def with_consequences(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
     """Return the summary with the warnings and the finding that follow from its ``impacts``."""
     warnings = [*_stall_omitted_warning(summary), *_idle_store_warnings(summary, events)]
-    summary = _without_expected_warnings(replace(summary, problems=worst_first([*summary.problems, *warnings])))
+    problems = summary.problems
+    if (old := stall_warning(replace(summary, impacts=()))) and (new := stall_warning(summary)):
+        problems = tuple(replace(one, text=one.text.replace(old.text, new.text)) for one in problems)
+    summary = _without_expected_warnings(replace(summary, problems=worst_first([*problems, *warnings])))
     if summary.diagnosis is None or (found := _disruption_finding(summary)) is None:
         return summary
     finding, share = found
@@ -58,7 +62,8 @@ def _without_expected_warnings(summary: Summary) -> Summary:
     if any(one.kind != "command" for one in summary.impacts) or all(one.recovered_s == 0 for one in summary.impacts):
         return summary
     problems = tuple(one for one in summary.problems if one.exit_code or one.kind not in _SYMPTOMS_OF_AN_OUTAGE)
-    has_restarted = any(one.kind != ProblemKind.NO_ANSWERS for one in summary.problems if one not in problems)
+    signs_of_pause = {ProblemKind.NO_ANSWERS, *([ProblemKind.CONNECTIONS_LOST] if has_only_paused(summary) else ())}
+    has_restarted = any(one.kind not in signs_of_pause for one in summary.problems if one not in problems)
     impacts = list(summary.impacts)
     if has_restarted:
         number = impacts.index(max(impacts, key=lambda one: one.during.errors if one.during else 0))

@@ -15,6 +15,7 @@ __all__ = [
     "BUCKET_WIDTH",
     "DEFAULT_STEADY_S",
     "LOW_SHARE",
+    "MIN_DELAY_NS",
     "PERIOD_NAMES",
     "RESTART_NOTE",
     "Impact",
@@ -28,6 +29,8 @@ RESTART_NOTE = "there were signs of a restart or failover"
 """It replaces the warnings about that, if a command of ``--during`` was the cause."""
 LOW_SHARE = 0.9
 """The throughput is low if it is below this fraction of normal."""
+MIN_DELAY_NS = 500_000_000
+"""An operation that takes up to this long is never a disturbance by itself."""
 BUCKET_WIDTH = 1 / 16
 """The greatest relative width of a bucket in the histograms of single seconds."""
 
@@ -43,7 +46,7 @@ class Period:
     - ``worst_rate``, ``worst_p99_ns``: the lowest rate and the highest p99 over ten seconds.
     - ``changes``: the relative change from the period before, by field, such as ``{"rate": -0.2}``. A change within
       the noise is 0. A field is missing if it cannot be compared.
-    - ``max_ns``: the longest latency of a successful operation.
+    - ``max_ns``: the longest latency of any operation, also of one that timed out.
     - ``downtime_s``: the sum of the stretches without a success, for the worst of the operations that were frequent
       before; ``None`` if it is unknown. ``down_operation`` names that operation, or is ``TOTAL`` for all.
     """

@@ -11,7 +11,7 @@ from statistics import fmean
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.disturbance import DisturbanceEnd, NormalLevel, find_end_of_disturbance
+from ycsbpy.measure.disturbance import DisturbanceEnd, NormalLevel, find_end_of_disturbance, steady_windows_before
 from ycsbpy.measure.downtime import MIN_FREQUENT_RATE, shortest_downtime_ns
 from ycsbpy.measure.impacts import BUCKET_WIDTH, DEFAULT_STEADY_S, LOW_SHARE, PERIOD_NAMES, Impact, Period
 from ycsbpy.measure.objectives import TimeSpanMetrics, Verdict
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.window_index import TimeSeriesCache
 
-__all__ = ["has_one_rate", "judge_period", "measure_impacts", "steady_windows_before", "windows_of_operation"]
+__all__ = ["has_one_rate", "judge_period", "measure_impacts", "windows_of_operation"]
 
 _WORST_S = 10
 _MIN_RATE_CHANGE = 0.01
@@ -46,12 +46,6 @@ def windows_of_operation(index: TimeSeriesCache, impact: Impact, origin_wall_ns:
     start_s = (impact.started_wall_ns - origin_wall_ns) / NS_PER_SECOND
     end_s = start_s + max(min_s, impact.returned_s or 0, impact.settled_s or 0) if impact.has_ended else math.inf
     return range(index.window_at(start_s), index.window_at(end_s) + 1)
-
-
-def steady_windows_before(index: TimeSeriesCache, number: int, steady_s: float, earliest: int = 1) -> range:
-    """Return the steady period that ends before a window. The run's first second is left out, as it includes set-up."""
-    end_s = index.ends_ns[number - 1] / NS_PER_SECOND if number else 0.0
-    return range(max(earliest, index.window_at(end_s - steady_s + 0.5)), number)
 
 
 def measure_impacts(
@@ -128,7 +122,7 @@ class _ImpactMeter:
     def measure_outages(self, spans: Sequence[range], limit: int) -> Iterator[Impact]:
         """Yield an outage for each disturbed span."""
         for span, following in pairwise([*spans, range(limit, limit)]):
-            start_ns = self._summary.started_wall_ns + self._index.starts_ns[span.start]
+            start_ns = self._summary.started_wall_ns + self._normal.downtime.start_ns(span)
             yield self.measure(Impact("outage", self._normal.describe(span), start_ns), span, following.start)[0]
 
     def _with_periods(self, impact: Impact, during: range, after: range) -> Impact:
@@ -196,7 +190,7 @@ class _MeasuredPeriod:
             errors=glance.failed,
             worst_rate=summary.batch * min([rate, *rates]),
             worst_p99_ns=max(worst_p99_ns, glance.p99_ns),
-            max_ns=glance.max_ns,
+            max_ns=round(max(index.max_latencies_ns[span.start : edges[-1]])),
             downtime_s=downtime.seconds,
             down_operation=downtime.operation,
         )

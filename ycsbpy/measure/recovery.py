@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
-from dataclasses import dataclass, replace
-from itertools import chain, compress, islice, pairwise
-from statistics import median
+from dataclasses import dataclass
+from itertools import compress, islice
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.window_index import TimeSeriesCache, get_time_series_cache
+from ycsbpy.measure.impacts import DEFAULT_STEADY_S, Impact
+from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.wording import format_count, format_elapsed_hms, format_seconds
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterable, Sequence
 
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.windows import Window
@@ -26,24 +25,17 @@ PD_RECOVERED_TEXT = "PD responds again"
 """The text of the cluster event that marks PD as reachable again."""
 _LEGACY_PD_RECOVERED_TEXT = "PD answers again"
 """The wording of ``PD_RECOVERED_TEXT`` up to ycsbpy 0.6.0. ``ycsbpy merge`` needs it for reports of those versions."""
-RECOVERED_RATE_FRACTION = 0.95
-"""The throughput has recovered when it reaches this fraction of its value before the fault."""
-_PRE_FAULT_WINDOW_COUNT = 30
-"""The normal throughput is the median over this many time windows before a fault."""
-_MIN_THROUGHPUT_INTERVAL_S = 0.5
-"""Windows up to this length, such as the last one of a phase, are too short for a reliable rate."""
-_MAX_NS_FROM_FAULT_TO_SLOWDOWN = 5 * NS_PER_SECOND
-"""A drop in throughput is attributed to a fault only if it begins within this time after the first error."""
+_WINDOWS_UNTIL_SLOWDOWN = 6
+"""Errors that are too few for an outage are blamed only for a dip within so many windows."""
 
 
 @dataclass(frozen=True, slots=True)
 class Recovery:
     """The impact of a fault on a phase, and the time to recover. Rates are successful operations per second.
 
-    - ``first_error_ns``: when the first error occurred, relative to the start of the phase.
+    - ``first_error_ns``: when the first error occurred, or its outage began, relative to the start of the phase.
     - ``rate_before``: the rate before the fault.
-    - ``back_ns``: the time from the first error until the rate returned to 95 % of ``rate_before``; ``None`` if it
-      never did.
+    - ``back_ns``: the time from then until the clients had recovered, as in ``Impact``; ``None`` if they never did.
     - ``failed``, ``unknown``: the numbers of operations with these outcomes.
     - ``replicas_ns``: the time from the first error until all replicas were restored; ``None`` if not observed.
     - ``replicas_missing``: whether PD still reported missing replicas at the end.
@@ -65,11 +57,7 @@ class Recovery:
     @property
     def text(self) -> str:
         """A one-sentence summary of the fault and the recovery."""
-        back = (
-            "did not come back to 95 %"
-            if self.back_ns is None
-            else f"was back to 95 % after {_format_seconds(self.back_ns)}"
-        )
+        back = "did not come back" if self.back_ns is None else f"was back after {_format_seconds(self.back_ns)}"
         when = f"after {_format_seconds(self.first_error_ns)}" if self.first_error_ns else "in the first interval"
         parts = [f"first error {when}"]
         if self.rate_before:
@@ -103,6 +91,7 @@ def measure_recovery(
     conflicts: int = 0,
     *,
     is_steady: bool = True,
+    impacts: Iterable[Impact] = (),
 ) -> Recovery | None:
     """Measure how the throughput recovered from a phase's first fault. Return ``None`` if no fault is found.
 
@@ -114,7 +103,10 @@ def measure_recovery(
     - ``conflicts``: the number of failures from transaction conflicts or script bugs.
     - ``is_steady``: whether the target rate is constant. If not, low throughput outside the fault may be planned, and
       is ignored.
+    - ``impacts``: the measured commands and outages. The one that contains the fault supplies the times.
     """
+    from ycsbpy.measure.disturbance import NormalLevel, find_end_of_disturbance, steady_windows_before
+
     if not windows:
         return None
     timed = sorted((event.wall_ns - started_wall_ns, event.kind, event.text) for event in events)
@@ -124,35 +116,41 @@ def measure_recovery(
     faults = lost[:1] if conflicts else [*lost[:1], *islice(compress(index.starts_ns, index.failures), 1)]
     if not faults:
         return None
-    fault_ns = _start_of_fault(windows, index, min(faults))
-    too_short_s = min(_MIN_THROUGHPUT_INTERVAL_S, windows[0].seconds / 2)
-    first = bisect_right(index.ends_ns, fault_ns)
-    rate = median(
-        [rate for rate, _ in _throughput_per_window(index, range(max(0, first - _PRE_FAULT_WINDOW_COUNT), first), 0)]
-        or [0.0]
+    fault_ns = min(faults)
+    for start_ns, _ in index.response_gaps.overlapping(fault_ns - 1, fault_ns):
+        if fault_ns - start_ns >= NS_PER_SECOND:  # the operations have waited for their timeout
+            fault_ns = start_ns
+    first, last = index.window_at(fault_ns / NS_PER_SECOND), index.whole_window_count
+    before = steady_windows_before(index, first, DEFAULT_STEADY_S) or range(first)
+    if impact := _impact_at(impacts, min(*faults, index.starts_ns[index.sending_window_count - 1])):
+        start_ns = impact.started_wall_ns - started_wall_ns
+        fault_ns = start_ns if impact.kind == "outage" else fault_ns
+        end_ns = None if impact.recovered_s is None else start_ns + round(impact.recovered_s * NS_PER_SECOND)
+        if period := impact.before:
+            before = index.windows_between(round(period.start_s * NS_PER_SECOND), round(period.end_s * NS_PER_SECOND))
+    else:
+        normal, end_ns = NormalLevel(index, before, has_one_rate=is_steady), fault_ns
+        if normal.low_seconds(range(first, last)[:_WINDOWS_UNTIL_SLOWDOWN]):
+            end = find_end_of_disturbance(index, normal, range(first, last), first, DEFAULT_STEADY_S)
+            end_ns = None if end.recovered is None else index.starts_ns[end.recovered]
+    during = index.windows_between(fault_ns, index.ends_ns[-1] if end_ns is None else max(end_ns, fault_ns + 1))
+    candidates = [*range(during.start, min(during.stop, last)), *range(last if is_steady else 0)]
+    worst = min(candidates, key=index.rate, default=first)
+    return Recovery(
+        fault_ns,
+        index.mean_rate(before),
+        index.rate(worst),
+        None if end_ns is None else max(0, end_ns - fault_ns),
+        index.failed - conflicts,
+        index.unknown,
+        *_measure_time_to_restore_replicas(timed, fault_ns),
+        worst_ns=None if worst in during else index.starts_ns[worst],
     )
-    back_ns, worst = _measure_throughput_dip(
-        _throughput_per_window(index, range(first, len(windows)), too_short_s), fault_ns, rate
-    )
-    lowest, worst_ns = min(_throughput_per_window(index, range(len(windows)), too_short_s), default=(worst, 0))
-    failed = index.failed - conflicts
-    recovery = Recovery(
-        fault_ns, rate, worst, back_ns, failed, index.unknown, *_measure_time_to_restore_replicas(timed, fault_ns)
-    )
-    return replace(recovery, worst_rate=lowest, worst_ns=worst_ns) if is_steady and lowest < worst else recovery
 
 
-def _start_of_fault(windows: Sequence[Window], index: TimeSeriesCache, noticed_ns: int) -> int:
-    """Estimate when a fault began, as the time at which the server stopped responding.
-
-    This can be well before ``noticed_ns``, because clients often notice a fault only when a request times out.
-    """
-    first = bisect_right(index.ends_ns, noticed_ns)
-    silent = index.has_responses.rfind(True, 0, first) + 1
-    for number in range(first, len(windows)) if silent < first else ():
-        if waits_ns := [part.service.max_ns for part in windows[number].series.values()]:
-            return min(noticed_ns, max(index.starts_ns[silent], index.starts_ns[number] - max(waits_ns)))
-    return noticed_ns
+def _impact_at(impacts: Iterable[Impact], at_ns: int) -> Impact | None:
+    found = (one for one in impacts if one.during and one.during.start_s <= at_ns / NS_PER_SECOND < one.during.end_s)
+    return max(found, key=lambda one: one.started_wall_ns, default=None)
 
 
 def _measure_time_to_restore_replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
@@ -170,30 +168,3 @@ def _measure_time_to_restore_replicas(events: Iterable[tuple[int, str, str]], fa
             is_known = text in (PD_RECOVERED_TEXT, _LEGACY_PD_RECOVERED_TEXT)
     complete_ns = changed_ns - fault_ns if state == REPLICAS_RESTORED_TEXT and changed_ns >= fault_ns else None
     return complete_ns, is_known and state != REPLICAS_RESTORED_TEXT
-
-
-def _throughput_per_window(index: TimeSeriesCache, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
-    """Yield (throughput, start time) for the measurement intervals whose indexes are in ``numbers``.
-
-    Intervals of ``too_short_s`` seconds or less are skipped.
-    """
-    for number in numbers:
-        if (length_s := (index.ends_ns[number] - index.starts_ns[number]) / NS_PER_SECOND) > too_short_s:
-            yield index.successes[number] / length_s, index.starts_ns[number]
-
-
-def _measure_throughput_dip(
-    rates: Iterable[tuple[float, int]], fault_ns: int, before: float
-) -> tuple[int | None, float]:
-    """Return the time from a fault until the throughput recovered, and the lowest throughput in between.
-
-    The throughput has recovered once two consecutive time windows reach 95 % of the rate ``before`` the fault. At the
-    end of the phase, one window is enough.
-    """
-    worst = before
-    for (rate, start_ns), (next_rate, _) in pairwise(chain(rates, [(before, 0)])):
-        at_ns, is_back = start_ns - fault_ns, min(rate, next_rate) >= RECOVERED_RATE_FRACTION * before
-        if is_back and (worst < RECOVERED_RATE_FRACTION * before or at_ns > _MAX_NS_FROM_FAULT_TO_SLOWDOWN):
-            return (max(0, at_ns) if worst < RECOVERED_RATE_FRACTION * before else 0), worst
-        worst = min(worst, rate)
-    return (None if worst < RECOVERED_RATE_FRACTION * before else 0), worst

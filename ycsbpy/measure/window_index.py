@@ -7,7 +7,7 @@ during the run to avoid such reads.
 from __future__ import annotations
 
 from array import array
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from itertools import repeat
 from typing import TYPE_CHECKING
 
@@ -33,6 +33,7 @@ __all__ = [
 
 FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _NO_LATENCY_SENTINEL = -1
+_PAUSED_WINDOW_NS = 1.5 * NS_PER_SECOND
 
 
 def has_non_error_responses(window: Window) -> bool:
@@ -52,12 +53,15 @@ class TimeSeriesCache:
     def __init__(self) -> None:
         self.starts_ns, self.ends_ns, self.successes = array("q"), array("q"), array("d")
         self.has_responses, self.failures, self.max_latencies_ns = bytearray(), array("d"), array("d")
+        self.max_service_ns, self.total_service_ns = array("d"), array("d")
         self.mean_waits_ns = array("d")
         """How long the operations of each window waited for a free client, which shows an open loop's backlog."""
         self.failed = self.unknown = 0
         self.stores: dict[int, StoreWindow] = {}
         self.success_gaps: dict[str, SuccessGaps] = {}
         """By operation, and ``TOTAL`` for all. It is empty for a time line that was read from a report."""
+        self.response_gaps = SuccessGaps()
+        """The gaps of ``TOTAL``, but "not found" and pauses of the client end them. A report gives whole windows."""
         self.sending_window_count = 0
         """The number of windows, without the last ones in which the phase only waited for operations in flight."""
         self._p99_ns: dict[tuple[str, bool], array[int]] = {}
@@ -84,9 +88,24 @@ class TimeSeriesCache:
         self.has_responses.append(has_non_error_responses(window))
         self.failures.append(self.failed + self.unknown - failures_before)
         self.max_latencies_ns.append(max((part.latencies().max_ns for part in parts), default=0))
+        self.max_service_ns.append(max((part.service.max_ns for part in parts), default=0))
+        self.total_service_ns.append(sum(part.service.sum_ns for part in parts))
         waited_ns = sum(part.latencies().sum_ns - part.service.sum_ns for part in parts)
         self.mean_waits_ns.append(waited_ns / max(1, sum(part.latencies().total for part in parts)))
         self.stores = added((self.stores, window.stores))
+        self._add_response_times(window, activity)
+
+    def _add_response_times(self, window: Window, activity: WindowActivity | None) -> None:
+        number = len(self.ends_ns) - 1
+        responses = sum(part.count for part in window.series.values()) - int(self.failures[number])
+        spans = [(first, last) for _, first, last in activity.successes] if activity else []
+        if self.was_client_paused(number) or (responses and not spans) or responses > 2 * self.successes[number]:
+            spans = [(self.ends_ns[number - 1] if number else 0, window.end_ns)]
+        self.response_gaps.add(number, responses, spans)
+
+    def was_client_paused(self, window: int) -> bool:
+        """Whether a window ended so long after the previous one that it says nothing about the server."""
+        return self.ends_ns[window] - (self.ends_ns[window - 1] if window else 0) >= _PAUSED_WINDOW_NS
 
     def _add_success_times(self, window: Window, activity: WindowActivity) -> None:
         counts = {name: part.count for name, part in window.series.items() if denotes_successful_operations(name)}
@@ -105,6 +124,10 @@ class TimeSeriesCache:
     def window_at(self, second: float) -> int:
         """Return the number of the window that contains a time since the phase began, or of the nearest one."""
         return min(len(self.ends_ns) - 1, bisect_right(self.ends_ns, second * NS_PER_SECOND))
+
+    def windows_between(self, start_ns: float, end_ns: float) -> range:
+        """Return the windows that overlap a time span."""
+        return range(bisect_right(self.ends_ns, start_ns), bisect_left(self.starts_ns, end_ns))
 
     def seconds(self, windows: range) -> float:
         """Return the length of consecutive windows."""

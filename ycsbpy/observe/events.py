@@ -21,9 +21,9 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import CompositeProgressObserver
+from ycsbpy.measure.impacts import MIN_DELAY_NS
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_RESTORED_TEXT, measure_recovery
 from ycsbpy.measure.script_errors import select_user_script_errors
-from ycsbpy.measure.stalls import find_stalls
 from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.wording import format_count
 
@@ -67,7 +67,8 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
     )
     bad = summary.accounting.failed + summary.accounting.unknown - harmless
     has_fault = bad or any(event.kind == "lost" for event in events)
-    if not (has_fault or summary.impacts or find_stalls(summary)):
+    has_delay = any(part.service.max_ns > MIN_DELAY_NS for part in summary.series.values())
+    if not (has_fault or has_delay or summary.impacts):
         return summary  # without reading all windows
     from ycsbpy.measure.period_metrics import has_one_rate
     from ycsbpy.observe.outages import with_impacts
@@ -75,7 +76,9 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
     summary, is_steady = with_impacts(summary, events, has_conflicts=harmless > 0), has_one_rate(summary)
     if not has_fault:
         return summary
-    recovery = measure_recovery(summary.windows, summary.started_wall_ns, events, harmless, is_steady=is_steady)
+    recovery = measure_recovery(
+        summary.windows, summary.started_wall_ns, events, harmless, is_steady=is_steady, impacts=summary.impacts
+    )
     return replace(summary, recovery=recovery)
 
 

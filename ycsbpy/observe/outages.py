@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from itertools import compress, count
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.disturbance import CALM_S, find_outages
 from ycsbpy.measure.impact_consequences import with_consequences
-from ycsbpy.measure.impacts import Impact
-from ycsbpy.measure.period_metrics import measure_impacts
-from ycsbpy.measure.stalls import find_stalls
+from ycsbpy.measure.impacts import MIN_DELAY_NS, Impact
+from ycsbpy.measure.period_metrics import has_one_rate, measure_impacts
+from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.stalls import find_stalls, has_slow_scenario_code
 from ycsbpy.measure.window_index import get_time_series_cache
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.summary import Summary
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
 __all__ = ["with_impacts"]
 
 _MAX_OUTAGES = 100
-_MIN_FAILED_SHARE = 0.1
 _SAME_OUTAGE_NS = 2 * NS_PER_SECOND
 
 
@@ -41,13 +41,14 @@ def with_impacts(summary: Summary, events: Sequence[ClusterEvent], *, has_confli
     """
     if not summary.windows or not summary.windows[0].has_histograms:
         return summary
-    outages = _find_outages(summary, events, has_conflicts=has_conflicts)
     commands = [(impact, 0.0) for impact in summary.impacts if impact.kind == "command"]
+    signs = _signs_of_outages(summary, events, has_conflicts=has_conflicts)
+    signs = [one for one in signs if not (commands and _is_accounted_for(one, summary.impacts))]
+    operations = _as_operations(summary, _join_outages(summary, signs), events)
     if not commands:
         changes = [(impact, 0.0) for impact in summary.impacts if impact.kind == "stores"]
-        impacts = measure_impacts(summary, [*changes, *_as_operations(summary, outages, events)])
-    elif others := [one for one in outages if not _is_accounted_for(one, summary.impacts)]:
-        operations = _as_operations(summary, others, events)
+        impacts = measure_impacts(summary, [*changes, *operations])
+    elif operations:
         starts = {impact.started_wall_ns for impact, _ in operations}
         measured = measure_impacts(summary, [*commands, *operations])
         impacts = (*summary.impacts, *(one for one in measured if one.started_wall_ns in starts))
@@ -75,13 +76,14 @@ def _as_operations(
     return operations
 
 
-def _find_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_conflicts: bool) -> list[_Outage]:
+def _join_outages(summary: Summary, signs: Sequence[_Outage]) -> list[_Outage]:
     """Join the signs of outages that are close in time. Stores that fail one after the other stay apart."""
     outages: list[_Outage] = []
-    for sign in sorted(_signs_of_outages(summary, events, has_conflicts=has_conflicts)):
+    for sign in sorted(signs):
         last = outages[-1] if outages else None
         is_other_store = last and last.stores and sign.stores - last.stores
-        if last and sign.start_ns <= last.end_ns + (0 if is_other_store else _SAME_OUTAGE_NS):
+        calm_ns = CALM_S * NS_PER_SECOND if last and last.start_ns > 0 else _SAME_OUTAGE_NS
+        if last and sign.start_ns <= last.end_ns + (0 if is_other_store else calm_ns):
             last.end_ns, last.stores = max(last.end_ns, sign.end_ns), last.stores | sign.stores
         else:
             outages.append(sign)
@@ -90,23 +92,27 @@ def _find_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_confl
     return [outage for outage in outages if 0 < outage.start_ns < last_start_ns]
 
 
-def _signs_of_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_conflicts: bool) -> Iterator[_Outage]:
-    index, back_ns = get_time_series_cache(summary.windows), {}
+def _signs_of_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_conflicts: bool) -> list[_Outage]:
+    lost, back_ns = [], {}
     for event in sorted(events, key=lambda event: -event.wall_ns):
         at_ns = event.wall_ns - summary.started_wall_ns
         if event.kind == "back":
             back_ns[event.store_id] = at_ns
         elif event.kind == "lost":
-            yield _Outage(at_ns, back_ns.get(event.store_id, at_ns), "", {event.store_id})
-    for stall in find_stalls(summary):  # its last responses were in the second before
-        if index.window_at(stall.start_ns / NS_PER_SECOND) < index.sending_window_count:
-            yield _Outage(stall.start_ns - NS_PER_SECOND // 2, stall.end_ns, "no responses")
-    for number in compress(count(), index.failures):
-        if number < index.whole_window_count and (
-            not index.has_responses[number]
-            or (not has_conflicts and index.failures[number] > max(1, _MIN_FAILED_SHARE * index.successes[number]))
-        ):
-            yield _Outage(index.starts_ns[number], index.ends_ns[number], "operations failed")
+            lost.append(_Outage(at_ns, back_ns.get(event.store_id, at_ns), "", {event.store_id}))
+    is_client_slow = has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON) or any(
+        has_slow_scenario_code(summary, name) for name in summary.calls
+    )
+    index = get_time_series_cache(summary.windows)
+    found = find_outages(
+        index, has_one_rate=has_one_rate(summary), counts_errors=not has_conflicts, counts_delays=not is_client_slow
+    )
+    last_ns = index.ends_ns[index.sending_window_count - 1] - MIN_DELAY_NS
+    stalls = [(one.start_ns, one.end_ns, "no responses") for one in find_stalls(summary) if one.start_ns < last_ns]
+    signs = [_Outage(*each) for each in (*found, *stalls)]
+    for sign in signs:
+        sign.stores.update(*(one.stores for one in lost if abs(one.start_ns - sign.start_ns) < _SAME_OUTAGE_NS))
+    return [*lost, *signs]
 
 
 def _describe_outage(outage: _Outage, start_wall_ns: int, events: Sequence[ClusterEvent]) -> str:

@@ -116,7 +116,12 @@ def build_period_table(impact: Impact, unit: str = "ops") -> list[list[str]]:
         if impact.before and period.changes:
             changes = (_format_change(impact.before, period, metric) for metric in _ROWS)
             columns.append(["change", "", *changes, *("" for _ in _ROWS_WITHOUT_CHANGE)])
-    return [list(row) for row in zip(*columns, strict=True)]
+    rows = map(list, zip(*columns, strict=True))
+    return [row for row in rows if not (row[0].startswith("worst") and set(row[1:]) == {"-"})]
+
+
+def _is_too_short(period: Period, metric: str) -> bool:
+    return metric.startswith("worst") and round(period.seconds) < 10
 
 
 def _format_extremes(period: Period) -> tuple[str, str, str]:
@@ -127,12 +132,14 @@ def _format_extremes(period: Period) -> tuple[str, str, str]:
 
 
 def _format_metric(period: Period, metric: str) -> str:
+    if _is_too_short(period, metric):
+        return "-"
     value = getattr(period, metric)
     return format_rate(value) if metric.endswith("rate") else format_latency(value) if value else "-"
 
 
 def _format_change(before: Period, period: Period, metric: str) -> str:
-    if (change := period.changes.get(metric)) is None:
+    if (change := period.changes.get(metric)) is None or _is_too_short(period, metric):
         return "-"
     if not change:  # a large difference that the noise hides must not read as no difference
         low, high = sorted(getattr(one, metric) for one in (before, period))
