@@ -9,6 +9,7 @@ from simulated_timelines import command, queue
 import ycsbpy
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.period_metrics import measure_impacts
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.report.compare_documents import NamedReport, RegressionThreshold, compare_run_reports
 from ycsbpy.report.document import read_document
 from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
@@ -22,9 +23,15 @@ def run(tmp_path_factory):
     ycsbpy.run("workloadc", database="memory", operationcount=1, save=path)
     document = read_document(str(path))
 
-    def make(down_s, *, commands=1, fails=False, target=None):
-        fault = {"fails": lambda _, at: 12 < at < 12 + down_s} if fails else {"stalls": [(12, down_s)]}
-        summary = queue(40, target=target, **fault)
+    def make(down_s, *, commands=1, fails=False, target=None, problems=(), late_error=False):
+        fault = (
+            {"fails": lambda _, at: 12 < at < 12 + down_s or (late_error and 38 < at < 38.1)}
+            if fails
+            else {"stalls": [(12, down_s)]}
+        )
+        summary = replace(
+            queue(40, target=target, **fault), problems=tuple(make_problem(one, "", 1) for one in problems)
+        )
         impacts = measure_impacts(summary, [(command(11, 1), 0)] * commands, 10)
         return NamedReport(f"{down_s}.json", replace(document, phases=(replace(summary, impacts=impacts),)))
 
@@ -68,7 +75,7 @@ def test_several_runs_give_an_interval(run, new, result):
     assert [check.result for check in comparison.checks] == [result]
 
 
-@pytest.mark.parametrize("other", [{"commands": 0}, {"target": 5}, {"down_s": 99}])
+@pytest.mark.parametrize("other", [{"commands": 0}, {"target": 5}])
 def test_a_gate_on_an_unknown_figure_is_refused(run, other):
     with pytest.raises(UsageError, match="not every run has this figure"):
         gate([run(2)], [run(**{"down_s": 2, **other})], "during.downtime +1s")
@@ -77,3 +84,26 @@ def test_a_gate_on_an_unknown_figure_is_refused(run, other):
 def test_a_target_in_percent_points_to_capacity():
     with pytest.raises(UsageError, match="capacity"):
         ycsbpy.run("workloadc", database="memory", target="50%")
+
+
+@pytest.mark.parametrize(
+    ("condition", "more", "exit_code"),
+    [
+        ("during.downtime +2s", {}, 0),
+        ("during.downtime +2s", {"late_error": True}, 5),
+        ("during.downtime +2s", {"problems": [ProblemKind.OUTCOME_UNKNOWN, ProblemKind.WRITES_UNKNOWN]}, 5),
+        ("p99 +500%", {}, 5),
+    ],
+)
+def test_errors_within_during_decide_no_gate_on_a_period(run, condition, more, exit_code):
+    errors = {"fails": True, "problems": [ProblemKind.OPERATIONS_FAILED]}
+    assert gate([run(8, **errors)], [run(5, **errors | more)], condition).exit_code == exit_code
+
+
+@pytest.mark.parametrize("condition", ["during.downtime +99s", "during.time +5%", "during.p99 +5%"])
+def test_a_new_run_that_never_recovered_fails_the_gate(run, condition):
+    comparison = gate([run(2)], [run(99)], condition)
+    assert comparison.exit_code == comparison_json(comparison)["exit_code"] == 5
+    assert "<failure" in comparison_junit(comparison)
+    with pytest.raises(UsageError):
+        gate([run(99)], [run(2)], condition)

@@ -13,7 +13,7 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_fi
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.comparison.periods import compare_periods, period_warnings
+from ycsbpy.report.comparison.periods import compare_periods, failure_beside_outages, period_warnings, unrecovered_runs
 from ycsbpy.report.comparison.rows import (
     CAPACITY_METRIC_NAME,
     OVERALL_METRICS,
@@ -165,11 +165,19 @@ def compare_run_reports(
     else:
         rows, overall = _compare_metrics(old, new, conditions, service=is_service)
     periods = tuple(compare_periods(old, new))
-    for condition in conditions:
-        if rows and not _pair_conditions_with_metrics([condition], [*periods, *rows]):
-            raise UsageError(f"--fail-on '{condition}': {_describe_missing_metric(condition, rows)}")
-    before, now = ([failure for each in side if (failure := _worst_problem_of_run(each))] for side in (old, new))
+    is_whole_run_gated = bool(_pair_conditions_with_metrics(conditions, rows))
+    counts_outages = is_whole_run_gated or not conditions
+    before, now = (
+        [failure for each in side if (failure := _worst_problem_of_run(each, counts_outages=counts_outages))]
+        for side in (old, new)
+    )
     failed = tuple(failure for failure in now if failure.exit_code)
+    on_periods = [condition for condition in conditions if condition.name.startswith("during.")]
+    unrecovered = tuple(unrecovered_runs(old, new)) if on_periods else ()
+    for condition in conditions:
+        is_decided = condition in on_periods and (unrecovered or failed)
+        if rows and not is_decided and not _pair_conditions_with_metrics([condition], [*periods, *rows]):
+            raise UsageError(f"--fail-on '{condition}': {_describe_missing_metric(condition, rows)}")
     warnings = [str(each) for each in (*before, *now) if each not in failed]
     warnings += _capacity_search_warnings(runs) if is_search else _comparability_warnings(runs)
     warnings += period_warnings(runs)
@@ -201,7 +209,7 @@ def compare_run_reports(
         warnings=(*warnings, *_setting_differences(runs), *_cluster_differences(old[-1], new[-1])),
         notes=tuple(filter(None, notes)),
         failed=failed,
-        behind=() if is_search else tuple(_find_target_rate_regressions(old, new)),
+        behind=() if is_search else (*unrecovered, *_find_target_rate_regressions(old, new)),
         labels=(old_label, new_label) if old_label != new_label else ("", ""),
         conditions=tuple(conditions),
         fail_inconclusive=fail_inconclusive,
@@ -217,7 +225,6 @@ def compare_run_reports(
     if not periods or find_work_difference(*([each.without_failures() for each in side] for side in work)):
         return unranked
     # A longer outage fails more operations. That is its cost, and decides no gate that only limits the periods.
-    is_whole_run_gated = _pair_conditions_with_metrics(conditions, rows)
     behind = unranked.behind if is_whole_run_gated else comparison.behind
     return replace(unranked, periods=periods, notes=comparison.notes, behind=behind)
 
@@ -385,12 +392,12 @@ def _label_shared_by_runs(side: Sequence[NamedReport]) -> str:
     return labels.pop() if len(labels) == 1 else ""
 
 
-def _worst_problem_of_run(named: NamedReport) -> Problem | None:
+def _worst_problem_of_run(named: NamedReport, *, counts_outages: bool) -> Problem | None:
     """Return the error that made a run fail.
 
     If the run passed although some operations failed, return a warning about them. Otherwise return ``None``.
     """
-    if worst := named.failure:
+    if worst := named.failure if counts_outages else failure_beside_outages(named):
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
     if not named.has_metrics:
         return Problem(named.name, "no rate met the SLOs", ObjectiveMissed.exit_code, ProblemKind.OBJECTIVE_MISSED)

@@ -120,10 +120,12 @@ class NamedReport:
 
         Problems from after the measurement are ignored: a failed baseline comparison, or an unwritable output file.
         """
-        problems = self.document.headlines
-        return next(
-            (each for each in problems if each.exit_code and each.kind not in _COMPARISON_AND_OUTPUT_PROBLEMS), None
-        )
+        return self.failure_except()
+
+    def failure_except(self, *kinds: ProblemKind) -> Problem | None:
+        """Return ``failure``, but ignore problems of these kinds too."""
+        ignored = (*_COMPARISON_AND_OUTPUT_PROBLEMS, *kinds)
+        return next((each for each in self.document.headlines if each.exit_code and each.kind not in ignored), None)
 
     @property
     def has_missed_target_rate(self) -> bool:

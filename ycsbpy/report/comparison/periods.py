@@ -11,6 +11,8 @@ from statistics import fmean, variance
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.errors import ObjectiveMissed
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.report.comparison.rows import PeriodRow
 from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, MetricChange, PerformanceVerdict
 from ycsbpy.statistics.student_t import critical_value
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Impact
     from ycsbpy.report.named_document import NamedReport
 
-__all__ = ["compare_periods", "period_warnings"]
+__all__ = ["compare_periods", "failure_beside_outages", "period_warnings", "unrecovered_runs"]
 
 _SIGNIFICANCE_LEVEL = 0.01
 """It is strict, because each command has eight figures."""
@@ -57,6 +59,25 @@ def period_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
     for same in zip(*impacts, strict=True):
         if len(titles := dict.fromkeys(one.title for one in same if one.kind == "command")) > 1:
             yield f"the runs differ in the command: {', '.join(titles)}"
+
+
+def unrecovered_runs(old: Sequence[NamedReport], new: Sequence[NamedReport]) -> Iterator[Problem]:
+    """Yield a regression for each new run that ended within "during", unless an old run did so too."""
+    if all(impact.has_ended for run in old for impact in _compared_impacts(run)):
+        for run in new:
+            if not all(impact.has_ended for impact in _compared_impacts(run)):
+                text = f"{run.name} had not recovered when it ended"
+                yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
+
+
+def failure_beside_outages(run: NamedReport) -> Problem | None:
+    """Return the worst problem that made a run fail, apart from errors that all lie in the compared "during"."""
+    if not (impacts := _compared_impacts(run)):
+        return run.failure
+    ended = run.measured_phase.accounting
+    if sum(one.during.errors for one in impacts if one.during) < ended.failed + ended.unknown:
+        return run.failure
+    return run.failure_except(ProblemKind.OPERATIONS_FAILED, ProblemKind.OUTCOME_UNKNOWN)
 
 
 def _compared_impacts(run: NamedReport) -> list[Impact]:
