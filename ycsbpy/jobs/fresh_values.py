@@ -1,6 +1,6 @@
 """Makes each job write different values from earlier jobs.
 
-MySQL and MongoDB skip a write that changes nothing, so a second run with the same seed would look faster.
+MySQL, MongoDB and SQLite skip a write that changes nothing, so a second run with the same seed would look faster.
 """
 
 from __future__ import annotations

@@ -37,6 +37,13 @@ def sql(file, statement):
         return connection.execute(statement).fetchall()
 
 
+@pytest.mark.parametrize("integrity", [True, False])
+def test_updates_with_equal_values_get_a_warning(on_file, integrity):
+    ycsbpy.load("workloada", recordcount=10, dataintegrity=integrity, **on_file)
+    summary = ycsbpy.run("workloada", recordcount=10, operationcount=10, dataintegrity=integrity, **on_file)
+    assert ("equal_values" in [problem.kind for problem in summary.problems]) == integrity
+
+
 class TestContract(DriverContract):
     @pytest.fixture
     def driver(self, file):

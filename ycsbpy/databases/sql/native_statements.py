@@ -143,6 +143,7 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
             keys_absent=total("empty_queries"),
             bytes_read=total("bytes_read"),
             bytes_written=total("bytes_written"),
+            rows_changed=total("succeeded") - without_rows if total("bytes_written") else 0,  # one row each
             repeated_transactions=total("retries"),
             paused_ns=total("backoff_ns"),
             events={

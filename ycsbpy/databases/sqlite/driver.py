@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Self
 from ycsbpy.databases.sqlite.catalog import SqliteCatalog, error_name, quote
 from ycsbpy.databases.sqlite.pool import PROPERTIES, SYNCHRONOUS, ConnectionPool
 from ycsbpy.drivers.base import SyncDriver
+from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.ops import Operation, Outcome, Result, Row
 
@@ -32,6 +33,7 @@ _DELETE = f"DELETE FROM {{table}} WHERE YCSB_KEY = {_KEY}"
 class SqliteDriver(SyncDriver):
     """Runs each operation, and each batch, as one transaction on a SQLite file."""
 
+    _ycsbpy_capabilities = Capabilities(skips_noop_updates=True)
     name = "sqlite"
     batches = True
     properties = PROPERTIES
