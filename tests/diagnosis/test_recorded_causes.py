@@ -10,7 +10,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, IN_STORES
-from ycsbpy.measure.server_info import DatabaseSetup
+from ycsbpy.measure.server_info import DatabaseSetup, WriteCheck
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.measure.summary import Series
 from ycsbpy.report.compare_documents import compare_run_reports
@@ -57,6 +57,15 @@ def test_the_clients_findings_remain_without_metrics():
     (finding,) = diagnose(phase("paused-store")).findings
     assert "store 4 at 127.0.0.1:32162" in finding.evidence
     assert diagnose(phase("light")).findings == diagnose(phase("cpu-bound")).findings == ()
+
+
+def test_our_probes_are_not_other_traffic(monkeypatch):
+    summary = phase("cpu-bound")
+    for check, others, is_found in ((None, 42, True), (WriteCheck(200), 42, False), (WriteCheck(200), 420, True)):
+        rates = (others + 10, others)
+        monkeypatch.setattr("ycsbpy.diagnosis.phase_metrics.PhaseMetrics.total_and_non_benchmark_qps", rates)
+        findings = diagnose(replace(summary, write_check=check), summary.diagnosis.stores).findings
+        assert ("other_traffic" in [finding.rule for finding in findings]) == is_found
 
 
 def test_a_burst_of_our_own_between_two_scrapes_is_not_other_traffic():

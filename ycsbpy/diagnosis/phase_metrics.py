@@ -38,6 +38,9 @@ __all__ = [
     "thread_pool_size",
 ]
 
+_PROBE_WRITES_PER_S = 21
+"""The probes, and the renewal of their metadata entry."""
+_MAX_REQUESTS_PER_PROBE = 4
 _MIN_STALL_NS = 100_000_000
 _MIN_FRACTION_OF_TOTAL_LATENCY = 0.05
 
@@ -302,6 +305,11 @@ class PhaseMetrics:
         sent *= max(1.0, self.summary.attempts.requests / timed)  # some requests run in the background, untimed
         received = sum(store.rate("requests") for store in stores)
         return received, max(0.0, received - sent)
+
+    @property
+    def probe_qps(self) -> float:
+        """An upper bound for the requests per second of ``--check-writes``, which are no other program's."""
+        return 0.0 if self.summary.write_check is None else _PROBE_WRITES_PER_S * _MAX_REQUESTS_PER_PROBE
 
 
 def _request_count(served: StoreWindow | None) -> int:

@@ -225,7 +225,7 @@ def detect_non_benchmark_traffic(run: PhaseMetrics) -> Finding | None:
     """
     received, others = run.total_and_non_benchmark_qps
     return other_traffic_finding(
-        others, received, "requests per second to the stores", _latency_due_to_store_cpu_ns(run)
+        others - run.probe_qps, received, "requests per second to the stores", _latency_due_to_store_cpu_ns(run)
     )
 
 

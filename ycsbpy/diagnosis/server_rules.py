@@ -287,7 +287,7 @@ def detect_non_benchmark_traffic(server: ServerMetrics) -> Finding | None:
     ).mean_ns
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
         others, received = (
-            server.request_count_of_other_programs(counter) / counters.seconds,
+            server.request_count_of_other_programs(counter) / counters.seconds - run.probe_qps,
             counters.counter_delta(counter) / counters.seconds,
         )
         if found := other_traffic_finding(others, received, f"{counter} per second to the server", in_server_ns / 2):
