@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import current_connection_log
-from ycsbpy.errors import RunError, UsageError, YcsbpyError
+from ycsbpy.errors import DataIntegrityError, RunError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
@@ -262,8 +262,7 @@ class Heartbeat:
             async with asyncio.timeout(timeout_s):
                 await self._table.refresh_metadata()
                 if self._was_last_heartbeat_write_lost():  # the response may have come from a replica
-                    await asyncio.sleep(HEARTBEAT_INTERVAL_S)
-                    await self._table.refresh_metadata()
+                    await self._confirm_lost_heartbeat()
         except (YcsbpyError, TimeoutError):
             return False
         if (
@@ -275,6 +274,24 @@ class Heartbeat:
         elif self._is_listed and not self._table.is_lost and not await self._recover_after_failover():
             self._detect_lost_metadata()
         return True
+
+    async def _confirm_lost_heartbeat(self) -> None:
+        """Read the metadata again after a pause, and fail a run if the loss is proven.
+
+        The proof is a read that shows a later write, but not the heartbeat. A replica that only lags shows neither.
+        """
+        table, marker = self._table, f"marker-{secrets.token_hex(8)}"
+        try:
+            if self._writer.command == "run":
+                await table.write_metadata_or_raise(marker, "{}")
+            await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+            await table.refresh_metadata()
+            if marker in table.metadata and self._was_last_heartbeat_write_lost():
+                exit_code = DataIntegrityError.exit_code
+                self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE, exit_code))
+        finally:
+            if marker in table.written_metadata:
+                await table.delete_metadata(marker)
 
     async def _recover_after_failover(self) -> bool:
         """Rewrite the table metadata that a failover has lost, so that the load can continue. Return whether it was
@@ -318,17 +335,18 @@ class Heartbeat:
         too.
 
         - If the metadata is gone, stop the job.
-        - If it has reverted to an older value, stop a load; other jobs only get a warning.
+        - If it has reverted to an older value, stop a load.
         """
         table, has_manifest = self._table, self._table_has_expected_record_format()
         is_gone = self.name not in table.metadata and (DROP_IN_PROGRESS_KEY in table.metadata or not table.is_evictable)
-        if is_gone or (self._had_manifest and not has_manifest and not self._has_legacy_manifest_expired()):
+        if table.why_metadata_may_vanish and table.metadata.keys().isdisjoint((self.name, DROP_IN_PROGRESS_KEY)):
+            table.uses_metadata = self._is_listed = False
+            text = f"the metadata of {table} is gone, and the run goes on without it: {table.why_metadata_may_vanish}"
+            self._report_once(make_problem(ProblemKind.NO_DESCRIPTION, text))
+        elif is_gone or (self._had_manifest and not has_manifest and not self._has_legacy_manifest_expired()):
             self._stop_job_for_data_loss(self._explain_missing_table_metadata())
-        elif self._was_last_heartbeat_write_lost():
-            if self._writer.command == "load":
-                self._stop_job_for_data_loss(_WRITES_LOST_MESSAGE)
-            else:
-                self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
+        elif self._writer.command == "load" and self._was_last_heartbeat_write_lost():
+            self._stop_job_for_data_loss(_WRITES_LOST_MESSAGE)
         self._had_manifest = has_manifest
 
     def _has_legacy_manifest_expired(self) -> bool:

@@ -56,6 +56,8 @@ class BenchmarkTable:
         self.is_read_only = False
         """Whether a run has found the server to be read-only. Metadata writes are then skipped, because their errors
         would be mistaken for a failover."""
+        self.why_metadata_may_vanish = ""
+        """Why a replica may lack the metadata by design, so that its absence after a switchover proves no loss."""
         self.has_accepted_write = False
         """Whether the database has accepted a write of this command's metadata, so that the address is no replica's."""
         self.batch_log_reader: Callable[[str], Awaitable[CommittedBatchLog | None]] | None = None
