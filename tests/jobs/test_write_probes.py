@@ -13,10 +13,15 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.workload_checks import with_lost_write_caveats
 from ycsbpy.jobs.write_probes import probed_run, writer
+from ycsbpy.jobs.write_probes import reader as reading
 from ycsbpy.jobs.write_probes.client import ProbeClient, probe_key
+from ycsbpy.jobs.write_probes.coverage import ProbeTimes
 from ycsbpy.jobs.write_probes.reader import ProbeReader
+from ycsbpy.measure.impacts import Impact, Period
 from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.server_info import WriteCheck
 from ycsbpy.report.document import read_document
+from ycsbpy.runner.stop import TABLE_LOST
 
 OK = Result(Outcome.OK)
 PROBES = 20
@@ -60,6 +65,8 @@ class Store(ycsbpy.SyncDriver):
 def _quick(monkeypatch):
     monkeypatch.setattr(writer, "_INTERVAL_S", 0.002)
     monkeypatch.setattr(writer, "_REPLACE_AFTER_S", 0.05)
+    monkeypatch.setattr(reading, "_LAG_PAUSE_S", 0)
+    monkeypatch.setattr(probed_run, "_RETRY_PAUSE_S", 0.01)
 
 
 def run(store, **more):
@@ -70,7 +77,8 @@ def failures(summary):
     return [(problem.kind, problem.exit_code) for problem in summary.problems if problem.exit_code]
 
 
-def test_lost_probes_fail_the_run_and_are_in_every_report(tmp_path):
+def test_lost_probes_fail_the_run_and_are_in_every_report(tmp_path, monkeypatch):
+    monkeypatch.setattr(reading, "_SAME_SPAN_S", 0)
     store = Store(lambda number: (number not in (1, 2, 5), OK))
     summary = run(store, save=tmp_path / "run.json", junit=tmp_path / "run.xml")
     check = summary.write_check
@@ -116,7 +124,7 @@ def test_probes_that_cannot_be_read_from_the_primary_are_unknown(answer, monkeyp
         def read(self, table, key, fields):
             return super().read(table, key, fields) if table == "usertable" else Result(answer)
 
-    monkeypatch.setattr(probed_run.ProbedRun, "_persist", _impatient(probed_run.ProbedRun._persist))
+    monkeypatch.setattr(probed_run.ProbedRun, "_retry", _impatient(probed_run.ProbedRun._retry))
     summary = run(Unreadable())
     assert (summary.write_check.lost, summary.write_check.unknown) == (0, summary.write_check.acknowledged)
     assert failures(summary) == [("writes_unknown", 1)]
@@ -124,6 +132,100 @@ def test_probes_that_cannot_be_read_from_the_primary_are_unknown(answer, monkeyp
 
 def _impatient(persist):
     return lambda self, step, client, _: persist(self, step, client, 0.2)
+
+
+@pytest.mark.parametrize(
+    ("is_fenced", "expected", "kind"), [(False, (True, 0, 2), "split_brain"), (True, (False, 2, 0), "writes_lost")]
+)
+def test_an_acknowledged_old_marker_that_never_shows_means_two_servers(is_fenced, expected, kind, monkeypatch):
+    new = Store()
+
+    class Former(Store):
+        def insert(self, table, key, values):
+            if key == b"last":
+                new.keys = self.keys - {probe_key(1), probe_key(2)}
+            return Result(Outcome.FAILED) if is_fenced and key == b"last" else super().insert(table, key, values)
+
+    client = ProbeClient(new, ycsbpy.make_config({"table": "probes"}))
+    monkeypatch.setattr(probed_run, "_unless_reconnectable", lambda _: client)
+    monkeypatch.setattr(reading, "_OLD_MARKER_WAIT_S", 0)
+    summary = run(Former())
+    client.close()
+    check = summary.write_check
+    assert ((check.is_split_brain, check.lost, check.unknown), failures(summary)) == (expected, [(kind, 3)])
+
+
+def test_both_markers_are_awaited_on_a_replica_that_lags():
+    reads = []
+
+    class Lagging(Store):
+        def read(self, table, key, fields):
+            reads.append(key)
+            if reads.count(key) < {b"mark": 3, b"last": 6}.get(key[:4], 0):
+                return Result(Outcome.NOT_FOUND)
+            return super().read(table, key, fields)
+
+    assert failures(run(Lagging())) == []
+
+
+def test_a_removal_that_fails_after_the_same_progress_ends(monkeypatch):
+    async def remove(self, client, on_progress):
+        on_progress()
+        raise ClusterError("read-only")
+
+    monkeypatch.setattr(probed_run.ProbedRun, "_remove", remove)
+    monkeypatch.setattr(probed_run.ProbedRun, "_retry", _impatient(probed_run.ProbedRun._retry))
+    assert run(Store()).write_check.acknowledged > 0
+
+
+def test_the_loss_of_one_shard_is_one_span():
+    store = Store()
+    store.keys = {probe_key(number) for number in range(400) if number not in (*range(100, 181, 4), 300)}
+    reader = ProbeReader([number / 20 for number in range(400)])
+    client = ProbeClient(store, ycsbpy.make_config({"table": "probes"}))
+    asyncio.run(reader.write_marker(client))
+    asyncio.run(reader.read_rest(client, lambda: None))
+    client.close()
+    assert reader.missing_spans_s == [(5, 9), (15, 15)]
+
+
+@pytest.fixture(scope="module")
+def plain_phase():
+    return ycsbpy.run("workloada", database="memory", recordcount=5, operationcount=5)
+
+
+@pytest.mark.parametrize(
+    ("downtime_s", "errors", "failed_probes", "succeeded", "untested_s"),
+    [
+        (5, 0, (), True, (2,)),
+        (0, 3, (), None, (2,)),
+        (0, 0, (), None, ()),
+        (5, 0, range(60, 160), False, ()),
+        (5, 0, range(60, 150), False, ()),
+        (5, 0, range(60, 80), True, ()),
+        (5, 0, range(60, 160, 3), True, ()),
+        (5, 0, range(20), True, (2,)),
+    ],
+)
+def test_the_probes_are_compared_with_each_failure(
+    plain_phase, downtime_s, errors, failed_probes, succeeded, untested_s
+):
+    before = Period(0, 2, 100, 1, 1, 1, 0, 100, 1)
+    during = replace(before, start_s=2, end_s=9, errors=errors, downtime_s=downtime_s)
+    impact = Impact("command", "kill", 0, before=before, during=during)
+    sent_s = [100 + number / 20 for number in range(200)]
+    times = ProbeTimes(sent_s, [math.nan if at in failed_probes else sent_s[at] + 0.01 for at in range(200)], 100)
+    summary = times.compare_with_impacts(replace(plain_phase, impacts=(impact,), write_check=WriteCheck(200)))
+    assert (summary.impacts[0].probes_succeeded, summary.write_check.untested_s) == (succeeded, untested_s)
+    assert ("did not test" in str(summary.write_check)) == bool(untested_s)
+
+
+def test_a_lost_table_is_reported_without_its_effects(plain_phase):
+    kinds = (ProblemKind.RECORDS_NOT_FOUND, ProblemKind.NOT_SETTLED, ProblemKind.OPERATIONS_FAILED)
+    phase = replace(plain_phase, stopped_by=TABLE_LOST, problems=tuple(make_problem(kind, "", 1) for kind in kinds))
+    job = Job.from_config("run", "memory", ycsbpy.load_config(["workloada"]))
+    document = job.build_report([phase], problems=[make_problem(ProblemKind.TABLE_LOST, "gone", 1)])
+    assert [one.kind for one in with_lost_write_caveats(job, document).headlines] == ["table_lost", "operations_failed"]
 
 
 def test_the_command_does_not_start_if_no_probe_can_be_written():
@@ -143,7 +245,9 @@ def test_a_load_and_a_database_that_keeps_nothing_are_refused(command):
         command("workloada", database="memory", check_writes=True)
 
 
-def test_a_long_run_is_read_in_batches_and_has_few_spans():
+def test_a_long_run_is_read_in_batches_and_has_few_spans(monkeypatch):
+    monkeypatch.setattr(reading, "_SAME_SPAN_S", 0)
+
     class Batches(Store):
         batches, calls = True, 0
 

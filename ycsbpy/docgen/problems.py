@@ -21,9 +21,9 @@ _PROBLEM_KINDS_BY_EXIT_CODE = {
     "1": "gave_up records_not_found operations_failed outcome_unknown incomplete worker_lost shard_missing "
     "load_not_checked records_lost table_lost table_emptied not_readable file_not_written command_failed not_settled "
     "writes_unknown",
-    "3 with `--check-writes`, otherwise 0": "writes_lost",
+    "3 in a run; 0 in a load, which then checks its records": "writes_lost",
     "2": "trace_damaged",
-    "3": "wrong_data check_failed",
+    "3": "wrong_data check_failed split_brain",
     "4": "disk_almost_full",
     "5": "objective_missed stopped got_slower",
     "130": "interrupted unfinished",
@@ -40,7 +40,7 @@ _PROBLEM_KINDS_BY_DOC_LINK = {
     "../coming-from/go-ycsb.md#keep-your-existing-scripts": "write_conflicts",
     "../guide/compare.md#gate-ci-on-a-regression": "got_slower not_compared inconclusive baseline_kept",
     "outages.md#statement-cancellation": "not_cancelled",
-    "../guide/failover.md#check-for-lost-writes": "writes_lost writes_unknown writes_not_checked",
+    "../guide/failover.md#check-for-lost-writes": "writes_lost split_brain writes_unknown writes_not_checked",
     "../databases/redis.md": "slower_updates",
     "outages.md": "connections_lost connections_renewed server_left_out member_left_out",
     "formats.md#a-full-disk": "file_not_written",

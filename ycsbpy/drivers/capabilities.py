@@ -16,7 +16,7 @@ from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Sequence
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy.config import Command, Config
     from ycsbpy.drivers.catalog import Catalog
@@ -181,8 +181,17 @@ class Capabilities:
     wait_for_cancellations: Callable[[Any], Awaitable[Problem | None]] | None = None
     """Waits until the server has cancelled the statements that clients gave up on, as after a timeout. Returns a
     warning if some may still be running."""
-    may_have_evicted_keys: Callable[[Any], Awaitable[bool | None]] | None = None
-    """Returns whether a server may have evicted keys that have no time to live, or ``None`` if it does not say."""
+    count_evictions: Callable[[Any], Awaitable[Mapping[str, str] | None]] | None = None
+    """Returns the eviction counter of each server process that may have evicted keys without a time to live, or
+    ``None`` if the servers do not say."""
+    get_config: Callable[[Any], Config] | None = None
+    """Returns the configuration from which a second driver, with connections of its own, can be made."""
+    protect_replication: Callable[[Any, str], Awaitable[None]] | None = None
+    """Raises ``UsageError`` if creating a table would stop a replication. The driver then checks later tables too."""
+    why_not_replicated: Callable[[Any, str], Awaitable[str]] | None = None
+    """Returns why a replica may lack a table by design; empty if none does."""
+    may_have_shards: Callable[[Any], bool] = lambda _: True
+    """Returns whether a small table may lie in one of several shards of the server."""
     create_server_watcher: Callable[[Any], ServerStatsWatcher] | None = None
     create_engine_adapter: Callable[[Any], NativeEngineAdapter] | None = None
     supports_tidb: bool = False
@@ -209,14 +218,11 @@ class Capabilities:
             return _TIKV_DATABASE_IMPORT_PATH
         return _TIDB_DATABASE_IMPORT_PATH if self.supports_tidb else ""
 
-    def shard_term(self, server: str) -> str:
-        """Return the database's word for a part of its data that can fail alone; empty if it has no such parts.
-
-        ``server`` is the product and version that the driver describes.
-        """
-        if self.needs_tikv or (self.supports_tidb and "TiDB" in server):
+    def shard_term(self, driver: DriverBase) -> str:
+        """Return the database's word for a part that can fail alone and may hold all of a small table, if any."""
+        if self.needs_tikv or (self.supports_tidb and "TiDB" in driver.describe()["server"]):
             return "Region"
-        return "shard" if self.has_server else ""
+        return "shard" if self.has_server and self.may_have_shards(driver) else ""
 
 
 _DEFAULT_CAPABILITIES = Capabilities()

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.workload_columns import JobColumns
+    from ycsbpy.jobs.write_probes.coverage import ProbeTimes
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
@@ -69,6 +70,8 @@ class RunningJob:
     """Lists PD's stores, if this process records the cluster's events."""
     columns: JobColumns | None = None
     """Prepares the table's columns, if the workload is a user's class and the database has columns."""
+    probe_times: ProbeTimes | None = None
+    """When the probes of ``--check-writes`` were sent and acknowledged."""
 
     async def run_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run a phase with ``run``, once the table has the columns for it."""
@@ -117,6 +120,8 @@ class RunningJob:
         ):
             problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
         phases = [with_recovery_stats(phase, self.events) for phase in self.phase_summaries]
+        if self.probe_times is not None:
+            phases = [self.probe_times.compare_with_impacts(phase) for phase in phases]
         driver = dict(self.driver_info)
         if "server" in driver and any(phase.engine == "native" for phase in phases):
             driver["client"] = f"ycsbpy {__version__}, native engine"

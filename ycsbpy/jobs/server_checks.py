@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
@@ -179,6 +180,9 @@ async def validate_job_against_server(
         await check_no_conflicting_writer(
             table, WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
         )
+        if job.command == "run" and database.capabilities.why_not_replicated is not None:
+            schema, dot, _ = table.name.rpartition(".")
+            table.why_metadata_may_vanish = await database.capabilities.why_not_replicated(driver, schema + dot + NOTES)
     if table is not None and job.command == "load" and database.capabilities.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)

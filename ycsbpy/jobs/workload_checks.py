@@ -18,15 +18,17 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.impacts import RESTART_NOTE
-from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem, worst_first
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.report.document import replace_document_fields
+from ycsbpy.runner.stop import TABLE_LOST
 from ycsbpy.tables.checks.before_run import check_workload_data
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
 __all__ = [
@@ -89,9 +91,15 @@ def with_lost_write_caveats(job: Job, document: Document) -> Document:
     """Say if a failover may have lost writes unnoticed, and that consistent data do not rule out such a loss."""
     if job.command != "run" or job.needs_existing_data or not document.phases:
         return document
+    if has_problem(document.problems, ProblemKind.TABLE_LOST):
+        phases = tuple(map(_without_effects_of_lost_table, document.phases))
+        document = replace_document_fields(document, phases=phases)
     problems = document.problems
     is_checked = job.config.boolean(_WRITE_CHECK_PROPERTY) or job.workload.strict_data is not None
-    if has_problem(document.headlines, ProblemKind.WRITES_LOST):
+    if has_problem(document.headlines, ProblemKind.SPLIT_BRAIN):
+        caveat = "but two servers accept writes"
+        problems = tuple(one for one in problems if one.kind != ProblemKind.WRITES_LOST)  # the other may have them
+    elif has_problem(document.headlines, ProblemKind.WRITES_LOST):
         caveat = "but acknowledged writes were lost"
     elif has_problem(document.headlines, ProblemKind.WRITES_UNKNOWN):
         caveat = "but it is unknown whether acknowledged writes were lost"
@@ -103,6 +111,17 @@ def with_lost_write_caveats(job: Job, document: Document) -> Document:
         return document
     proofs = tuple(f"only that the remaining data are consistent ({proof}), {caveat}" for proof in document.proofs)
     return replace_document_fields(document, problems=problems, proofs=proofs)
+
+
+def _without_effects_of_lost_table(phase: Summary) -> Summary:
+    """Remove the problems that only follow from the loss of the table, and would suggest other causes."""
+    if phase.stopped_by != TABLE_LOST:
+        return phase
+    effects = (ProblemKind.RECORDS_NOT_FOUND, ProblemKind.SLOWER_UPDATES, ProblemKind.NOT_SETTLED)
+    problems = [one for one in phase.problems if one.kind not in effects]
+    if any(one.kind == "command" and one.returned_s is None for one in phase.impacts):  # the user may have to stop it
+        problems += [replace(one, exit_code=0) for one in phase.problems if one.kind == ProblemKind.NOT_SETTLED]
+    return replace(phase, problems=worst_first(problems))
 
 
 def _may_have_written(document: Document) -> bool:

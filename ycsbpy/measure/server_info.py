@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.waits import SessionWaitStats  # noqa: TC001  the same
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_count, format_elapsed_hms
 
 __all__ = [
     "TIDB_STORAGE_ENGINE_SETTING",
@@ -161,11 +161,14 @@ class WriteCheck:
 
     - ``acknowledged``: the probes that the database has acknowledged. No others are judged.
     - ``lost``: those of them that were gone after the run.
-    - ``unknown``, ``unknown_reason``: those that could not be read or may have been evicted, and why.
+    - ``unknown``, ``unknown_reason``: those that could not be read, or are missing but may not be lost, and why.
     - ``lost_spans_s``: when the first and the last probe of each lost series were acknowledged, in seconds from the
       start of the phase.
     - ``longest_gap_s``: the longest time without an acknowledged probe. A shorter loss can go unnoticed.
     - ``shard_term``: ``Region`` or ``shard`` if the probes may all lie in one such part of the database.
+    - ``is_split_brain``: whether two servers accept writes. ``unknown`` then has the probes that a new connection
+      lacks.
+    - ``untested_s``: the second at which each failure began that the workload met, but the probes did not.
     """
 
     acknowledged: int
@@ -175,6 +178,8 @@ class WriteCheck:
     lost_spans_s: tuple[tuple[float, float], ...] = ()
     longest_gap_s: float = 0.0
     shard_term: str = ""
+    is_split_brain: bool = False
+    untested_s: tuple[float, ...] = ()
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "unknown_reason", sanitize_for_output(self.unknown_reason))  # it can quote a server
@@ -182,21 +187,46 @@ class WriteCheck:
     @property
     def verdict(self) -> str:
         """A sentence such as ``none of 2,400 probe writes was lost``."""
+        return self._describe_fate(with_details=True)
+
+    def __str__(self) -> str:
+        return f"{self.verdict}; {self._describe_limits()}"
+
+    def _describe_fate(self, *, with_details: bool) -> str:
         if not self.acknowledged:
             return self.unknown_reason
         probes = format_count(self.acknowledged, "probe write")
+        if self.is_split_brain:
+            lack = f"a new connection lacks {self.unknown:,} of {probes}"
+            return f"{self.unknown_reason}, and {lack}" if with_details else lack
         parts = []
         if self.lost:
-            spans = " and ".join(f"from second {first:.1f} to {last:.1f}" for first, last in self.lost_spans_s)
-            parts.append(f"{self.lost:,} of {probes} {'was' if self.lost == 1 else 'were'} lost, acknowledged {spans}")
+            spans = " and ".join(_format_span(*span) for span in self.lost_spans_s)
+            when = f", acknowledged {spans}" if with_details else ""
+            parts.append(f"{self.lost:,} of {probes} {'was' if self.lost == 1 else 'were'} lost{when}")
         if self.unknown:
-            parts.append(f"the fate of {self.unknown:,} of {probes} is unknown: {self.unknown_reason}")
+            why = f": {self.unknown_reason}" if with_details else ""
+            parts.append(f"the fate of {self.unknown:,} of {probes} is unknown{why}")
         return "; ".join(parts) or f"none of {probes} was lost"
 
-    def __str__(self) -> str:
-        text = f"{self.verdict}; they are a sample with gaps of up to {self.longest_gap_s:.2f} s"
-        if self.shard_term == "Region":
-            return f"{text}, and may all lie in one Region"
+    def _describe_limits(self) -> str:
+        text = f"they are a sample with gaps of up to {self.longest_gap_s:.2f} s"
         if self.shard_term:
-            return f"{text}, and may all lie in one shard if the database has several"
-        return text
+            text += f", and may all lie in one {self.shard_term}"
+        if self.shard_term == "shard":
+            text += " if the database has several"
+        if not self.untested_s:
+            return text
+        first = format_elapsed_hms(self.untested_s[0])
+        others = f" and {format_count(len(self.untested_s) - 1, 'other')}" if self.untested_s[1:] else ""
+        return f"they did not test the failure at {first}{others}, which they never met; {text}"
+
+
+def describe_probes(check: WriteCheck) -> str:
+    """Return the line "Probes" of a result. It leaves out the details that the result's problems give."""
+    return f"{check._describe_fate(with_details=False)}; {check._describe_limits()}"  # noqa: SLF001  this module
+
+
+def _format_span(first_s: float, last_s: float) -> str:
+    first, last = f"{first_s:.1f}", f"{last_s:.1f}"
+    return f"at second {first}" if first == last else f"from second {first} to {last}"

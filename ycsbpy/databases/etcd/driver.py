@@ -57,6 +57,8 @@ class EtcdDriver(Driver):
         supports_pessimistic_locks=False,
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
         get_server_address=lambda driver: ",".join(member.address for member in driver.members.connectors),
+        get_config=lambda driver: driver.config,
+        may_have_shards=lambda _: False,
         validate_job_before_connect=lambda driver, intent: driver.suggest_blind_updates(intent),
         check_server_can_run_job=lambda driver, intent: check_job_allowed(driver.request, intent),
         create_server_watcher=lambda driver: MemberWatcher(driver.members, driver.request),

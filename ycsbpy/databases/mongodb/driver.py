@@ -73,6 +73,10 @@ class MongoDriver(Driver):
         skips_noop_updates=True,
         data_limits=DataLimits(any_bytes=False, record_bytes=checks.MAX_COMMAND_BYTES),
         get_server_address=lambda driver: driver.connector.address,
+        get_config=lambda driver: driver.config,
+        may_have_shards=lambda driver: (
+            driver.connector.client.topology_description.topology_type_name in ("Sharded", "LoadBalanced")
+        ),
         validate_job_before_connect=lambda driver, intent: driver.check_job(intent),
         check_server_can_run_job=lambda driver, intent: driver.check_server(intent),
         wait_for_cancellations=lambda driver: driver.connector.cancellations.wait_for_cancellations(),

@@ -571,6 +571,7 @@ class MysqlDriver(SqlDriver):
         create_engine_adapter=MysqlAdapter,
         skips_noop_updates=True,
         supports_tidb=True,
+        may_have_shards=lambda driver: any(mark in driver.describe()["server"] for mark in ("Vitess", "OceanBase")),
         unusual_durability_marks=("ENGINE=",),
         check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
     )

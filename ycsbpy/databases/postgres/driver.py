@@ -24,6 +24,7 @@ from ycsbpy.databases.postgres.hosts import HostSelector
 from ycsbpy.databases.postgres.login import ROUTE_TO_PRIMARY_HINT, Handshake
 from ycsbpy.databases.postgres.login_stream import LoginStream, connect_asyncpg
 from ycsbpy.databases.postgres.properties import PROPERTIES
+from ycsbpy.databases.postgres.replication import ReplicationGuard
 from ycsbpy.databases.postgres.session_timeouts import describe_timeouts, disable_timeouts
 from ycsbpy.databases.postgres.settings import PostgresSettings
 from ycsbpy.databases.postgres.table_design import read_table_ddl_options
@@ -56,6 +57,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.sql.layout import TableName
+    from ycsbpy.drivers.capabilities import JobToValidate
 
 __all__ = ["PostgresDialect", "PostgresDriver"]
 
@@ -455,7 +457,13 @@ class PostgresAdapter(SqlNativeEngineAdapter):
 
 class PostgresDriver(SqlDriver):
     _ycsbpy_capabilities = replace(
-        SqlDriver._ycsbpy_capabilities, create_engine_adapter=PostgresAdapter, unusual_durability_marks=("UNLOGGED",)
+        SqlDriver._ycsbpy_capabilities,
+        create_engine_adapter=PostgresAdapter,
+        unusual_durability_marks=("UNLOGGED",),
+        check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
+        protect_replication=lambda driver, table: driver.replication.protect(table),
+        why_not_replicated=lambda driver, table: driver.replication.why_not_replicated(table),
+        may_have_shards=lambda driver: any(mark in driver.describe()["server"] for mark in ("CockroachDB", "-YB-")),
     )
     name: ClassVar[str] = "pg"
     table_manager_class_path = "ycsbpy.databases.postgres.scenario_tables:PostgresTableManager"
@@ -475,6 +483,16 @@ class PostgresDriver(SqlDriver):
         await super().open()
         if self.dialect.has_pooler:
             self._pool.size = 1
+
+    @property
+    def replication(self) -> ReplicationGuard:
+        return ReplicationGuard(self.dialect, self._catalog)
+
+    async def check_server_can_run_job(self, intent: JobToValidate) -> None:
+        checker = self.create_preflight_checker(intent)
+        await checker.check_server_can_run_job()
+        await self.replication.check_job(intent)
+        checker.warn_of_skipped_checks()
 
     def describe(self) -> Mapping[str, str]:
         session = describe_timeouts(self.dialect.settings.startup_parameters.get("options", ""))

@@ -209,17 +209,18 @@ class RedisDriver(Driver):
     async def _check_server_allows_job(self, intent: JobToValidate) -> None:
         await check_job_allowed(self._catalog_router, intent, self._info)
 
-    async def _may_have_evicted_keys(self) -> bool | None:
+    async def _count_evictions(self) -> dict[str, str] | None:
         if self._server_version == "unknown":  # twemproxy would close the connection
             return None
         router = self._catalog_router
+        counts = {}
         for master in router.masters():
             info = await fetch_info(router, master)
             if "evicted_keys" not in info:
                 return None
             if info["evicted_keys"] != "0" and not info.get("maxmemory_policy", "").startswith("volatile"):
-                return True
-        return False
+                counts[info.get("run_id", master.connector.server_label)] = info["evicted_keys"]
+        return counts
 
     def _create_server_stats_watcher(self) -> RedisWatcher:
         has_hashes = isinstance(self._layout, HashLayout)
@@ -242,7 +243,9 @@ class RedisDriver(Driver):
         supported_query_apis=frozenset({"command"}),
         validate_and_split_statements=lambda _, arguments: check_command_or_pipeline(arguments),
         create_table_manager=lambda driver: RedisTableManager(driver.catalog()),
-        may_have_evicted_keys=_may_have_evicted_keys,
+        count_evictions=_count_evictions,
+        get_config=lambda driver: driver._config,  # noqa: SLF001  this class
+        may_have_shards=lambda _: False,  # a cluster spreads neighbouring keys over all masters
         create_server_watcher=_create_server_stats_watcher,
         create_engine_adapter=_create_engine_adapter,
     )

@@ -73,6 +73,8 @@ class SqlTableAdmin(ColumnCatalog):
         """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only
         truncated."""
         self.optional_queries = BestEffortQueryRunner(dialect, calls, admin_pool)
+        self.check_new_table: Callable[[TableName], Awaitable[None]] | None = None
+        """Is called before ycsbpy creates a table, and raises ``ClusterError`` if that would do harm."""
 
     async def notes(self, table: str) -> dict[str, str]:
         metadata_table, about = await self.metadata_location(table)
@@ -98,12 +100,15 @@ class SqlTableAdmin(ColumnCatalog):
                 f"about {dialect.key_column_type(64)}, name {dialect.key_column_type(32)}, "
                 f"note {dialect.long_text_column_type}"
             )
-            await self.create_table_if_missing(f"{metadata_table} ({columns}, PRIMARY KEY (about, name))")
+            schema = (await self._resolve_name_cached(table)).schema
+            await self.create_table_if_missing(TableName(NOTES, schema), f"({columns}, PRIMARY KEY (about, name))")
             await self.run_admin_call(write)
 
-    async def create_table_if_missing(self, definition: str) -> None:
-        """Create a table unless it exists. The definition begins with the table's name."""
-        create = f"CREATE TABLE IF NOT EXISTS {definition}"
+    async def create_table_if_missing(self, name: TableName, definition: str) -> None:
+        """Create a table unless it exists."""
+        if self.check_new_table is not None:
+            await self.check_new_table(name)
+        create = f"CREATE TABLE IF NOT EXISTS {self._dialect.qualified_name(name)} {definition}"
         await self.run_admin_call(lambda connection: connection.execute_unprepared(create), *_CONCURRENT_CREATE_ERRORS)
 
     async def delete_note(self, table: str, name: str) -> None:
@@ -126,6 +131,8 @@ class SqlTableAdmin(ColumnCatalog):
         """Create the table unless it exists. Raises ``UsageError`` if an existing table cannot hold the records."""
         layout = await self.refresh_table_definition(table)
         if not layout.exists:
+            if self.check_new_table is not None:
+                await self.check_new_table(layout.name)
             fields = self.fields_of_new_table
             create = partial(self._dialect.create_table, table=layout.name, fields=fields, length=self.value_length)
             await self.run_admin_call(create, *_CONCURRENT_CREATE_ERRORS)

@@ -71,6 +71,7 @@ class SqlDriver(Driver):
         does_insert_overwrite=lambda driver, table: driver.statements.layout(table).can_upsert,
         data_limits=DataLimits(any_bytes=False, key_bytes=MAX_KEY_LENGTH),
         get_server_address=lambda driver: driver.dialect.address,
+        get_config=lambda driver: driver.config,
         validate_job_before_connect=lambda driver, intent: driver.create_preflight_checker(
             intent
         ).check_record_size_limits(),
@@ -90,6 +91,7 @@ class SqlDriver(Driver):
     def __init__(self, dialect: Dialect, config: Config) -> None:
         check_table_and_field_names(config)
         self.dialect = dialect
+        self.config = config
         if config.value("shard"):
             dialect.worker_index_and_count = Shard.parse(config.text("shard"))
         self.statements = YcsbSqlBuilder(dialect, field_names(config))

@@ -74,6 +74,9 @@ class SqlPreflightChecker:
         if self.planned_job.is_scenario:
             return
         await self._check_table_and_privileges()
+        self.warn_of_skipped_checks()
+
+    def warn_of_skipped_checks(self) -> None:
         for topic, reason in self.table_admin.optional_queries.failed_topics.items():
             self.planned_job.warn(f"going on without a check of {topic}: {reason}")
 

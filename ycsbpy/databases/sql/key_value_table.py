@@ -78,7 +78,7 @@ class KeyValueTable:
         layout = await self._catalog.refresh_table_definition(self._name)
         if not layout.exists:
             definition = _COLUMN_DDL_BY_SYNTAX[self._dialect.syntax]
-            await self._catalog.create_table_if_missing(f"{self._dialect.qualified_name(layout.name)} {definition}")
+            await self._catalog.create_table_if_missing(layout.name, definition)
             layout = await self._catalog.refresh_table_definition(self._name)
         self._validate_table(layout)
 

@@ -18,7 +18,7 @@ from ycsbpy.ops import Operation, OpKind, Outcome
 from ycsbpy.runner.blocking import call_lifecycle_method
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
@@ -80,10 +80,20 @@ class ProbeClient:
         for result in results:
             _require(result, Outcome.OK, Outcome.NOT_FOUND)
 
-    async def may_have_evicted(self) -> bool | None:
-        """Return whether the server may have evicted keys without a time to live, or ``None`` if it does not say."""
-        ask = self.capabilities.may_have_evicted_keys
-        return False if ask is None else await ask(self.driver)
+    async def count_evictions(self) -> Mapping[str, str] | None:
+        """Return the counter of each server that may have evicted lasting keys, or ``None`` if they do not say."""
+        ask = self.capabilities.count_evictions
+        return {} if ask is None else await ask(self.driver)
+
+    async def protect_replication(self) -> None:
+        """Raise ``UsageError`` if creating the table would stop a replication."""
+        if self.capabilities.protect_replication is not None:
+            await self.capabilities.protect_replication(self.driver, self.table)
+
+    async def why_not_replicated(self) -> str:
+        """Return why a replica may lack the table by design; empty if none does."""
+        ask = self.capabilities.why_not_replicated
+        return "" if ask is None else await ask(self.driver, self.table)
 
     def close(self) -> None:
         self._threads.close()

@@ -10,22 +10,27 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config import Config
+from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connect_driver
+from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.jobs.write_probes.client import ProbeClient, probe_key
+from ycsbpy.jobs.write_probes.coverage import ProbeTimes
 from ycsbpy.jobs.write_probes.reader import ProbeReader
 from ycsbpy.jobs.write_probes.writer import MAX_IN_FLIGHT, ProbeWriter
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.measure.server_info import WriteCheck
 from ycsbpy.report.formatting.durability import describe_table_layout, get_server_settings
+from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.tables.probe_tables import ProbeTable
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+    from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Mapping
 
+    from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
@@ -38,7 +43,7 @@ __all__ = ["ProbedRun"]
 
 _FLAG = "--check-writes"
 _PATIENCE_S = 30.0
-"""How long a step may go without progress."""
+"""How long a step may go without progress, and how long it is repeated after its first failure."""
 _SHORT_PATIENCE_S = 5.0
 """The same for the removal, if the probes could not be read."""
 _ATTEMPT_TIMEOUT_S = 20.0
@@ -55,7 +60,11 @@ class ProbedRun:
         self._database = database
         self._table = ProbeTable(running.job.workload.table)
         self._config = _probe_config(database, self._table.name)
-        self._may_have_evicted = False
+        self._earlier_evictions: Mapping[str, str] = {}
+        self._why_not_replicated = ""
+        self._shard_term = ""
+        self._doubt = ""
+        """Why missing probes may not be lost."""
         self._sent = 0
         self._reader = ProbeReader(())
 
@@ -74,30 +83,49 @@ class ProbedRun:
                     async with _in_background(writer.write_until_cancelled()):
                         summary = await run_phase(request)
                     self._reader = ProbeReader(writer.acknowledged_s)
-                    failure = await self._persist(self._read_back, client, _PATIENCE_S)
+                    failure = await self._unless_interrupted(self._judge(client))
             finally:
                 self._sent = len(writer.acknowledged_s)
                 await self._remove_or_warn(client, _SHORT_PATIENCE_S if failure else _PATIENCE_S)
         self._warn_of_other_durability(summary)
         origin_s = summary.started_wall_ns / NS_PER_SECOND - clock_offset_s
-        return _with_verdict(summary, self._build_result(writer.longest_gap_s, origin_s, failure))
+        self._running.probe_times = ProbeTimes(writer.sent_s, writer.acknowledged_s, origin_s)
+        summary = _with_verdict(summary, self._build_result(writer.longest_gap_s, origin_s, failure))
+        return _with_probes_as_own_traffic(summary)
 
     @asynccontextmanager
     async def _connect(self, *, is_first: bool) -> AsyncIterator[ProbeClient]:
         def check_safety(database: DatabaseUnderTest) -> None:
             database.check_writes_are_safe(lambda _: None)
 
-        async with connect_driver(
-            self._running.job.database,
-            self._config,
-            lambda _: None,
-            may_start=False,
-            check_access=is_first,
-            existing_driver=self._database.user_driver,
-            on_open=check_safety,
-        ) as driver:
-            with closing(ProbeClient(driver, self._config)) as client:
-                yield client
+        async with AsyncExitStack() as stack:
+            existing = self._database.user_driver
+            if not is_first and (copy := self._copy_user_driver()) is not None:
+                await stack.enter_async_context(open_driver(copy, lambda _: None))
+                existing = copy
+            connecting = connect_driver(
+                self._running.job.database,
+                self._config,
+                lambda _: None,
+                may_start=False,
+                check_access=is_first,
+                existing_driver=existing,
+                on_open=check_safety,
+            )
+            driver = await stack.enter_async_context(connecting)
+            if not is_first and driver is self._database.user_driver:
+                self._running.warn_once(
+                    f"{_FLAG}: the probes are read on your driver's old connections, which may lead to a former "
+                    "primary; pass database= instead"
+                )
+            yield stack.enter_context(closing(ProbeClient(driver, self._config)))
+
+    def _copy_user_driver(self) -> Driver | SyncDriver | None:
+        """Return a driver with the settings of the user's open one, if that is of a built-in class."""
+        driver, get_config = self._database.user_driver, self._database.capabilities.get_config
+        if driver is None or get_config is None or not type(driver).__module__.startswith("ycsbpy."):
+            return None
+        return driver.from_config(get_config(driver))
 
     async def _prepare(self, stack: AsyncExitStack) -> ProbeClient:
         """Connect, create the table, and try a write."""
@@ -109,6 +137,10 @@ class ProbedRun:
                 if client.driver is self._database.user_driver:
                     clients += self._running.job.settings.threadcount
                 await client.expect_clients(clients)
+                await client.protect_replication()
+                self._why_not_replicated = await client.why_not_replicated()
+                self._earlier_evictions = await client.count_evictions() or {}
+                self._shard_term = client.capabilities.shard_term(client.driver)
                 if client.catalog is not None:
                     await self._table.register(client.catalog)
                 await client.create_table()
@@ -142,18 +174,32 @@ class ProbedRun:
             await asyncio.sleep(_RENEWAL_INTERVAL_S)
             with suppress(YcsbpyError, TimeoutError):
                 async with asyncio.timeout(_ATTEMPT_TIMEOUT_S):
-                    if await client.may_have_evicted():
-                        self._may_have_evicted = True
+                    self._note_evictions(await client.count_evictions() or {})
                     await self._table.register(client.catalog)
 
+    def _note_evictions(self, counters: Mapping[str, str] | None) -> None:
+        if counters is None or counters.items() - self._earlier_evictions.items():
+            self._doubt = "the server may have evicted them"
+
+    async def _judge(self, writing_client: ProbeClient) -> str:
+        """Write the markers and read the probes. Return why that has failed, if it has."""
+        await self._reader.write_old_marker(writing_client)
+        failure = await self._retry(self._read_back, _unless_reconnectable(writing_client), _PATIENCE_S)
+        await self._reader.confirm_second_server(writing_client)
+        return failure
+
     async def _read_back(self, client: ProbeClient, on_progress: Callable[[], None]) -> None:
+        if self._why_not_replicated and not all(await client.find([b"first"])):
+            self._doubt = f"the new server lacks their table, and {self._why_not_replicated}"
+            self._running.warn(f"{_FLAG}: the former server may still have the table {self._table.name}")
+            return
         if self._reader.unread:
             if not client.capabilities.batches:
                 await client.expect_clients(client.keys_per_read)
             await self._reader.write_marker(client)
             await self._reader.read_rest(client, on_progress)
-        if self._reader.missing and await client.may_have_evicted() is not False:
-            self._may_have_evicted = True
+        if self._reader.missing or self._reader.lacks_old_marker:
+            self._note_evictions(await client.count_evictions())
 
     async def _remove(self, client: ProbeClient, on_progress: Callable[[], None]) -> None:
         if client.catalog is not None:
@@ -165,61 +211,79 @@ class ProbedRun:
         await client.delete([b"first", *self._reader.markers])
 
     async def _remove_or_warn(self, client: ProbeClient, patience_s: float) -> None:
-        if failure := await self._persist(self._remove, client, patience_s):
-            advice = "" if client.catalog is None else f"; ycsbpy drop --table {self._table.name} removes them"
-            self._running.warn(f"{_FLAG}: the probes in {self._table.name} were not removed ({failure}){advice}")
+        async def remove() -> str:
+            failure = await self._retry(self._remove, _unless_reconnectable(client), patience_s)
+            if self._reader.lacks_old_marker:  # the old connections may lead to another server
+                return await self._retry(self._remove, client, _SHORT_PATIENCE_S) or failure
+            return failure
 
-    async def _persist(self, step: _Step, client: ProbeClient, patience_s: float) -> str:
-        """Repeat a step until it succeeds, and return why it did not. Only a new stop request interrupts it."""
+        if failure := await self._unless_interrupted(remove()):
+            advice = "" if client.catalog is None else f"; ycsbpy drop --table {self._table.name} removes them"
+            self._running.warn(f"{_FLAG}: the probes in {self._table.name} may remain ({failure}){advice}")
+
+    async def _unless_interrupted(self, work: Coroutine[Any, Any, str]) -> str:
+        """Return the reason for which ``work`` has failed, if any. Only a new stop request interrupts it."""
         stop, interrupt = self._running.stop, StopSignal()
         with use_connection_log(ConnectionLog()), force_leader_reads(), stop.listening(interrupt.request):
             interrupt.reason = ""
-            failure = await interrupt.unless_requested(self._retry(step, client, patience_s))
+            failure = await interrupt.unless_requested(work)
         return "interrupted" if failure is None else failure
 
-    async def _retry(self, step: _Step, writing_client: ProbeClient, patience_s: float) -> str:
-        """Try a step on new connections and on the writer's in turn. Either may fail to reach the primary."""
+    async def _retry(self, step: _Step, client: ProbeClient | None, patience_s: float) -> str:
+        """Repeat a step until it succeeds, and return why it did not. Without a client, each attempt connects anew."""
         now = asyncio.get_running_loop().time
-        progress_s = now()
-        reconnects = writing_client.capabilities.is_database_out_of_process
+        deadline_s = now() + patience_s
+        has_failed = False
 
         def on_progress() -> None:
-            nonlocal progress_s
-            progress_s = now()
+            nonlocal deadline_s
+            if not has_failed:  # a later attempt may only repeat the same work
+                deadline_s = now() + patience_s
             if not attempt.expired():
-                attempt.reschedule(progress_s + patience_s)
+                attempt.reschedule(now() + patience_s)
 
         while True:
             try:
                 async with AsyncExitStack() as stack, asyncio.timeout(min(patience_s, _ATTEMPT_TIMEOUT_S)) as attempt:
-                    client = writing_client
-                    if reconnects:
-                        client = await stack.enter_async_context(self._connect(is_first=False))
-                    await step(client, on_progress)
+                    await step(client or await stack.enter_async_context(self._connect(is_first=False)), on_progress)
             except (YcsbpyError, TimeoutError) as error:
-                if now() - progress_s >= patience_s:
-                    return str(error) or "no response"
+                reason = str(error) or "no response"
             else:
                 return ""
-            reconnects = not reconnects
+            if now() >= deadline_s:
+                return reason
+            if not has_failed:
+                self._running.notify(f"{_FLAG}: trying for up to {patience_s:g} s: {sanitize_for_output(reason)}")
+            has_failed = True
             await asyncio.sleep(_RETRY_PAUSE_S)
 
     def _build_result(self, longest_gap_s: float, origin_s: float, failure: str) -> WriteCheck:
         reader = self._reader
-        shard = self._database.capabilities.shard_term(self._running.driver_info.get("server", ""))
-        check = WriteCheck(reader.acknowledged, longest_gap_s=round(longest_gap_s, 3), shard_term=shard)
+        check = WriteCheck(reader.acknowledged, longest_gap_s=round(longest_gap_s, 3), shard_term=self._shard_term)
         if not reader.acknowledged:
             return replace(check, unknown_reason="no probe write was acknowledged")
         if reader.unread:
-            check = replace(check, unknown=reader.unread, unknown_reason=f"they could not be read back: {failure}")
-        if reader.missing and self._may_have_evicted:
-            return replace(
-                check,
-                unknown=reader.unread + reader.missing,
-                unknown_reason=f"{reader.missing:,} are missing, but the server may have evicted them",
-            )
-        spans = tuple((round(first - origin_s, 3), round(last - origin_s, 3)) for first, last in reader.missing_spans_s)
+            reason = f"they could not be read back: {failure}" if failure else self._doubt
+            check = replace(check, unknown=reader.unread, unknown_reason=reason)
+        if reader.missing and self._doubt:
+            reason = f"{reader.missing:,} are missing, but {self._doubt}"
+            return replace(check, unknown=reader.unread + reader.missing, unknown_reason=reason)
+        if reader.lacks_old_marker and not self._doubt:
+            if reader.unread:
+                return replace(check, unknown=reader.unread + reader.missing)
+            reason = "two servers accept writes"
+            return replace(check, unknown=reader.missing, unknown_reason=reason, is_split_brain=True)
+
+        def second(time_s: float) -> float:
+            return max(0.0, round(time_s - origin_s, 3))  # the probes begin while the clients connect
+
+        spans = tuple((second(first), second(last)) for first, last in reader.missing_spans_s)
         return replace(check, lost=reader.missing, lost_spans_s=spans)
+
+
+def _unless_reconnectable(client: ProbeClient) -> ProbeClient | None:
+    """Return the client only if its database is in this process, where another driver might have other data."""
+    return None if client.capabilities.is_database_out_of_process else client
 
 
 def _probe_config(database: DatabaseUnderTest, table: str) -> Config:
@@ -244,9 +308,20 @@ async def _in_background(work: Coroutine[Any, Any, None]) -> AsyncIterator[None]
         await asyncio.wait([task], timeout=_SHORT_PATIENCE_S)
 
 
+def _with_probes_as_own_traffic(summary: Summary) -> Summary:
+    """Repeat a diagnosis that has found other traffic, now that the summary tells of the probes."""
+    if summary.diagnosis is None or all(finding.rule != "other_traffic" for finding in summary.findings):
+        return summary
+    from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
+
+    return with_diagnosis(summary, diagnose_from_recorded_metrics(summary, summary.diagnosis))
+
+
 def _with_verdict(summary: Summary, check: WriteCheck) -> Summary:
     problems = list(summary.problems)
-    if check.lost:
+    if check.is_split_brain:
+        problems.append(make_problem(ProblemKind.SPLIT_BRAIN, check.verdict, DataIntegrityError.exit_code))
+    elif check.lost:
         problems.append(make_problem(ProblemKind.WRITES_LOST, check.verdict, DataIntegrityError.exit_code))
     elif check.unknown_reason:
         problems.append(make_problem(ProblemKind.WRITES_UNKNOWN, check.verdict, RunError.exit_code))

@@ -25,6 +25,7 @@ class ProbeWriter:
     """Sends each probe once, without waiting for the earlier ones. Times are those of the event loop's clock."""
 
     def __init__(self, client: ProbeClient) -> None:
+        self.sent_s = array("d")
         self.acknowledged_s = array("d")
         """The time of the acknowledgement by the probe's number; NaN if there was none."""
         self.longest_gap_s = 0.0
@@ -43,6 +44,7 @@ class ProbeWriter:
                         await asyncio.wait(in_flight, timeout=_REPLACE_AFTER_S, return_when=asyncio.FIRST_COMPLETED)
                         if not any(task.done() for task in in_flight):
                             in_flight.pop().cancel()
+                    self.sent_s.append(self._now())
                     self.acknowledged_s.append(math.nan)
                     in_flight.append(tasks.create_task(self._write(len(self.acknowledged_s) - 1)))
                     await asyncio.sleep(_INTERVAL_S)

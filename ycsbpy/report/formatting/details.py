@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.count_types import format_client_load
 from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, error_text
 from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes, describe_hit_ratios_and_data_rates
@@ -118,7 +119,7 @@ def format_overall_metrics(summary: Summary, show: Latency = Latency.BOTH) -> st
 
 def format_report_footer(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the end of a result: the data checks, the measured server and the seed."""
-    probes = [("Probes", str(phase.write_check)) for phase in document.phases if phase.write_check]
+    probes = [("Probes", describe_probes(phase.write_check)) for phase in document.phases if phase.write_check]
     return [*probes, *(("Proven", proof) for proof in document.proofs), *describe_benchmark_setup(document)]
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import result_columns
 from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.report.document import deduplicated_warnings, write_whole
 from ycsbpy.report.formatting.call_counts import (
@@ -136,12 +137,18 @@ def render_verdict_section(document: Document, title: str) -> str:
     if document.is_embedded:
         lines.append(("warn", "The stores were embedded ones: these results are not a benchmark of TiKV"))
     failures = sum(kind == "bad" for kind, _ in lines)
-    doubts = (ProblemKind.WRITES_LOST, ProblemKind.WRITES_UNKNOWN, ProblemKind.WRITES_NOT_CHECKED)
+    doubts = (
+        ProblemKind.WRITES_LOST,
+        ProblemKind.SPLIT_BRAIN,
+        ProblemKind.WRITES_UNKNOWN,
+        ProblemKind.WRITES_NOT_CHECKED,
+    )
     mark = "warn" if any(problem.kind in doubts for problem in document.headlines) else "good"
     lines[failures:failures] = [(mark, f"Proven: {proof}") for proof in document.proofs]
     for summary in document.phases:
         if summary.write_check is not None:
-            lines.append((mark, f"Probes: {summary.write_check}"))
+            check = summary.write_check
+            lines.append(("warn" if check.untested_s else mark, f"Probes: {describe_probes(check)}"))
         lines += [("good", objective.text) for objective in summary.objectives if objective.met]
         ended = summary.accounting
         is_lost = has_problem(summary.problems, ProblemKind.WORKER_LOST)

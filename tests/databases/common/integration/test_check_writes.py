@@ -1,5 +1,6 @@
 """``--check-writes`` on real servers. The verdicts themselves are tested on drivers without a server."""
 
+import asyncio
 import contextlib
 import time
 
@@ -8,11 +9,13 @@ import mongodb_clusters
 import pytest
 from balancer import balancer
 from postgres_standby import WithStandby
-from serverkit import ask, invoke, notes, started
+from serverkit import ask, config_of, invoke, notes, started
 from servers import MariaDB, PostgreSQL, Redis, eventually
 from shared_servers import on
 
 import ycsbpy
+from ycsbpy.databases.redis.driver import RedisDriver
+from ycsbpy.jobs.write_probes import probed_run, reader
 from ycsbpy.jobs.write_probes.probed_run import ProbedRun
 from ycsbpy.tables import probe_tables
 
@@ -22,7 +25,7 @@ OUTAGE = {"steady": 2, "allowerrors": "100%", "allowmisses": "100%"}
 def run(database, properties, table, **arguments):
     common = {"database": database, "properties": properties, "table": table}
     ycsbpy.load("workloada", recordcount=20, **common)
-    return ycsbpy.run("workloada", threads=2, target=50, check_writes=True, **common, **arguments)
+    return ycsbpy.run("workloada", threads=2, target=50, **common, **{"check_writes": True, **arguments})
 
 
 def probe_tables_of(server, table):
@@ -37,6 +40,7 @@ def is_empty(server, table):
 @pytest.fixture
 def before_reading(monkeypatch):
     """Takes a coroutine function, which gets the probes' client before they are read back."""
+    monkeypatch.setattr(reader, "_OLD_MARKER_WAIT_S", 0)
 
     def install(event):
         read_back = ProbedRun._read_back
@@ -61,6 +65,8 @@ def test_a_deleted_probe_is_lost_and_nothing_is_left(server, table, before_readi
     summary = run(server.database, server.properties, table, operationcount=40)
     assert (summary.write_check.lost, summary.write_check.unknown, summary.accounting.done) == (1, 0, 40)
     assert (summary.problems[0].kind, summary.problems[0].exit_code) == ("writes_lost", 3)
+    assert min(summary.write_check.lost_spans_s[0]) >= 0
+    assert summary.write_check.shard_term in ("", "Region")
     assert is_empty(server, used[0])
     assert probe_tables_of(server, table) == []
 
@@ -87,6 +93,62 @@ def test_what_redis_may_have_evicted_is_unknown(table, before_reading):
         summary = run("redis", redis.properties, table, operationcount=40, allowmisses="100%")
     assert (summary.write_check.lost, summary.write_check.unknown) == (0, summary.write_check.acknowledged)
     assert (summary.problems[0].kind, summary.problems[0].exit_code) == ("writes_unknown", 1)
+
+
+def test_an_eviction_before_the_run_hides_no_loss(table, before_reading):
+    with Redis() as redis:
+        redis.cli("set", "old", 1)
+        redis.cli("config", "set", "maxmemory-policy", "allkeys-random", "maxmemory", 1)
+        assert eventually(lambda: redis.cli("dbsize") == "0")
+        redis.cli("config", "set", "maxmemory", "1gb")
+        before_reading(lambda client: client.delete([b"probe0000000000"]))
+        check = run("redis", redis.properties, table, operationcount=20).write_check
+    assert (check.lost, check.unknown) == (1, 0)
+
+
+@pytest.mark.release
+def test_a_server_that_refuses_writes_for_good_gives_a_result(table, before_reading, monkeypatch):
+    with Redis() as redis:
+
+        async def refuse(_):
+            redis.cli("config", "set", "min-replicas-to-write", 1)
+
+        before_reading(refuse)
+        monkeypatch.setattr(probed_run, "_PATIENCE_S", 5)
+        summary = run("redis", redis.properties, table, operationcount=20)
+    assert summary.problems[0].kind == "writes_unknown"
+
+
+@pytest.mark.parametrize("has_own_driver", [False, True])
+def test_old_connections_to_an_unfenced_primary_give_no_all_clear(has_own_driver, table, monkeypatch):
+    monkeypatch.setattr(reader, "_OLD_MARKER_WAIT_S", 0)
+    with Redis() as old, Redis() as new, balancer(old.port) as front:
+        ports = [new.reserve_port()]  # the first new connection is refused
+
+        def switch_and_read(times_s):
+            if times_s:
+                front.on_connection = lambda: setattr(front, "to", ports.pop() if ports else new.port)
+            return reader.ProbeReader(times_s)
+
+        async def run_with_driver():
+            driver = RedisDriver(config_of("redis", properties))
+            await driver.open()
+            try:
+                return await ycsbpy.run_async("workloadc", driver=driver, **arguments)
+            finally:
+                await driver.close()
+
+        monkeypatch.setattr(probed_run, "ProbeReader", switch_and_read)
+        properties = old.properties_at(front.port)
+        arguments = {"table": table, "operationcount": 20, "target": 50, "check_writes": True}
+        ycsbpy.load("workloadc", database="redis", properties=properties, table=table, recordcount=5)
+        if has_own_driver:
+            summary = asyncio.run(run_with_driver())
+        else:
+            summary = ycsbpy.run("workloadc", database="redis", properties=properties, **arguments)
+        assert [(one.kind, one.exit_code) for one in summary.problems[:1]] == [("split_brain", 3)]
+        assert (summary.write_check.lost, summary.write_check.unknown) == (0, summary.write_check.acknowledged)
+        assert old.cli("keys", "*probes*") == new.cli("keys", "*probes*") == ""
 
 
 @pytest.mark.real
@@ -191,6 +253,44 @@ def test_a_failover_to_a_lagging_replica_gives_the_lost_span(pair, table):
     [span_s] = summary.write_check.lost_spans_s
     assert span_s == pytest.approx([one - summary.started_wall_ns / 1e9 for one in truth_s], abs=0.3)
     assert summary.problems[0].exit_code == 3
+
+
+@pytest.mark.release
+def test_a_former_primary_that_is_started_again_is_a_second_server(table, monkeypatch):
+    monkeypatch.setattr(reader, "_OLD_MARKER_WAIT_S", 0)
+    with postgres_pair() as (old, new, _, promote):
+
+        def switch_over():
+            with old.killed():
+                promote()
+                count = f"SELECT count(*) FROM {probe_tables_of(new, table)[0]}"
+                copied = new.sql(count)
+                assert eventually(lambda: new.sql(count) != copied)
+
+        url = f"postgres://root@{old.address},{new.address}/postgres?target_session_attrs=read-write"
+        summary = run(url, {}, table, during=switch_over, **OUTAGE)
+        assert [(one.kind, one.exit_code) for one in summary.problems[:1]] == [("split_brain", 3)]
+        for server in (old, new):
+            assert server.sql("SELECT tablename FROM pg_tables WHERE tablename LIKE 'ycsbpy_probes%'") == ""
+
+
+@pytest.mark.release
+def test_the_heartbeat_proves_a_loss_without_probes(table):
+    with postgres_pair() as (old, new, cut, promote), balancer(old.port) as front:
+
+        def fail_over():
+            cut()
+            for _ in range(2):  # the second heartbeat shows that the first was acknowledged
+                last = notes(old, table)
+                assert eventually(lambda last=last: notes(old, table) != last)
+            old.kill()
+            promote()
+            front.to = new.port
+
+        summary = run(
+            old.database, old.properties_at(front.port), table, during=fail_over, check_writes=False, **OUTAGE
+        )
+    assert (summary.problems[0].kind, summary.problems[0].exit_code) == ("writes_lost", 3)
 
 
 def assert_no_loss(summary):
