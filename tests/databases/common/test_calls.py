@@ -193,6 +193,31 @@ def test_the_pause_between_renewals_grows_and_is_forgotten():
     assert not renewals.needs_reconnect("another", 0)
 
 
+@pytest.mark.parametrize("moves_at", [0.9, 4.6, 8, 30.1])
+@pytest.mark.parametrize("is_down", [False, True])
+def test_a_new_primary_ends_the_pause_and_a_wrong_answer_causes_no_storm(moves_at, is_down):
+    now, checks, rounds = SimpleNamespace(s=0.0), [], {}
+
+    async def reaches_primary():
+        checks.append(now.s)
+        if is_down and now.s < moves_at:
+            raise OSError
+        return now.s >= moves_at
+
+    async def main():
+        renewals = ReconnectTracker(clock=lambda: now.s, reaches_primary=reaches_primary)
+        for step in range(40 * 20):
+            now.s = step / 20
+            renewals.record_failover_error("one", "read only")
+            rounds.setdefault(renewals.rounds, now.s)
+            await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
+
+    asyncio.run(main())
+    assert min(at for at in rounds.values() if at >= moves_at) <= moves_at + 0.35
+    assert len(rounds) <= 25
+    assert len(checks) <= 5 * moves_at + 10
+
+
 class Demoted(Objects):
     """Its refusals show the wrong server, and its time stands still."""
 

@@ -83,3 +83,19 @@ def test_mysql_is_asked_again_only_after_an_error_that_may_pass(number, may_pass
     leftover = MysqlStatementToCancel("mysql", session, mock.AsyncMock(return_value=(connection, session)))
     with pytest.raises(errors.OperationalError if may_pass else CannotCancelError):
         asyncio.run(leftover.cancel())
+
+
+@pytest.mark.parametrize(("error", "is_advised"), [(ConnectionResetError(), False), (OSError("full"), True)])
+def test_nothing_can_be_killed_behind_a_proxy_that_hangs_up(error, is_advised):
+    problem = finish(Scripted(error, CannotCancelError()))
+    assert (Scripted.manual_kill_advice in problem.text) == is_advised
+
+
+def test_kill_is_not_advised_if_the_address_leads_to_another_server():
+    pytest.importorskip("asyncmy")
+    from ycsbpy.databases.mysql.cancel import MysqlStatementToCancel, SessionIdentity
+
+    connect = mock.AsyncMock(return_value=(mock.AsyncMock(abort=mock.Mock()), SessionIdentity(7, "new", "standby")))
+    leftover = MysqlStatementToCancel("mysql", SessionIdentity(7, "old", "primary"), connect)
+    leftover.is_closed = True
+    assert leftover.manual_kill_advice not in finish(leftover).text

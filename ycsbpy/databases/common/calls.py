@@ -39,7 +39,7 @@ T = TypeVar("T")
 READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE = Outcome.FAILED, Outcome.UNKNOWN
 """The outcome of a read and of a write whose response is lost."""
 
-_INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
+_INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.35
 
 
 class _RejectedDuringFailoverError(DatabaseCallError):

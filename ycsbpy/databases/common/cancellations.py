@@ -49,6 +49,8 @@ class StatementToCancel(ABC):
     server_label: str
     """The server's label, such as ``mysql at 127.0.0.1:3306``."""
     cancel_failure_reason = "the server has not confirmed its end"
+    is_server_gone = False
+    """Whether the address no longer leads to the statement's server, as when that has died behind a proxy."""
 
     @abstractmethod
     async def cancel(self) -> bool:
@@ -107,6 +109,12 @@ class CallCanceller:
         count, example, self._failed_count, self._last_failed = self._failed_count, self._last_failed, 0, None
         if example is None:
             return None
+        if example.is_server_gone:
+            text = (
+                f"{example.server_label} no longer leads to the server of {format_count(count, 'abandoned call')}; "
+                "that matters only if this server is still running"
+            )
+            return make_problem(ProblemKind.NOT_CANCELLED, text)
         what = (
             f"{format_count(count, 'call')} that ycsbpy has given up may still run, "
             f"or hold locks, on {example.server_label}"
@@ -128,7 +136,8 @@ class CallCanceller:
 
     def _record_failure(self, call: StatementToCancel) -> None:
         self._failed_count += 1
-        self._last_failed = call
+        if self._last_failed is None or not call.is_server_gone:
+            self._last_failed = call
 
     async def _run_cancellation(self, call: StatementToCancel) -> None:
         with closing(call):
@@ -197,6 +206,7 @@ class CallCanceller:
                 except (CannotCancelError, ConnectionRefusedError):
                     raise
                 except Exception as error:  # noqa: BLE001  each library has its own
+                    call.is_server_gone = isinstance(error, ConnectionResetError | EOFError)
                     call.cancel_failure_reason = " ".join(str(error).split()) or "it does not respond"
                     await asyncio.sleep(_MAX_BACKOFF_S)
                 else:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["LoadGeneratorConnections"]
 
-_MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
+_MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.35
 
 
 class _LoginProvider(Protocol):
@@ -116,6 +116,8 @@ class LoadGeneratorConnections(NativeLoadGenerator):
         failed_slot, reconnects = self._slots[slot_id], self._server.reconnect_tracker
         if reconnects.try_mark_for_reconnect(failed_slot.server_label):
             self._loop.call_soon_threadsafe(self._log.record_failover_reconnect, failed_slot.server_label, message)
+        else:
+            self._loop.call_soon_threadsafe(reconnects.look_for_primary, failed_slot.server_label)
         slot_ids = []
         for slot in self._slots:
             if (

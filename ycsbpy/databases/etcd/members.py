@@ -50,7 +50,7 @@ _GRPC_METHOD_BY_REQUEST: dict[Any, tuple[str, Any]] = {
     etcdpb.MemberListRequest: ("Cluster/MemberList", etcdpb.MemberListResponse),
     etcdpb.StatusRequest: ("Maintenance/Status", etcdpb.StatusResponse),
 }
-_RECONNECT_PAUSE_S = 0.5
+_RECONNECT_PAUSE_S = 0.35
 _WRITE_REJECTED_GRPC_CODES = {
     grpc.StatusCode.INVALID_ARGUMENT,
     grpc.StatusCode.PERMISSION_DENIED,
@@ -163,6 +163,7 @@ class EtcdConnector(Connector[Channel]):
         self.server_label = f"etcd at {self.address}"
         self.connect_timeout_s = read_go_duration_s(config, "etcd.dial_timeout")
         self.version = "unknown"
+        self._has_connected = False
         self.connect_error = ""
         """The last connection error. Cleared when a phase begins while this member is connected."""
         self.close_tasks: set[asyncio.Task[None]] = set()
@@ -188,6 +189,7 @@ class EtcdConnector(Connector[Channel]):
         except BaseException:
             self.abort(channel)
             raise
+        self._has_connected = True
         return channel
 
     async def connect_with_timeout(self) -> Channel:
@@ -229,7 +231,7 @@ class EtcdConnector(Connector[Channel]):
         )
         if "user name is empty" in reason:
             return "it needs a user; set etcd.username and etcd.password, or etcd.cert_file"
-        return reason
+        return reason.partition("; perhaps")[0] if self._has_connected else reason
 
 
 class MemberConnections(ConnectionSource[Channel]):

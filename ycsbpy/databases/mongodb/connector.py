@@ -196,7 +196,9 @@ class MongoConnector(Connector[AsyncClientSession]):
         _check_url_options(config)
         patch_pymongo_cancel_deadlock()
         self.options = _client_options(config)
-        self.reconnect_tracker = ReconnectTracker(NOT_PRIMARY_CODES.values())
+        self.reconnect_tracker = ReconnectTracker(
+            NOT_PRIMARY_CODES.values(), reaches_primary=lambda: self._reaches_primary(url)
+        )
         self.cancellations = CallCanceller()
         self._socket_generation = 0
         self._open_sessions: set[AsyncClientSession] = set()
@@ -229,6 +231,13 @@ class MongoConnector(Connector[AsyncClientSession]):
         session = self.client.start_session(causal_consistency=False)
         self._open_sessions.add(session)
         return session
+
+    async def _reaches_primary(self, url: str) -> bool:
+        """Ask on a new connection whether a single address leads to a primary. PyMongo itself follows a replica set."""
+        if self.client.topology_description.topology_type_name != "Single":
+            return False
+        async with AsyncMongoClient[Document](url, **self.options) as client:
+            return bool((await client.admin.command("ismaster"))["ismaster"])
 
     async def _reset_sockets_after_failover(self) -> None:
         """Make PyMongo open new sockets if there has been a failover since the last reset.

@@ -84,11 +84,13 @@ class MysqlStatementToCancel(StatementToCancel):
         connect: Callable[[], Awaitable[tuple[SqlConnection, SessionIdentity | None]]],
     ) -> None:
         self.server_label, self._session, self._connect = server_label, session, connect
+        self._has_reached_server = False
 
     async def cancel(self) -> bool:
         if self._session is None:
             raise CannotCancelError("a proxy, or the server, hides which of its sessions is ours")
         connection, current_session = await self._connect()
+        self.is_server_gone = False
         try:
             has_ended = current_session is not None and await self.end_session(
                 connection, self._session, current_session
@@ -112,7 +114,9 @@ class MysqlStatementToCancel(StatementToCancel):
         has reached the same server process as the target.
         """
         if current_session.port_and_host != session.port_and_host:
+            self.is_server_gone = not self._has_reached_server
             return False
+        self._has_reached_server = True
         if current_session.server_uuid_suffix != session.server_uuid_suffix:  # the server has restarted
             return True
         for seconds in KILL_POLL_DELAYS_S:

@@ -84,6 +84,9 @@ _NOT_IN_PLACE_ERROR_CODES = (1845, 1846)
 _NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, 1615, 3101, *tidb_errors.NOT_APPLIED_CODES})
 """Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout,
 missing or invalid column values, a prepared statement whose table has changed, and a rollback by Group Replication."""
+_HUNG_UP_CODES = (2006, 2013)
+_PRIMARY_QUERY = "SELECT 1 FROM DUAL WHERE CONCAT(@@read_only, @@innodb_read_only) IN ('00', 'OFF0')"
+"""Aurora's replicas set only ``innodb_read_only``. Newer versions of MariaDB give ``read_only`` as a word."""
 _FAILOVER_ERRORS = {
     1047: "unknown_com_error",
     1290: "option_prevents_statement",
@@ -144,7 +147,9 @@ class _MysqlDialect(Dialect):
         self._key_clustering = ClusteredIndexSetting(
             config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index")
         )
-        self.reconnect_tracker = ReconnectTracker(_FAILOVER_ERRORS.values())
+        self.reconnect_tracker = ReconnectTracker(
+            _FAILOVER_ERRORS.values(), reaches_primary=lambda: self.has_row_on_new_connection(_PRIMARY_QUERY)
+        )
         self._version = ""
         self._default_engine = "InnoDB"
         self._ignores_case = False
@@ -226,7 +231,11 @@ class _MysqlDialect(Dialect):
             except MySQLError as error:
                 if isinstance(error.__cause__, ConnectionRefusedError | FileNotFoundError):
                     raise ConnectionRefusedError from error
+                if error.args[0] in _HUNG_UP_CODES:
+                    raise ConnectionResetError from error
                 raise ConnectionError(self.explain_connect_error(error)) from error
+            except RuntimeError as error:  # the library's report of a socket that was closed at once
+                raise ConnectionResetError from error
             return connection, connection.session
 
         call_class = TidbStatementToCancel if self.is_tidb else MysqlStatementToCancel

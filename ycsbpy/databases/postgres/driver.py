@@ -173,13 +173,16 @@ class PostgresDialect(Dialect):
     max_parameters = 32767
     analyze_table_sql = "ANALYZE"
     long_text_column_type = "TEXT"
+    _primary_query = "SELECT 1 WHERE current_setting('transaction_read_only') = 'off'"
     schema_exists_query = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
 
     def __init__(self, config: Config) -> None:
         self.settings = PostgresSettings.from_config(config)
         super().__init__("pg", self.settings.login)
         # The name that error_result gives 25006.
-        self.reconnect_tracker = ReconnectTracker(["read_only_sqltransaction"])
+        self.reconnect_tracker = ReconnectTracker(
+            ["read_only_sqltransaction"], reaches_primary=lambda: self.has_row_on_new_connection(self._primary_query)
+        )
         self.hosts = HostSelector(self.settings, self.explain_connect_error)
         self.connect_timeout_s = self.hosts.timeout_s
         self.address = ",".join(map(str, self.settings.servers))

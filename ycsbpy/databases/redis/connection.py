@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 import hiredis
 
@@ -103,6 +103,9 @@ class Connection(asyncio.Protocol):
 
 
 class RedisConnector(Connector[Connection]):
+    _reached: ClassVar[set[tuple[Address, bool]]] = set()
+    """The addresses at which this process has logged in, and whether with TLS. Their later failures are outages."""
+
     def __init__(self, settings: RedisSettings, address: Address, renewals: ReconnectTracker) -> None:
         self._settings = settings
         self.reconnect_tracker = renewals
@@ -129,7 +132,16 @@ class RedisConnector(Connector[Connection]):
         except BaseException:
             connection.abort()
             raise
+        self._reached.add((self.node, bool(self.tls)))
         return connection
+
+    async def is_primary(self) -> bool:
+        """Ask on a new connection whether the server accepts writes."""
+        connection = await self.connect()
+        try:
+            return "role:master" in str(await connection.request(encode_command(("INFO", "replication"))))
+        finally:
+            connection.abort()
 
     def login_commands(self) -> list[bytes]:
         """Return the commands that initialise a connection.
@@ -158,7 +170,8 @@ class RedisConnector(Connector[Connection]):
             return "it needs a password (redis.password)"
         if "max number of clients" in reason:
             return "it has too many connections; raise its maxclients, or set redis.pool_size"
-        if isinstance(error, ConnectionError) and not isinstance(error, ConnectionRefusedError):
+        has_hung_up = isinstance(error, ConnectionError) and not isinstance(error, ConnectionRefusedError)
+        if has_hung_up and (self.node, bool(self.tls)) not in self._reached:
             needed = "a client certificate (redis.tls_cert)" if self._settings.tls else "TLS (redis.tls, redis.tls_ca)"
-            return f"{reason}; perhaps it needs {needed}"
+            return f"{reason}; either it is down behind a proxy, or it needs {needed}"
         return reason

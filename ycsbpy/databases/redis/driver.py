@@ -52,7 +52,7 @@ class RedisDriver(Driver):
     def __init__(self, config: Config) -> None:
         self._config = config
         self._settings = RedisSettings.from_config(config)
-        renewals = ReconnectTracker(NOT_MASTER_ERROR_CODES)
+        renewals = ReconnectTracker(NOT_MASTER_ERROR_CODES, reaches_primary=self._reaches_primary)
         self._router = Router(self._settings, renewals)
         # The catalog has separate connections: an abandoned call closes its connection, which must not fail operations.
         self._catalog_router = Router(replace(self._settings, pool_size=0), renewals)
@@ -68,6 +68,9 @@ class RedisDriver(Driver):
     @classmethod
     def from_config(cls, config: Config) -> Self:
         return cls(config)
+
+    async def _reaches_primary(self) -> bool:
+        return await RedisConnector(self._settings, self._settings.addresses[0], self._router.renewals).is_primary()
 
     async def open(self) -> None:
         try:

@@ -43,7 +43,7 @@ NOT_MASTER_ERROR_CODES = ("readonly", "masterdown")
 """The error codes which show that the server is a replica."""
 
 _SLOT_COUNT = 16384
-_SLOT_REFRESH_PAUSE_S = 0.5
+_SLOT_REFRESH_PAUSE_S = 0.25
 _MIN_POOL_SIZE = 8
 """The initial size limit of each Redis server's connection pool. A load or run raises the limit to its number of
 clients."""

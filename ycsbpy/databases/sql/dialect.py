@@ -218,6 +218,16 @@ class Dialect(Connector[SqlConnection]):
         later = (self.address_for_connection(0, skipped) for skipped in itertools.count())
         self._next_addresses = itertools.chain(map(self.address_for_connection, numbers), later)
 
+    async def has_row_on_new_connection(self, query: str) -> bool:
+        """Return whether a query finds a row on the server that a new connection reaches."""
+        connection = await self.connect()
+        try:
+            rows = await connection.fetch_rows(query, ())
+            await connection.close_gracefully()
+        finally:
+            connection.abort()
+        return bool(rows)
+
     async def connect(self) -> SqlConnection:
         host, port = next(self._next_addresses)
         server_label = self.server_label_at(host, port)

@@ -8,6 +8,7 @@ from serverkit import invoke, started
 from servers import MariaDB, PostgreSQL, Redis, RedisCluster, eventually, set_read_only
 from shared_servers import on
 
+import ycsbpy
 from ycsbpy.report.document import read_document
 
 both_paths = pytest.mark.parametrize("engine", ["native", "python"])
@@ -91,3 +92,17 @@ def test_the_node_of_a_cluster_that_drops_its_connections_is_named(server, table
         run.communicate()
     problems = {problem.title: problem.text for problem in read_document(str(path)).headlines}
     assert f" to redis at 127.0.0.1:{port} broke" in problems["Connections lost"]
+
+
+@both_paths
+@pytest.mark.release
+def test_tls_is_not_suspected_when_redis_dies_behind_a_proxy(table, engine):
+    with Redis() as server, balancer(server.port) as front:
+        invoke(server, "load", table=table, **RECORDS)
+        front.after_keys(50, server.kill)
+        properties = {**RECORDS, **server.properties_at(front.port), "engine": engine, "redis.dial_timeout": "2s"}
+        with pytest.raises(ycsbpy.YcsbpyError) as caught:
+            ycsbpy.run("workloadc", database="redis", table=table, giveupafter=4, properties=properties)
+    examples = [error.example for error in caught.value.summary.errors if error.error == "no_connection"]
+    assert examples
+    assert "TLS" not in str(examples)
