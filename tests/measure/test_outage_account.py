@@ -186,6 +186,7 @@ def test_a_pause_with_a_timeout_is_described_as_it_was(error, is_restart):
     ended = [(OpKind.READ, Outcome.OK, *[step / 100] * 3) for step in range(1400) if not 500 < step < 900]
     ended += [(OpKind.UPDATE, Outcome.UNKNOWN, 5, 5, 8), (OpKind.READ, Outcome.OK, 8, 8, 9)]
     lost, errors = make_problem(ProblemKind.CONNECTIONS_LOST, ""), (ErrorCount("UPDATE", "UNKNOWN", error, 1),)
+    errors += (ErrorCount("READ", "FAILED", "connection_lost", 1, "closed, because another call got no response"),)
     (impact,) = account(replace(record(ended, 14), problems=(lost,), errors=errors), command(5, 0), steady_s=4).impacts
     assert (RESTART_NOTE in impact.notes, impact.during.max_ns) == (is_restart, 3 * SECOND)
     assert not any("worst" in row[0] for row in build_period_table(impact))

@@ -19,6 +19,7 @@ from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.impacts import RESTART_NOTE
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem, worst_first
+from ycsbpy.measure.stalls import has_only_paused
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.report.document import replace_document_fields
 from ycsbpy.runner.stop import TABLE_LOST
@@ -131,9 +132,14 @@ def _may_have_written(document: Document) -> bool:
 
 
 def _has_signs_of_failover(document: Document) -> bool:
+    kinds = {problem.kind for problem in document.headlines}
+    errors = {error.error for phase in document.phases for error in phase.errors}
+    if errors and all(has_only_paused(phase) for phase in document.phases if phase.errors):
+        kinds.discard(ProblemKind.CONNECTIONS_LOST)
+        errors &= READ_ONLY_ERRORS
     return (
-        any(problem.kind in _FAILOVER_PROBLEMS for problem in document.headlines)
-        or any(error.error in _FAILOVER_ERRORS for phase in document.phases for error in phase.errors)
+        not kinds.isdisjoint(_FAILOVER_PROBLEMS)
+        or not errors.isdisjoint(_FAILOVER_ERRORS)
         or any(RESTART_NOTE in impact.notes for phase in document.phases for impact in phase.impacts)
         or any(event.kind == "lost" for event in document.events)
     )

@@ -155,12 +155,13 @@ class NormalLevel:
         )
 
     def _find_dips(self, span: range) -> list[range]:
-        index, dips = self._index, []
+        index = self._index
         span = range(span.start, min(span.stop, index.whole_window_count))
-        for dip in _consecutive(span, lambda number: index.rate(number) < LOW_SHARE * self._rate):
-            if self._is_beyond_noise(dip, span) or min(map(index.rate, dip)) < self._surely_low_rate:
-                dips.append(self._without_chance_edges(dip, span))
-        return dips
+        return [
+            self._without_chance_edges(dip, span)
+            for dip in _consecutive(span, lambda number: index.rate(number) < LOW_SHARE * self._rate)
+            if self._is_beyond_noise(dip, span) or min(map(index.rate, dip)) < self._surely_low_rate
+        ]
 
     def _without_chance_edges(self, dip: range, searched: range) -> range:
         """Shorten a dip to its deep part, unless the seconds around that part are low beyond the noise too.

@@ -80,7 +80,8 @@ class DowntimeMeter:
         if not waits:
             return Downtime()
         name = max(waits, key=lambda each: waits[each] - _UNCERTAIN_SUCCESSES / self._rates[each])
-        return Downtime(waits[name], name)
+        is_total = waits[name] - waits.get(TOTAL, 0.0) < _SAME_DOWNTIME_S
+        return Downtime(waits[name], TOTAL if is_total else name)
 
     def _gaps(self, name: str, span: range) -> list[tuple[int, int]]:
         if not span:

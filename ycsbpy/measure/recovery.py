@@ -122,7 +122,7 @@ def measure_recovery(
             fault_ns = start_ns
     first, last = index.window_at(fault_ns / NS_PER_SECOND), index.whole_window_count
     before = steady_windows_before(index, first, DEFAULT_STEADY_S) or range(first)
-    if impact := _impact_at(impacts, min(*faults, index.starts_ns[index.sending_window_count - 1])):
+    if impact := _impact_at(impacts, min(faults)):
         start_ns = impact.started_wall_ns - started_wall_ns
         fault_ns = start_ns if impact.kind == "outage" else fault_ns
         end_ns = None if impact.recovered_s is None else start_ns + round(impact.recovered_s * NS_PER_SECOND)
@@ -149,7 +149,12 @@ def measure_recovery(
 
 
 def _impact_at(impacts: Iterable[Impact], at_ns: int) -> Impact | None:
-    found = (one for one in impacts if one.during and one.during.start_s <= at_ns / NS_PER_SECOND < one.during.end_s)
+    at_s = at_ns / NS_PER_SECOND
+    found = (
+        one
+        for one in impacts
+        if one.during and one.during.start_s <= at_s and (at_s < one.during.end_s or not one.has_ended)
+    )
     return max(found, key=lambda one: one.started_wall_ns, default=None)
 
 

@@ -34,6 +34,8 @@ This keeps slow operations from being mistaken for stalls. For example, if every
 must last 20 s.
 """
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
+_CLOSED_BY_US = "because another call"
+"""Marks the errors of calls that shared a connection with one that timed out, in Python and in the engine."""
 _LIVENESS_PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
 """How long a liveness probe must have gone without a response for the server to count as unresponsive."""
 _RESUMPTION_NS = 0.5 * NS_PER_SECOND
@@ -153,8 +155,9 @@ def has_outage(summary: Summary) -> bool:
 
 def has_only_paused(summary: Summary) -> bool:
     """Whether our own timeouts explain a phase's lost connections, which are then no sign of a restart or failover."""
-    errors = {error.error for error in summary.errors}
-    return "timeout" in errors and "connection_lost" not in errors
+    errors = {error.error for error in summary.errors if _CLOSED_BY_US not in error.example}
+    is_refused = any(one.error == "no_connection" and " within " not in one.example for one in summary.errors)
+    return "timeout" in errors and "connection_lost" not in errors and not is_refused
 
 
 def total_stall_ns(summary: Summary) -> int:

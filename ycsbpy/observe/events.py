@@ -20,8 +20,8 @@ from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.impacts import MIN_DELAY_NS
+from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_RESTORED_TEXT, measure_recovery
 from ycsbpy.measure.script_errors import select_user_script_errors
 from ycsbpy.ops import Outcome, is_error_from_python_exception
