@@ -27,7 +27,7 @@ from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
 from ycsbpy.diagnosis.store_ping import round_trip_s
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.store_info import Store, host_of, is_on_this_machine, stores_to_json
-from ycsbpy.observe.pd_http import PdHttp, ssl_context
+from ycsbpy.observe.pd_http import PdHttp, StoreView, parse_stores, ssl_context
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.processes.cpus import read_host_cpu_ticks
 
@@ -72,14 +72,12 @@ def scrape_interval_s(stores: int, size: int, elapsed_s: float = 0.0) -> float:
 
 def parse_store(entry: Mapping[str, Any]) -> Store:
     """Parse an entry of PD's ``/stores`` response."""
-    meta = entry["store"]
+    return _store_without_metrics(parse_stores({"stores": [entry]})[0])
+
+
+def _store_without_metrics(view: StoreView) -> Store:
     return Store(
-        id=int(meta["id"]),
-        address=str(meta.get("address", "")),
-        version=str(meta.get("version", "")),
-        git_hash=str(meta.get("git_hash", "")),
-        leaders=int((entry.get("status") or {}).get("leader_count", 0)),
-        labels={str(label["key"]): str(label.get("value", "")) for label in meta.get("labels") or ()},
+        view.id, view.address, version=view.version, git_hash=view.git_hash, leaders=view.leaders, labels=view.labels
     )
 
 
@@ -255,7 +253,7 @@ class Scraper:
         while True:
             is_last = self._ended.is_set()
             try:
-                entries = PdHttp(endpoints, HTTP_TIMEOUT_S, tls).get("/stores")["stores"]
+                entries = PdHttp(endpoints, HTTP_TIMEOUT_S, tls).stores()
                 self._update_store_list(entries, None if tls is None else ssl_context(tls))
                 with suppress(ClusterError):
                     self._replicas = self._replicas or wanted_voters(PdHttp(endpoints, HTTP_TIMEOUT_S, tls))
@@ -267,13 +265,13 @@ class Scraper:
                 return
             self._ended.wait(_STORE_DISCOVERY_INTERVAL_S)
 
-    def _update_store_list(self, entries: Sequence[Mapping[str, Any]], context: ssl.SSLContext | None) -> None:
+    def _update_store_list(self, entries: Sequence[StoreView], context: ssl.SSLContext | None) -> None:
         for index, entry in enumerate(entries):
-            store = parse_store(entry)
+            store = _store_without_metrics(entry)
             if store.id in self._sources:
                 self._sources[store.id][0].store = store
-            elif not store.labels.get("engine", "").startswith("tiflash"):
-                address = status_address(store.address, str(entry["store"].get("status_address", "")))
+            elif not entry.is_tiflash:
+                address = status_address(store.address, entry.status_address)
                 source = _StoreStatusClient(
                     store, address, context, min(240, max(16, _MAX_DATA_POINTS_OF_ALL_STORES // len(entries)))
                 )

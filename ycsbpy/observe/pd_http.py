@@ -11,7 +11,7 @@ import ssl
 import urllib.error
 import urllib.request
 from base64 import b64decode, b64encode
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from http.client import HTTPException
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["PdHttp", "StoreView", "answer_or", "ssl_context"]
+__all__ = ["PdHttp", "StoreView", "answer_or", "parse_stores", "ssl_context"]
 
 TIMEOUT_S = 5.0
 MIN_SERVER_ERROR_STATUS = 500
@@ -42,6 +42,8 @@ class StoreView:
     - ``state``: Up, Offline, Tombstone, Disconnected or Down.
     - ``regions``, ``leaders``: how many Region replicas and leaders the store holds.
     - ``started_at``: when the store's process last started, in whole Unix seconds.
+    - ``heartbeat``: the time of its last heartbeat, in PD's format.
+    - ``node_state``: PD's number for the stage of its life; ``None`` while it is Preparing, or if PD is too old.
     """
 
     id: int
@@ -51,6 +53,19 @@ class StoreView:
     regions: int
     leaders: int
     started_at: int = 0
+    version: str = ""
+    git_hash: str = ""
+    labels: Mapping[str, str] = field(default_factory=dict, hash=False)
+    size_mib: int = 0
+    score: float = 0.0
+    weight: float = 1.0
+    pending_replicas: int = 0
+    heartbeat: str = ""
+    node_state: int | None = None
+
+    @property
+    def is_tiflash(self) -> bool:
+        return any(key.lower() == "engine" and value.startswith("tiflash") for key, value in self.labels.items())
 
 
 def answer_or(ask: Callable[[], T], otherwise: FallbackT) -> T | FallbackT:
@@ -107,12 +122,11 @@ class PdHttp:
 
     def stores(self) -> list[StoreView]:
         """Fetch all stores except Tombstone ones."""
-        response = self._request("GET", "/stores")
-        return [_parse_store(store) for store in response.get("stores") or []]
+        return parse_stores(self.get("/stores"))
 
     def store(self, store_id: int) -> StoreView:
         """Fetch a store in any state, including Tombstone. Raises ``ClusterError`` for an unknown store."""
-        return _parse_store(self._request("GET", f"/store/{store_id}"))
+        return parse_stores({"stores": [self._request("GET", f"/store/{store_id}")]})[0]
 
     def delete_store(self, store_id: int) -> None:
         """Start to remove a store. Raises ``ClusterError`` with PD's reason if it refuses."""
@@ -199,6 +213,14 @@ def _collapse_to_one_line(text: Any) -> str:
     return " ".join(str(text).split())[:300]
 
 
+def parse_stores(response: Any) -> list[StoreView]:
+    """Parse PD's ``/stores`` response, for all code that reads it. Raises ``ClusterError`` if it is malformed."""
+    try:
+        return [_parse_store(item) for item in response.get("stores") or []]
+    except (AttributeError, KeyError, TypeError, ValueError) as error:
+        raise ClusterError(f"PD sent an unexpected response: {type(error).__name__} {error}") from None
+
+
 def _parse_store(item: Any) -> StoreView:
     store, status = item["store"], item.get("status") or {}
     return StoreView(
@@ -209,4 +231,13 @@ def _parse_store(item: Any) -> StoreView:
         regions=int(status.get("region_count", 0)),
         leaders=int(status.get("leader_count", 0)),
         started_at=int(store.get("start_timestamp", 0)),
+        version=str(store.get("version") or ""),
+        git_hash=str(store.get("git_hash", "")),
+        labels={str(label["key"]): str(label.get("value", "")) for label in store.get("labels") or ()},
+        size_mib=int(status.get("region_size", 0)),
+        score=float(status.get("region_score", 0)),
+        weight=float(status.get("region_weight", 1)),
+        pending_replicas=int(status.get("pending_peer_count", 0)),
+        heartbeat=str(status.get("last_heartbeat_ts") or ""),
+        node_state=store.get("node_state"),
     )

@@ -14,7 +14,7 @@ import time
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ClusterError
@@ -23,6 +23,7 @@ from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.server_info import RegionCounts
 from ycsbpy.observe.downsampled import DownsampledList
 from ycsbpy.observe.health import LATE_HEARTBEAT_S, MAX_EMPTY_REGION_SIZE_MIB
+from ycsbpy.observe.pd_http import parse_stores
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.observe.store_poller import StoreListing, StorePoller
 from ycsbpy.wording import format_count
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.observe.pd_http import PdHttp, StoreView
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
@@ -222,8 +223,8 @@ class SettlingWatcher(NullObserver):
     def _update(self, listing: StoreListing) -> None:
         self._tiflash_stores.update(one.id for one in listing.stores if one.tiflash)
         stores = {one.id: one for one in listing.stores if one.state != "Tombstone" and not one.tiflash}
-        entries = {int(one["store"]["id"]): one["store"] | one.get("status", {}) for one in listing.response["stores"]}
-        start_times = {store: entries[store].get("start_timestamp") for store in stores}
+        entries = {one.id: one for one in parse_stores(listing.response)}
+        start_times = {store: entries[store].started_at for store in stores}
         has_other_members = bool(self.stores) and _members(stores) != _members(self.stores)
         restarted = {store for store, at in start_times.items() if self._start_times.get(store, at) != at}
         if self._finds_changes:
@@ -411,9 +412,9 @@ def _is_down(store: StoreFacts) -> bool:
     return not store.up or (store.heartbeat_age_s or 0) > LATE_HEARTBEAT_S
 
 
-def _conditions_of(stores: dict[int, StoreFacts], entries: dict[int, dict[str, Any]]) -> dict[_Condition, str]:
-    """Describe each store that is leaving, down or joining. ``entries`` has PD's JSON for each store."""
-    has_node_states = any("node_state" in entry for entry in entries.values())  # PD omits 0, which is Preparing
+def _conditions_of(stores: dict[int, StoreFacts], entries: dict[int, StoreView]) -> dict[_Condition, str]:
+    """Describe each store that is leaving, down or joining."""
+    has_node_states = any(entry.node_state is not None for entry in entries.values())
     conditions = {}
     for one in stores.values():
         replicas = format_count(one.regions, "replica")
@@ -421,7 +422,7 @@ def _conditions_of(stores: dict[int, StoreFacts], entries: dict[int, dict[str, A
             conditions[_Condition(one.id, "leaving")] = f"store {one.id} is leaving, with {replicas}"
         elif _is_down(one):
             conditions[_Condition(one.id, "down")] = f"store {one.id} is {'silent' if one.up else one.state}"
-        elif has_node_states and not entries[one.id].get("node_state"):
+        elif has_node_states and not entries[one.id].node_state:
             conditions[_Condition(one.id, "joining")] = f"store {one.id} is joining, with {replicas}"
     return conditions
 

@@ -16,12 +16,13 @@ from urllib.parse import urlencode
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.packed import CompressedSequence, CompressedSequenceChunk
+from ycsbpy.observe.pd_http import parse_stores
 from ycsbpy.observe.placement import PlacementRule, read_rules, required_voters_per_region
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.observe.pd_http import PdHttp, StoreView
 
 __all__ = [
     "PeerFacts",
@@ -259,9 +260,7 @@ def stores_of(answer: Any, asked_at: datetime | None = None) -> tuple[StoreFacts
     ``asked_at`` is the response's timestamp on PD's clock, from which the age of each store's last heartbeat is
     computed.
     """
-    return tuple(
-        sorted((_parse_store(store, asked_at) for store in answer.get("stores") or []), key=lambda store: store.id)
-    )
+    return tuple(_store_facts(store, asked_at) for store in sorted(parse_stores(answer), key=lambda store: store.id))
 
 
 @_wrap_parse_errors()
@@ -270,25 +269,23 @@ def regions_of(answer: Any) -> tuple[RegionFacts, ...]:
     return tuple(_region_from_tuple(_region_json_to_tuple(data)) for data in answer.get("regions") or [])
 
 
-def _parse_store(data: Any, response_time: datetime | None) -> StoreFacts:
-    store, status = data["store"], data.get("status") or {}
-    heartbeat = status.get("last_heartbeat_ts")
+def _store_facts(store: StoreView, response_time: datetime | None) -> StoreFacts:
+    heartbeat = store.heartbeat
     age = (response_time - datetime.fromisoformat(heartbeat)).total_seconds() if response_time and heartbeat else None
-    labels = {label["key"].lower(): label.get("value", "") for label in store.get("labels") or []}
     return StoreFacts(
-        id=int(store["id"]),
-        address=str(store.get("address", "")),
-        state=str(store.get("state_name", "")),
-        regions=int(status.get("region_count", 0)),
-        leaders=int(status.get("leader_count", 0)),
-        size_mib=int(status.get("region_size", 0)),
-        score=float(status.get("region_score", 0)),
+        id=store.id,
+        address=store.address,
+        state=store.state,
+        regions=store.regions,
+        leaders=store.leaders,
+        size_mib=store.size_mib,
+        score=store.score,
         heartbeat_age_s=age,
-        tiflash=labels.get("engine", "").startswith("tiflash"),
-        labels=labels,
-        _weight=float(status.get("region_weight", 1)),
-        _pending_replicas=int(status.get("pending_peer_count", 0)),
-        _has_sent_heartbeat=(heartbeat or "") > "1971",  # before that, PD has no time or the time 0
+        tiflash=store.is_tiflash,
+        labels={key.lower(): value for key, value in store.labels.items()},
+        _weight=store.weight,
+        _pending_replicas=store.pending_replicas,
+        _has_sent_heartbeat=heartbeat > "1971",  # before that, PD has no time or the time 0
     )
 
 

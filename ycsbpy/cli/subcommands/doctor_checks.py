@@ -355,16 +355,19 @@ def _check_stores(endpoints: tuple[str, ...], tls: TlsFiles | None) -> DoctorChe
     from ycsbpy.observe.pd_http import PdHttp
 
     try:
-        listed = [store["store"] for store in PdHttp(endpoints, tls=tls).get("/stores").get("stores") or []]
-    except (ClusterError, AttributeError, KeyError, TypeError) as error:
+        listed = PdHttp(endpoints, tls=tls).stores()
+    except ClusterError as error:
         return DoctorCheck(
             "stores", CheckStatus.FAIL, f"cannot read the stores from PD: {error}", must_pass=True, exit_code=4
         )
     details = {
-        "stores": [{key: store.get(key) for key in ("id", "address", "state_name", "version")} for store in listed]
+        "stores": [
+            {"id": store.id, "address": store.address, "state_name": store.state, "version": store.version or None}
+            for store in listed
+        ]
     }
-    up = sum(store.get("state_name") == "Up" for store in listed)
-    versions = ", ".join(sorted({str(store.get("version") or "?") for store in listed}))
+    up = sum(store.state == "Up" for store in listed)
+    versions = ", ".join(sorted({store.version or "?" for store in listed}))
     text = f"{up} of {len(listed)} are Up, version {versions}"
     if not up:
         return DoctorCheck("stores", CheckStatus.FAIL, text, details, must_pass=True, exit_code=4)
