@@ -15,9 +15,9 @@ from ycsbpy.jobs.workload_checks import with_lost_write_caveats
 from ycsbpy.jobs.write_probes import probed_run, writer
 from ycsbpy.jobs.write_probes import reader as reading
 from ycsbpy.jobs.write_probes.client import ProbeClient, probe_key
-from ycsbpy.jobs.write_probes.coverage import ProbeTimes
 from ycsbpy.jobs.write_probes.reader import ProbeReader
 from ycsbpy.measure.impacts import Impact, Period
+from ycsbpy.measure.probe_times import ProbeTimes
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.server_info import WriteCheck
 from ycsbpy.report.document import read_document

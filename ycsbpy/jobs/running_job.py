@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.workload_columns import JobColumns
-    from ycsbpy.jobs.write_probes.coverage import ProbeTimes
     from ycsbpy.measure.events import ClusterEvent
+    from ycsbpy.measure.probe_times import ProbeTimes
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.store_poller import StorePoller

@@ -17,9 +17,9 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, UsageError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.jobs.write_probes.client import ProbeClient, probe_key
-from ycsbpy.jobs.write_probes.coverage import ProbeTimes
 from ycsbpy.jobs.write_probes.reader import ProbeReader
 from ycsbpy.jobs.write_probes.writer import MAX_IN_FLIGHT, ProbeWriter
+from ycsbpy.measure.probe_times import ProbeTimes
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.measure.server_info import WriteCheck
 from ycsbpy.report.formatting.durability import describe_table_layout, get_server_settings
