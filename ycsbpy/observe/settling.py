@@ -163,7 +163,7 @@ class SettlingWatcher(NullObserver):
         self._changes: list[ClusterChange] = []
         self._current: ClusterChange | None = None
         self._samples = DownsampledList[RegionCounts](_MAX_SAMPLES)
-        self._start_times: dict[int, object] = {}
+        self._start_times: dict[int, int] = {}
         self._records: set[str] = set()
         self._records_from_s = 0
         self._had_schedulers = False
