@@ -5,7 +5,7 @@ import pytest
 import ycsbpy
 from ycsbpy.commands.find_capacity import max_rate_search_from_config
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs import memory_check
+from ycsbpy.jobs import auto_clients
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 
@@ -27,7 +27,7 @@ def config(**values):
     ],
 )
 def test_the_limit_and_the_clients_that_size_the_engine(values, limit, expected, monkeypatch):
-    monkeypatch.setattr(memory_check, "memory_limit", lambda: 8 * 2**30)
+    monkeypatch.setattr(auto_clients, "memory_limit", lambda: 8 * 2**30)
     job = Job.from_config("run", "tikv", config(**values))
     preload, run = phase_plans(job, load_first=True)
     assert (run.clients, run.expected_client_count) == (pytest.approx(limit, rel=0.04), expected)

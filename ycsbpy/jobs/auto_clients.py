@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.property_class import MAX_CLIENTS
-from ycsbpy.jobs.memory_check import count_clients_that_fit
+from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, memory_limit
 from ycsbpy.runner.client_estimate import clients_needed
 
 if TYPE_CHECKING:
@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
 __all__ = ["max_auto_clients"]
+
+_CLIENT_OVERHEAD_BYTES = 4096
 
 
 def max_auto_clients(config: Config, settings: RunSettings, workload: Workload) -> int:
@@ -25,5 +27,15 @@ def max_auto_clients(config: Config, settings: RunSettings, workload: Workload) 
     if not highest_rate:
         raise config.error("threadcount", "auto needs a rate; add --target, or write a number")
     needed = clients_needed(highest_rate / settings.batch, config.number("tikv.timeout") * NS_PER_SECOND)
-    allowed = min(MAX_CLIENTS, count_clients_that_fit(config, workload))
+    allowed = min(MAX_CLIENTS, _count_clients_that_fit(config, workload))
     return max(settings.shard.count, min(needed, allowed))
+
+
+def _count_clients_that_fit(config: Config, workload: Workload) -> int:
+    """Return how many clients can have their records in flight within half of this machine's memory."""
+    record = config.integer("fieldcount") * config.integer("fieldlength")
+    loaded = config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")
+    if loaded > 0:
+        record = workload.load_bytes() // loaded or record
+    client = _CLIENT_OVERHEAD_BYTES + config.integer("batch.size") * record * IN_MEMORY_COPIES_PER_WRITE
+    return int(memory_limit() // 2 // client)

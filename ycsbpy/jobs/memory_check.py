@@ -7,24 +7,16 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.processes.memory_limit import (
-    IN_MEMORY_COPIES_PER_WRITE,
-    available_memory_bytes,
-    memory_limit,
-    memory_shortage_message,
-)
+from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
 
 if TYPE_CHECKING:
-    from ycsbpy.config import Config
     from ycsbpy.drivers.registry import SelectedDriver
     from ycsbpy.jobs.job import Job
-    from ycsbpy.workload.base import Workload
 
-__all__ = ["check_records_fit_in_memory", "count_clients_that_fit"]
+__all__ = ["check_records_fit_in_memory"]
 
 _RECORD_OVERHEAD_BYTES, _FIELD_OVERHEAD_BYTES = 250, 55
 """The overhead of Python objects in the memory driver, in bytes."""
-_CLIENT_OVERHEAD_BYTES = 4096
 _FREE_MEMORY_CHECK_MIN_BYTES = 8 * 2**20
 
 
@@ -36,7 +28,9 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
     config, settings = job.config, job.settings
     if job.preload_record_count is not None or not config.integer("recordcount") or config.value("insertcount") == 0:
         return
-    loaded = _count_loaded_records(config)
+    loaded = config.optional_integer("insertcount") or max(
+        1, config.integer("recordcount") - config.integer("insertstart")
+    )
     kept = loaded if choice is not None and choice.driver_class is MemoryDriver else 0
     if job.command == "load":  # a timed or paced load may never write all records
         kept = 0 if settings.max_seconds or settings.target else settings.shard.operations_in_shard(kept)
@@ -50,20 +44,6 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
     if lack := memory_shortage_message("the records in flight", int(in_flight) * record * IN_MEMORY_COPIES_PER_WRITE):
         raise conflicting_properties_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
     _check_dataset_fits_in_memory(job, kept, record)
-
-
-def count_clients_that_fit(config: Config, workload: Workload) -> int:
-    """Return how many clients can have their records in flight within half of this machine's memory."""
-    record = config.integer("fieldcount") * config.integer("fieldlength")
-    if config.integer("recordcount") and config.value("insertcount") != 0:
-        record = workload.load_bytes() // _count_loaded_records(config) or record
-    client = _CLIENT_OVERHEAD_BYTES + config.integer("batch.size") * record * IN_MEMORY_COPIES_PER_WRITE
-    return int(memory_limit() // 2 // client)
-
-
-def _count_loaded_records(config: Config) -> int:
-    rest = config.integer("recordcount") - config.integer("insertstart")
-    return config.optional_integer("insertcount") or max(1, rest)
 
 
 def _check_dataset_fits_in_memory(job: Job, records: int, record_bytes: int) -> None:

@@ -12,7 +12,7 @@ from ycsbpy.drivers.columns import TableColumns, WorkloadColumns
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.statement_progress import report_elapsed_time
-from ycsbpy.tables.metadata.fields import record_fields, recorded_fields
+from ycsbpy.tables.field_lists import record_fields, recorded_fields
 
 if TYPE_CHECKING:
     from collections.abc import Callable
