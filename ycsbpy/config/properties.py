@@ -19,7 +19,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.measurement_properties import MEASUREMENT_PROPERTIES
-from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
+from ycsbpy.config.property_class import MAX_CLIENTS, Property, Refusal, Role, Section, Tool
 from ycsbpy.config.rate_properties import RATE_PROPERTIES
 from ycsbpy.config.tikv_properties import TIKV_PROPERTIES
 from ycsbpy.config.values import Kind
@@ -522,11 +522,12 @@ _RUN_PROPERTIES = (
         "threadcount",
         Kind.INT,
         "1",
-        "Number of concurrent clients. Each has one operation in flight.",
+        "Number of concurrent clients. Each has one operation in flight. On TiKV with a target rate, auto starts a "
+        "client whenever an operation is due and none is free.",
         _RUN_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         minimum=1,
-        maximum=100_000,
+        maximum=MAX_CLIENTS,
         flag="--threads",
         _role=Role.CLIENT,
     ),

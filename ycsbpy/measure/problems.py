@@ -68,7 +68,7 @@ class ProblemKind(StrEnum):
     WARNING = "warning", "A line without a title, mostly about a setting that may not be intended."
     # the client
     TOO_FEW_CLIENTS = "too_few_clients", "The clients cannot reach the target rate."
-    FEW_CLIENTS = "few_clients", "Random arrivals will not always find a free client."
+    FEW_CLIENTS = "few_clients", "Operations do not always find a free client."
     DELAYED_BY_PYTHON = "delayed_by_python", "Operations waited for Python's thread.", "Delayed by Python"
     # connections to a server
     CONNECTIONS_LOST = "connections_lost", "Connections to a server broke or timed out."

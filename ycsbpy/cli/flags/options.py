@@ -260,7 +260,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
 
     @database_options
     @click.option(
-        "--threads", cls=OptionWithGlobalEnvVar, metavar="N", help="Number of concurrent clients. [default: 1]"
+        "--threads", cls=OptionWithGlobalEnvVar, metavar="N", help="Concurrent clients, or auto. [default: 1]"
     )
     @click.option(
         "--target",
