@@ -157,6 +157,8 @@ class Capabilities:
     can_list_unreachable_stores: bool = False
     """Whether the driver overrides ``unreachable_stores``."""
 
+    get_timeouts: Callable[[Any], Mapping[str, float]] | None = None
+    """Returns seconds by property: the timeout of a request, and then that of connecting if the user can set it."""
     get_server_address: Callable[[Any], str] | None = None
     """Returns the address that the driver would connect to, without secrets. The driver need not be open."""
     register_progress_callback: Callable[[Any, Callable[[str], None]], None] | None = None

@@ -122,6 +122,12 @@ class DatabaseUnderTest:
         address = self.capabilities.get_server_address
         return "" if address is None else f"server at {printable(address(self.driver()), 200)}"
 
+    def timeouts(self) -> Mapping[str, float]:
+        """Return the driver's timeouts in seconds, by property. The result is empty if they are unknown."""
+        get_timeouts = self.capabilities.get_timeouts
+        driver = self.driver_for_config_validation()
+        return {} if get_timeouts is None or driver is None else get_timeouts(driver)
+
     def with_discovered_address(self, config: Config) -> Config:
         """Return ``config`` with the address at which the database was discovered."""
         return config

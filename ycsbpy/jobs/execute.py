@@ -123,6 +123,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     database = validate_job_without_connecting(
         job, running.warn_once, is_local=not is_remote, is_worker=running.is_worker
     )
+    running.get_timeouts = database.timeouts
     running.observer = await stack.enter_async_context(
         serve_live_metrics_over_http(running.observer, job, running.notify)
     )

@@ -14,7 +14,7 @@ from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.workload_columns import JobColumns
@@ -68,6 +68,8 @@ class RunningJob:
     events: list[ClusterEvent] = field(default_factory=list)
     store_poller: StorePoller | None = None
     """Lists PD's stores, if this process records the cluster's events."""
+    get_timeouts: Callable[[], Mapping[str, float]] = dict
+    """Returns the driver's timeouts, to explain a downtime."""
     columns: JobColumns | None = None
     """Prepares the table's columns, if the workload is a user's class and the database has columns."""
     probe_times: ProbeTimes | None = None
@@ -122,6 +124,10 @@ class RunningJob:
         phases = [with_recovery_stats(phase, self.events) for phase in self.phase_summaries]
         if self.probe_times is not None:
             phases = [self.probe_times.compare_with_impacts(phase) for phase in phases]
+        if any(phase.impacts for phase in phases):
+            from ycsbpy.measure.client_limits import with_client_limits
+
+            phases = [with_client_limits(phase, self.get_timeouts()) for phase in phases]
         driver = dict(self.driver_info)
         if "server" in driver and any(phase.engine == "native" for phase in phases):
             driver["client"] = f"ycsbpy {__version__}, native engine"

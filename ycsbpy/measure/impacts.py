@@ -89,6 +89,7 @@ class Impact:
     - ``requests``: each store's share of the requests before and after, if the native TiKV driver sent them.
     - ``probes_succeeded``: whether probes of ``check_writes`` succeeded during its downtime; ``None`` without probes
       or downtime.
+    - ``client_limit``: how the number or the timeout of the clients has shaped the downtime, if it has.
     """
 
     kind: str
@@ -108,6 +109,7 @@ class Impact:
     log: str = ""
     requests: Mapping[int, tuple[float, float]] = field(default_factory=dict)
     probes_succeeded: bool | None = None
+    client_limit: str = ""
 
     @property
     def periods(self) -> dict[str, Period]:

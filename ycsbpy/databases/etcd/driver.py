@@ -56,6 +56,10 @@ class EtcdDriver(Driver):
         batches=True,
         supports_pessimistic_locks=False,
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
+        get_timeouts=lambda driver: {
+            "etcd.timeout": driver.config.number("etcd.timeout"),
+            "etcd.dial_timeout": driver.members.connector.connect_timeout_s,
+        },
         get_server_address=lambda driver: ",".join(member.address for member in driver.members.connectors),
         get_config=lambda driver: driver.config,
         may_have_shards=lambda _: False,

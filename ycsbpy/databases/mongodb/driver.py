@@ -72,6 +72,7 @@ class MongoDriver(Driver):
         has_server=True,
         skips_noop_updates=True,
         data_limits=DataLimits(any_bytes=False, record_bytes=checks.MAX_COMMAND_BYTES),
+        get_timeouts=lambda driver: {"mongodb.timeout": driver.config.number("mongodb.timeout")},
         get_server_address=lambda driver: driver.connector.address,
         get_config=lambda driver: driver.config,
         may_have_shards=lambda driver: (

@@ -497,6 +497,9 @@ class PostgresDriver(SqlDriver):
         await self.replication.check_job(intent)
         checker.warn_of_skipped_checks()
 
+    def timeouts(self) -> dict[str, float]:
+        return {**super().timeouts(), "pg.connect_timeout": self.dialect.settings.connect_timeout_s}
+
     def describe(self) -> Mapping[str, str]:
         session = describe_timeouts(self.dialect.settings.startup_parameters.get("options", ""))
         return {**super().describe(), **drop_empty_values(session=sanitize_for_output(session))}

@@ -239,6 +239,7 @@ class RedisDriver(Driver):
         has_server=True,
         batches=True,
         data_limits=DataLimits(scans=False),
+        get_timeouts=lambda driver: driver._settings.timeouts,  # noqa: SLF001  of this class
         get_server_address=_address,
         register_progress_callback=lambda driver, notify: driver.catalog().set_scan_progress_callback(notify),
         validate_job_before_connect=_check_job_is_supported,

@@ -172,6 +172,10 @@ class RedisSettings:
             call_timeout_s=max(read_go_duration_s(config, name) for name in _TIMEOUT_PROPERTIES),
         )
 
+    @property
+    def timeouts(self) -> dict[str, float]:
+        return {"redis.read_timeout": self.call_timeout_s, "redis.dial_timeout": self.connect_timeout_s}
+
     def connections_per_master(self, clients: int, masters: int) -> int:
         """Return how many connections to open to each master before a phase.
 

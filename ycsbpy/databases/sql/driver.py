@@ -70,6 +70,7 @@ class SqlDriver(Driver):
         has_server=True,
         does_insert_overwrite=lambda driver, table: driver.statements.layout(table).can_upsert,
         data_limits=DataLimits(any_bytes=False, key_bytes=MAX_KEY_LENGTH),
+        get_timeouts=lambda driver: driver.timeouts(),
         get_server_address=lambda driver: driver.dialect.address,
         get_config=lambda driver: driver.config,
         validate_job_before_connect=lambda driver, intent: driver.create_preflight_checker(
@@ -154,6 +155,9 @@ class SqlDriver(Driver):
         record_bytes = self.statements.estimate_insert_bytes(count * self._catalog.value_length)
         by_size = self.dialect.max_statement_bytes // record_bytes
         return max(1, min(by_size, self.dialect.max_parameters // (1 + count)))
+
+    def timeouts(self) -> dict[str, float]:
+        return {f"{self.name}.timeout": self.dialect.login.statement_timeout_s}
 
     def describe(self) -> Mapping[str, str]:
         """Return the server version and connection details for the report."""

@@ -104,6 +104,7 @@ class TikvDriver(Driver):
 
     _ycsbpy_capabilities = Capabilities(
         needs_tikv=True,
+        get_timeouts=lambda driver: {"tikv.timeout": driver.settings.timeout_seconds},
         get_server_address=lambda driver: ",".join(driver.settings.pd),
         register_progress_callback=lambda driver, say: driver.reports_waits_to(say),
         get_ttl_insert_function=_get_insert_if_ttl_supported,

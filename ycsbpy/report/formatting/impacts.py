@@ -82,7 +82,7 @@ def format_impacts(summary: Summary) -> list[str]:
 
 
 def describe_cost(impact: Impact) -> str:
-    """Say in one sentence what an operation or an outage has cost the clients."""
+    """Say in one sentence what an operation or an outage has cost, after another if our clients made the figure."""
     during, parts = impact.during, []
     down_s = (during and during.downtime_s) or 0.0
     if during and down_s:
@@ -98,7 +98,7 @@ def describe_cost(impact: Impact) -> str:
         parts.append(f"operations took up to {format_latency(during.max_ns)}")
     parts.append(_describe_recovery(impact))
     text = f"{', '.join(parts[:-1])}, and {parts[-1]}" if parts[1:] else parts[0]
-    return f"{text[0].upper()}{text[1:]}."
+    return " ".join(f"{sentence[0].upper()}{sentence[1:]}." for sentence in (impact.client_limit, text) if sentence)
 
 
 def format_impact_title(impact: Impact, origin_wall_ns: int) -> str:

@@ -1,0 +1,127 @@
+"""Finds out whether a downtime describes the benchmark's own clients rather than the database.
+
+A fixed number of clients soon all wait for the one part of a cluster that hangs. And a client that waits for a frozen
+server notices a failover only when its request times out.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.diagnosis import get_server_counters
+from ycsbpy.measure.window_index import get_time_series_cache
+from ycsbpy.wording import format_count
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.measure.impacts import Impact, Period
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["with_client_limits"]
+
+_MIN_BUSY_SHARE = 0.8
+"""All clients were waiting if their operations fill this share of the downtime."""
+_MIN_FAILURE_SHARE = 0.1
+"""A store with a smaller share of the failed requests has only redirected some."""
+_MIN_HANG_S = 0.5
+_TIMEOUT_TOLERANCE_S = 0.3
+_TIMEOUT_TOLERANCE_SHARE = 0.02
+
+
+def with_client_limits(summary: Summary, timeouts: Mapping[str, float]) -> Summary:
+    """Return the summary with ``Impact.client_limit``.
+
+    ``timeouts`` has seconds by property: first those of a request, and then those of connecting, if they can be set.
+    """
+    impacts = (replace(one, client_limit=_describe_limit(summary, one, timeouts)) for one in summary.impacts)
+    return replace(summary, impacts=tuple(impacts))
+
+
+def _describe_limit(summary: Summary, impact: Impact, timeouts: Mapping[str, float]) -> str:
+    during = impact.during
+    if during is None or not during.downtime_s:
+        return ""
+    index = get_time_series_cache(summary.windows)
+    span = range(index.window_at(during.start_s + 1e-6), index.window_at(during.end_s - 1e-6) + 1)
+    if span.stop == index.sending_window_count:  # the last waits have ended after the run
+        span = range(span.start, len(index.ends_ns))
+    hung = [one for one in span if index.max_service_ns[one] >= _MIN_HANG_S * NS_PER_SECOND]
+    waited_s = sum(index.total_service_ns[one] for one in hung) / NS_PER_SECOND
+    have_all_waited = waited_s >= _MIN_BUSY_SHARE * summary.clients * during.downtime_s
+    clients = "the only client was" if summary.clients == 1 else f"all {summary.clients:,} clients were"
+    remedy = _describe_remedy(summary, timeouts)
+    if have_all_waited:
+        part = _describe_hung_stores(summary, impact, span) or _describe_silent_servers(summary, during)
+        if part:
+            return f"{clients} waiting for {part}, so they sent nothing to the rest of the cluster; {remedy}"
+    expired = _find_expired_timeouts(summary, during.downtime_s, timeouts) if during.errors and hung else []
+    if expired and impact.has_ended:
+        waits = " and then ".join(f"{name} ({timeouts[name]:g} s)" for name in expired)
+        evidence = "while probes succeeded" if impact.probes_succeeded else "so the database may have been back earlier"
+        return f"the clients spent the downtime waiting for {waits}, {evidence}; try a shorter timeout"
+    if not impact.probes_succeeded:
+        return ""
+    text = "probes succeeded during the downtime, so the database was not down for everyone"
+    return f"{text}, but {clients} waiting; {remedy}" if have_all_waited else text
+
+
+def _describe_remedy(summary: Summary, timeouts: Mapping[str, float]) -> str:
+    shorter = f"a shorter {next(iter(timeouts), 'timeout')}"
+    if summary.has_auto_clients:
+        return f"try {shorter}"
+    if summary.stores:
+        return "try --threads auto" if summary.target else "try --target with --threads auto"
+    return f"try more --threads with --target, or {shorter}"
+
+
+def _describe_hung_stores(summary: Summary, impact: Impact, span: range) -> str:
+    """Name the TiKV stores that failed or held requests during a downtime, unless all that had requests did."""
+    if not impact.requests or impact.during is None:
+        return ""
+    has_responses = get_time_series_cache(summary.windows).has_responses
+    long_ns = max(_MIN_HANG_S, (impact.during.downtime_s or 0) / 2) * NS_PER_SECOND
+    failures: Counter[int] = Counter()
+    hung = set()
+    for number in span:
+        for store, requests in summary.windows[number].stores.items():
+            if not has_responses[number]:
+                failures[store] += requests.failed
+            if requests.service.max_ns >= long_ns:
+                hung.add(store)
+    hung |= {store for store, count in failures.items() if count > _MIN_FAILURE_SHARE * failures.total()}
+    shares = {store: before for store, (before, _) in impact.requests.items() if before}
+    if not hung or shares.keys() <= hung:
+        return ""
+    names = " and ".join(f"store {store}" for store in sorted(hung))
+    return f"{names}, which had {sum(shares.get(store, 0) for store in hung):.0%} of the requests"
+
+
+def _describe_silent_servers(summary: Summary, during: Period) -> str:
+    """Name the servers that did not answer our pings during a downtime, if others did."""
+    counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
+    for probe in counters.probes if counters else ():
+        asked_s = (probe.asked_wall_ns - summary.started_wall_ns) / NS_PER_SECOND
+        if during.start_s <= asked_s <= during.end_s and 0 < len(probe.silent) < probe.servers:
+            others = format_count(probe.servers - len(probe.silent), "other server")
+            return f"{' and '.join(probe.silent)}, while {others} responded"
+    return ""
+
+
+def _find_expired_timeouts(summary: Summary, downtime_s: float, timeouts: Mapping[str, float]) -> list[str]:
+    """Return the timeouts that add up to a downtime: that of some requests in a row, and perhaps that of connecting."""
+    if not timeouts or not any(error.error == "timeout" for error in summary.errors):
+        return []
+    request, *connecting = timeouts
+    tolerance_s = _TIMEOUT_TOLERANCE_S + _TIMEOUT_TOLERANCE_SHARE * timeouts[request]
+    if timeouts[request] < 4 * tolerance_s:  # so short a timeout adds little, and would match by chance
+        return []
+    for later in ([], connecting):
+        rest_s = downtime_s - sum(timeouts[name] for name in later)
+        requests = round(rest_s / timeouts[request])
+        if requests >= 1 and abs(rest_s - requests * timeouts[request]) <= tolerance_s:
+            return [request, *later]
+    return []
