@@ -238,10 +238,11 @@ def test_no_figure_contradicts_a_planted_fault(runs):
 def run_with_outages(rng, outages, share, *, hangs):
     """Return an open loop in which a share of the operations fail, or wait, in each (start, end) of ``outages``."""
     ended = []
-    for at in (step / 100 for step in range(9000)):
-        until = next((end for start, end in outages if start <= at < end and rng.random() < share), at)
+    for step in range(9000):
+        at, is_hit = step / 100, step // 2 * 0.618 % 1 < share  # spread evenly, so that chance leaves no downtime
+        until = next((end for start, end in outages if start <= at < end and is_hit), at)
         outcome = Outcome.OK if hangs or until == at else Outcome.FAILED
-        ended.append((rng.choice(BOTH), outcome, at, at, (until if hangs else at) + rng.expovariate(500)))
+        ended.append((BOTH[step % 2], outcome, at, at, (until if hangs else at) + rng.expovariate(500)))
     return record(ended, 90, 100)
 
 

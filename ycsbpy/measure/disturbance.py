@@ -212,7 +212,9 @@ def find_outages(
         normal = NormalLevel(index, before, has_one_rate=has_one_rate)
         searched_until = first + max(MIN_SECONDS_FOR_NOISE, len(before))
         searched = range(first, min(searched_until + round(DEFAULT_STEADY_S), len(index.ends_ns)))
-        for span in (one for one in normal.find_spans(searched, CALM_S) if one.start < searched_until):
+        for span in normal.find_spans(searched, CALM_S):
+            if span.start > searched_until + _MAX_BLIP_WINDOWS:  # a span begins a little after its suspect window
+                break
             found = normal.outage_windows(span, counts_errors=counts_errors, counts_delays=counts_delays)
             for part in _consecutive(span, found.__contains__):
                 yield normal.downtime.start_ns(part), index.ends_ns[part[-1]], normal.describe(part)

@@ -101,8 +101,7 @@ def test_tls_is_not_suspected_when_redis_dies_behind_a_proxy(table, engine):
         invoke(server, "load", table=table, **RECORDS)
         front.after_keys(50, server.kill)
         properties = {**RECORDS, **server.properties_at(front.port), "engine": engine, "redis.dial_timeout": "2s"}
-        with pytest.raises(ycsbpy.YcsbpyError) as caught:
-            ycsbpy.run("workloadc", database="redis", table=table, giveupafter=4, properties=properties)
-    examples = [error.example for error in caught.value.summary.errors if error.error == "no_connection"]
+        summary = ycsbpy.run("workloadc", database="redis", table=table, giveupafter=4, properties=properties)
+    examples = [error.example for error in summary.errors if error.error == "no_connection"]
     assert examples
     assert "TLS" not in str(examples)
