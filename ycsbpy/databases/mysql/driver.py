@@ -85,8 +85,8 @@ _NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, 1615, 3101, *tidb_
 """Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout,
 missing or invalid column values, a prepared statement whose table has changed, and a rollback by Group Replication."""
 _HUNG_UP_CODES = (2006, 2013)
-_PRIMARY_QUERY = "SELECT 1 FROM DUAL WHERE CONCAT(@@read_only, @@innodb_read_only) IN ('00', 'OFF0')"
-"""Aurora's replicas set only ``innodb_read_only``. Newer versions of MariaDB give ``read_only`` as a word."""
+_PRIMARY_QUERY = "SELECT 1 FROM DUAL WHERE CONCAT(@@read_only, @@innodb_read_only) REGEXP '^(0|OFF)+$'"
+"""Aurora's replicas set only ``innodb_read_only``. MySQL gives the values as numbers, and MariaDB as words."""
 _FAILOVER_ERRORS = {
     1047: "unknown_com_error",
     1290: "option_prevents_statement",
