@@ -27,6 +27,10 @@ __all__ = ["ColumnManager"]
 
 _NO_COLUMN = -1
 """The length of a missing column, which is too short even for an empty value."""
+# Constants, because a union would be built anew for each operation.
+_VALUES_TYPES = (dict, Mapping)
+_VALUE_TYPES = (bytes, bytearray)
+_FIELDS_TYPES = (tuple, list, set, frozenset)
 _SHOW_PROGRESS_AFTER_S = 5.0
 _TIMEOUT_DURING_PHASE_S = 60
 _ADVICE = 'to get all columns before the clock starts, declare them: fields = ycsbpy.Fields("a", "b", length=200)'
@@ -72,14 +76,14 @@ class ColumnManager:
         """Note the fields that an operation writes or names. The driver reports whatever is invalid in it."""
         needed = self.needed_lengths
         values = getattr(operation, "values", None)
-        if values is not None and isinstance(values, dict | Mapping):
+        if values is not None and isinstance(values, _VALUES_TYPES):
             for name, value in values.items():
-                if not isinstance(value, bytes | bytearray):
+                if not isinstance(value, _VALUE_TYPES):
                     self.require(name, 0)
                 elif len(value) > needed.get(name, _NO_COLUMN):
                     self.require(name, len(value.decode(errors="replace")))
         fields = getattr(operation, "fields", None)
-        if fields is not None and isinstance(fields, tuple | list | set | frozenset):
+        if fields is not None and isinstance(fields, _FIELDS_TYPES):
             for name in fields:
                 if name not in needed and self._length_of(str(name)) == _NO_COLUMN:
                     self.require(name, 0)
