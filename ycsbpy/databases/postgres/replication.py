@@ -7,6 +7,7 @@ table, and a subscriber that lacks the table applies nothing from then on.
 from __future__ import annotations
 
 import re
+from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
@@ -70,6 +71,7 @@ class ReplicationGuard:
     async def check_job(self, job: JobToValidate) -> None:
         """Refuse a run whose new tables would stop a subscription. For a load, or other consumers, only warn."""
         self._catalog.check_new_table = self._refuse_creation if job.command == "run" else None
+        self._catalog.check_alteration = partial(self._check_alteration, job)
         tables = dict(self._tables_to_create(job))
         if not tables or self._dialect.server_is_read_only or not await self._fetch_consumers():
             return
@@ -103,6 +105,19 @@ class ReplicationGuard:
         if job.loads_records or (job.writes_data and not job.is_scenario):
             for name in list(map(_parse_name, job.scenario_tables)) or [table]:
                 yield name, "create the table on both servers first"
+
+    async def _check_alteration(self, job: JobToValidate, table: TableName) -> None:
+        """Refuse a run that would change the columns of a subscribed table. For a load, only warn."""
+        publications = await self._fetch_names(_TABLE_QUERY, self._dialect.qualified_name(table))
+        for consumer in await self._fetch_consumers():
+            if consumer.may_read(publications):
+                harm = (
+                    f"a new or longer column in {printable(table.name)} may stop the consumer of the replication slot "
+                    f"{printable(consumer.slot)}"
+                )
+                if consumer.is_subscription and job.command == "run":
+                    raise UsageError(f"{harm}; alter the table on both servers first")
+                job.warn(harm)
 
     async def _refuse_creation(self, table: TableName, error: type[Exception] = ClusterError) -> None:
         for consumer in await self._receivers_of_new_table(table):

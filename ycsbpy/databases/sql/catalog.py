@@ -75,6 +75,8 @@ class SqlTableAdmin(ColumnCatalog):
         self.optional_queries = BestEffortQueryRunner(dialect, calls, admin_pool)
         self.check_new_table: Callable[[TableName], Awaitable[None]] | None = None
         """Is called before ycsbpy creates a table, and raises ``ClusterError`` if that would do harm."""
+        self.check_alteration: Callable[[TableName], Awaitable[None]] | None = None
+        """Is called before ycsbpy changes a table's columns, and raises ``UsageError`` if that would do harm."""
 
     async def notes(self, table: str) -> dict[str, str]:
         metadata_table, about = await self.metadata_location(table)
@@ -227,6 +229,8 @@ class SqlTableAdmin(ColumnCatalog):
 
     async def _alter(self, change: Callable[..., Awaitable[None]], table: str, names: Sequence[str]) -> None:
         name = await self._resolve_name_cached(table)
+        if self.check_alteration is not None:
+            await self.check_alteration(name)
         await self.run_with_long_timeout(lambda connection: change(connection, name, names, self.value_length))
 
     @property

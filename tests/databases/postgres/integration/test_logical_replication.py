@@ -16,6 +16,11 @@ class Publisher(PostgreSQL):
         return [[*command, "--wal_level=logical"] for command in super().commands()]
 
 
+class NewColumn(ycsbpy.Workload):
+    def draw(self, phase, number):
+        return ycsbpy.Operation(number, ycsbpy.OpKind.INSERT, "k", values={"coupon": "v"})
+
+
 @pytest.fixture
 def pair():
     with Publisher() as old, PostgreSQL() as new:
@@ -48,6 +53,11 @@ def test_a_run_creates_no_table_that_stops_a_subscription(pair, tables, options,
     assert "ycsbpy_notes" in said(old, run, 2)
     invoke(old, f"{run} --ignore-manifest")
     assert old.sql(TABLES) == "usertable"
+    with pytest.raises(ycsbpy.errors.UsageError, match="slot green"):
+        ycsbpy.run(
+            NewColumn, database="pg", properties=old.properties, recordcount=5, operationcount=1, ignoremanifest=True
+        )
+    assert not old.sql("SELECT 1 FROM information_schema.columns WHERE column_name = 'coupon'")
     assert "subscription green" in said(old, "load", table="other", recordcount=5)
 
 
