@@ -208,7 +208,8 @@ def _format_operation_counts(summary: Summary) -> str:
         return f"{text}, as far as reported: {_format_outcomes(done, 'dropped')}"
     if done.ok == done.planned:
         return f"{text}, all successful"
-    return f"{text}: {_format_outcomes(done, 'dropped (no client was free in time)')}"
+    dropped = "dropped (not sent in time)" if summary.has_auto_clients else "dropped (no client was free in time)"
+    return f"{text}: {_format_outcomes(done, dropped)}"
 
 
 def _format_outcomes(done: Accounting, dropped: str) -> str:
