@@ -74,7 +74,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="+", choices=parts)
     parser.add_argument("--rounds", type=int, default=5, help="of the cost")
-    parser.add_argument("--seconds", type=int, default=15, help="the length of a round or a steady period")
+    parser.add_argument("--seconds", type=int, default=10, help="the length of a round or a steady period")
     options = parser.parse_args()
     print(*machine(), "", sep="\n")
     with loaded_stores(is_txn=False) as stores:

@@ -159,7 +159,8 @@ def _of_workload(
         pairs = {**properties, counted: count}.items()
         return [*command, *(word for name, value in pairs for word in ("-p", f"{name}={value}"))]
 
-    few = int(str(properties.get("threadcount", 1))) if twice else 0
+    clients = str(properties.get("threadcount", 1)).replace("auto", "1")
+    few = int(clients) if twice else 0
     return without_start(with_count, int(str(properties[counted])), few, server)
 
 
