@@ -216,7 +216,7 @@ class TooFewClientsDetector:
 
     def _detect_too_few_clients(self, service_ns: float) -> Problem | None:
         plan, shards = self._plan, self._plan.shard.count  # the user sets the clients of all load generators
-        highest = max([rate for _, rate in plan.target_rate_curve], default=plan.shard_target_rate or 0.0)
+        highest = plan.peak_shard_rate
         batch = records_per_call(self._current_summary()) if plan.load_step_sizes else plan.batch_size
         rate = highest / batch
         enough = (

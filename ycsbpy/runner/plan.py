@@ -166,13 +166,17 @@ class PhasePlan:
         return None if whole is None else whole / self.shard.count
 
     @property
+    def peak_shard_rate(self) -> float:
+        """The highest target rate for this process; 0 without a target."""
+        return max((rate for _, rate in self.target_rate_curve), default=self.shard_target_rate or 0.0)
+
+    @property
     def expected_client_count(self) -> int:
         """The number of clients for which threads and connections are sized. It leaves out those that start only if
         operations pile up."""
         if not self.has_auto_clients:
             return self.active_client_count
-        highest_rate = max((rate for _, rate in self.target_rate_curve), default=self.shard_target_rate or 0.0)
-        records = max(_MIN_EXPECTED_RECORDS, round(highest_rate * _EXPECTED_SERVICE_TIME_S))
+        records = max(_MIN_EXPECTED_RECORDS, round(self.peak_shard_rate * _EXPECTED_SERVICE_TIME_S))
         return min(self.active_client_count, max(1, self.threads, records // self.batch_size))
 
     @property
