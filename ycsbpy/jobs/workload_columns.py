@@ -47,10 +47,11 @@ class JobColumns:
         self._of_first_phase: HeldWorkload | None = None
 
     async def plan_first_phase(self, workload: Workload, start: PhaseStartBarrier | None) -> None:
-        """Find the first phase's columns before anything is written. Raises ``UsageError`` if it cannot get them."""
+        """Find the first phase's columns before anything is written. Raises ``UsageError`` if the table lacks one
+        and may not be altered."""
         if self._holds_operations:
             plan = phase_plans(self._job, load_first=False)[0]
-            if self._job.capacity_search is not None:  # it has not planned its first step yet
+            if self._job.capacity_search is not None:  # its first step is not planned yet, so hold one operation
                 plan = replace(plan, max_operations=plan.shard.count * plan.batch_size)
             self._of_first_phase = await self._hold(plan, workload, start)
             self.manager.update_driver()

@@ -51,6 +51,7 @@ class SqliteCatalog(ColumnCatalog):
         """Returns the field of each column in a cursor's description; an empty string for the key."""
 
     def _field_of(self, column: str) -> str:
+        """Return a column's name as the workload spells it. Like go-ycsb, we store "field" in a name as "FIELD"."""
         as_before_creation = column if column.replace("FIELD", "").isupper() else column.replace("FIELD", "field")
         return self._spellings.get(column.upper(), as_before_creation)
 

@@ -82,7 +82,7 @@ def format_impacts(summary: Summary) -> list[str]:
 
 
 def describe_cost(impact: Impact) -> str:
-    """Say in one sentence what an operation or an outage has cost, after another if our clients made the figure."""
+    """Say what an operation or an outage has cost. If our clients have shaped the downtime, say that first."""
     during, parts = impact.during, []
     down_s = (during and during.downtime_s) or 0.0
     if during and down_s:
