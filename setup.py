@@ -248,6 +248,7 @@ extensions = [  # those that take longest first
         "ext/tikv/worker/engine.cpp",
         "ext/servers/worker/codecs.cpp",
         "ext/servers/worker/server_engine.cpp",
+        "ext/go/go_engine.cpp",
         "ext/common/phase/phase_engine.cpp",
         tls=bool(BUILDS) and check_compiler(),
         zlib=bool(BUILDS) and has_zlib(),

@@ -1,6 +1,6 @@
 # cython: language_level=3
 # cython: binding=True, auto_pickle=False
-"""Python bindings of ``ext/tikv/worker`` and ``ext/servers/worker``. Types and docstrings are in ``engine.pyi``."""
+"""Python bindings of ``ext/tikv/worker``, ``ext/servers/worker`` and ``ext/go``, documented in ``engine.pyi``."""
 
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_AsStringAndSize, PyBytes_GET_SIZE
@@ -59,6 +59,7 @@ HAS_TLS = <bint> has_tls()
 include "operation_queue.pxi"
 include "phase_engine.pxi"
 include "server_engine.pxi"
+include "go_engine.pxi"
 
 
 @cython.final

@@ -410,3 +410,25 @@ class NonTikvLoadGenerator(LoadGeneratorBase):
 
     def disconnect(self) -> None:
         """Close all connections. No thread may be running."""
+
+@final
+class GoLoadGenerator(LoadGeneratorBase):
+    """The C++ load generator for go-ycsb's bindings. Goroutines fetch its operations.
+
+    - ``classify_error``: is called like the ``reply`` of ``NonTikvLoadGenerator``, but only for errors. One that would
+      close a connection stops the phase.
+    - ``wakeup_fd``: the pipe through which idle goroutines are woken.
+    - ``are_empty_reads_misses``: if not, a read that returns no record succeeds, and is counted.
+    """
+
+    def __init__(
+        self,
+        source: OperationSource | OperationQueue,
+        classify_error: Callable[[list[bytes]], Sequence[bytes | str | int]],
+        *,
+        wakeup_fd: int,
+        are_empty_reads_misses: bool,
+        **general: Any,
+    ) -> None: ...
+    def empty_read_count(self) -> int:
+        """Return how many successful calls have returned less than one record for each key."""

@@ -59,7 +59,7 @@ class ClientLoop : public LoopThread {
         start_all_clients();
         self().on_phase_start();
         while (self().has_work()) {
-            run_one_iteration();
+            self().run_one_iteration();
         }
         self().shut_down();
         const loop::ThreadTimes after = loop::thread_times();
@@ -110,11 +110,35 @@ class ClientLoop : public LoopThread {
 
     // ---- the loop
 
+    /// A worker must override this and `has_work` if other threads advance its clients.
     void run_one_iteration() {
         wait_if_latency_log_full();
         const auto events = self().wait_for_events(next_wakeup_ns());
         const std::lock_guard lock(_counts_mutex);
         self().process_events_and_timers(events);
+    }
+
+    /// Apply backpressure: block while too many latency samples are waiting to be written out. Returns early if the
+    /// benchmark is stopping.
+    void wait_if_latency_log_full() const {
+        while (_plan.samples != nullptr && _plan.samples->is_full() && !is_stopped(loop::now_ns())) {
+            _plan.samples->wait_while_queue_is_full();
+        }
+    }
+
+    [[nodiscard]] std::int64_t next_wakeup_ns() noexcept {
+        std::int64_t at = has_clients_to_resume() || _spare.should_start_one() ? 0 : self().next_poll_ns();
+        const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
+        if (!_timers.empty()) {
+            earlier(_timers.top().at);
+        }
+        if (_operations.oldest_client_index() != kNoClient) {
+            earlier(_clients[_operations.oldest_client_index()].deadline_ns);
+        }
+        if (_plan.deadline_ns >= 0 && _clients_waiting_to_start != 0) {
+            earlier(_plan.deadline_ns);
+        }
+        return at;
     }
 
     void clear_wakeup_notifications() const noexcept { _queue->waker().clear_notifications(); }
@@ -235,29 +259,6 @@ class ClientLoop : public LoopThread {
             schedule_next_operation(client);
         }
         self().flush_all(loop::now_ns());
-    }
-
-    /// Apply backpressure: block while too many latency samples are waiting to be written out. Returns early if the
-    /// benchmark is stopping.
-    void wait_if_latency_log_full() const {
-        while (_plan.samples != nullptr && _plan.samples->is_full() && !is_stopped(loop::now_ns())) {
-            _plan.samples->wait_while_queue_is_full();
-        }
-    }
-
-    [[nodiscard]] std::int64_t next_wakeup_ns() noexcept {
-        std::int64_t at = has_clients_to_resume() || _spare.should_start_one() ? 0 : self().next_poll_ns();
-        const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
-        if (!_timers.empty()) {
-            earlier(_timers.top().at);
-        }
-        if (_operations.oldest_client_index() != kNoClient) {
-            earlier(_clients[_operations.oldest_client_index()].deadline_ns);
-        }
-        if (_plan.deadline_ns >= 0 && _clients_waiting_to_start != 0) {
-            earlier(_plan.deadline_ns);
-        }
-        return at;
     }
 
     /// End all clients that wait to begin their next operation.

@@ -59,23 +59,6 @@ class Client : public engine::ClientStateBase {
         return std::exchange(_finished_rows, call.finished_row_count()) != call.finished_row_count();
     }
 
-  private:
-    [[nodiscard]] std::span<engine::BatchRow> batch_rows() noexcept { return {batch->rows.data(), batch->count}; }
-
-    void begin_call(WorkloadAndDriverAccess& context, Verb verb) {
-        call.begin(context, verb);
-        _finished_rows = 0;
-        if (batch == nullptr) {
-            call.rows.push_back({&op, key});
-            return;
-        }
-        for (const engine::BatchRow& row : batch_rows()) {
-            if (row.outcome == Outcome::ok) {
-                call.rows.push_back({&row.op, row.key});
-            }
-        }
-    }
-
     /// Copy each record's outcome from the finished driver call to the client's batch. Returns whether any record
     /// succeeded.
     bool copy_outcomes_to_batch() noexcept {
@@ -91,6 +74,23 @@ class Client : public engine::ClientStateBase {
             }
         }
         return is_any_ok;
+    }
+
+  private:
+    [[nodiscard]] std::span<engine::BatchRow> batch_rows() noexcept { return {batch->rows.data(), batch->count}; }
+
+    void begin_call(WorkloadAndDriverAccess& context, Verb verb) {
+        call.begin(context, verb);
+        _finished_rows = 0;
+        if (batch == nullptr) {
+            call.rows.push_back({&op, key});
+            return;
+        }
+        for (const engine::BatchRow& row : batch_rows()) {
+            if (row.outcome == Outcome::ok) {
+                call.rows.push_back({&row.op, row.key});
+            }
+        }
     }
 
     std::size_t _finished_rows = 0;
