@@ -29,7 +29,7 @@ from ycsbpy.config import make_config
 from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.messages import OneSecondLatencyHistograms, ProgressUpdate
 from ycsbpy.fleet.packed_histograms import add_total_across_operations, pack_series
-from ycsbpy.fleet.worker_pool import WorkerPool, _plan_for_shard
+from ycsbpy.fleet.worker_pool import WorkerPool
 from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.jobs.finalize import finalize_report, with_report_files
 from ycsbpy.jobs.job import Job
@@ -149,7 +149,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
         if second % 1000 == 0 and job.recovery_journal._pending_save is not None:  # in a real run, its thread has time
             job.recovery_journal._pending_save.result()
     for member in crew._workers:
-        summary = _plan_for_shard(plan, member.shard).build_summary(_counts_of_worker(seconds))
+        summary = crew._plan_for_worker(plan, member.shard).build_summary(_counts_of_worker(seconds))
         member.result_report = job.build_report([summary], cluster={"pd": "simulated"})
 
     began_s, began_cpu_s = time.monotonic(), time.process_time()

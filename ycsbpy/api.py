@@ -38,7 +38,8 @@ from ycsbpy.config.config import to_property_text
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import DatabaseSource, database_as_text, parse_database_name_or_url
-from ycsbpy.drivers.registry import DATABASE_TIKV
+from ycsbpy.drivers.go_bindings import unused_checkout_warning
+from ycsbpy.drivers.registry import DATABASE_TIKV, with_checkout
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.build import LoadAlreadyComplete, build_job, build_resume_job
@@ -86,6 +87,7 @@ def load(
     stop: StopSignal | None = None,
     on_progress: Callable[[Progress], object] | None = None,
     resume: bool = False,
+    go_ycsb: str | Path | None = None,
     **more: Any,
 ) -> Summary:
     """Load the records of a workload and return a summary.
@@ -104,6 +106,7 @@ def load(
       block. If it raises an exception, the work goes on, and the summary has a warning.
     - ``resume``: continue an interrupted load with its stored properties. If that load is already complete, the summary
       has no operations.
+    - ``go_ycsb``: the folder of a checkout of go-ycsb or of a fork. ``database`` may then name any of its bindings.
 
     Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load cannot start.
 
@@ -111,7 +114,7 @@ def load(
     results so far, and its ``stopped_by`` is ``interrupt``.
     """
     call = _BenchmarkRequest(
-        files, database, {**(properties or {}), **more}, driver, workload, workers, save, stop, on_progress
+        files, database, {**(properties or {}), **more}, driver, workload, workers, save, stop, on_progress, go_ycsb
     )
     try:
         with call.using_workload():
@@ -138,12 +141,13 @@ def run(
     check: bool | None = None,
     during: Action | Sequence[Action] | None = None,
     steady: str | float | None = None,
+    go_ycsb: str | Path | None = None,
     **more: Any,
 ) -> Summary:
     """Run the operations of a workload and return a summary.
 
     The record count and format default to those that ``load`` stored in the database. See ``load`` for ``files``,
-    ``database``, ``driver``, ``workload``, ``workers``, ``save``, ``stop`` and ``on_progress``.
+    ``database``, ``driver``, ``workload``, ``workers``, ``save``, ``stop``, ``on_progress`` and ``go_ycsb``.
 
     - ``baseline``, ``fail_on``, ``fail_inconclusive``: compare the result with earlier runs, as ``compare`` does. A
       regression beyond ``fail_on`` is listed in ``summary.problems``.
@@ -165,6 +169,7 @@ def run(
         save,
         stop,
         on_progress,
+        go_ycsb,
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.using_workload():
@@ -183,6 +188,7 @@ async def load_async(
     stop: StopSignal | None = None,
     on_progress: Callable[[Progress], object] | None = None,
     resume: bool = False,
+    go_ycsb: str | Path | None = None,
     **more: Any,
 ) -> Summary:
     """Load the records of a workload on the running event loop. Use this with a ``Driver`` opened on that loop.
@@ -190,7 +196,7 @@ async def load_async(
     The arguments are those of ``load``.
     """
     call = _BenchmarkRequest(
-        files, database, {**(properties or {}), **more}, driver, workload, workers, save, stop, on_progress
+        files, database, {**(properties or {}), **more}, driver, workload, workers, save, stop, on_progress, go_ycsb
     )
     try:
         with call.using_workload():
@@ -218,6 +224,7 @@ async def run_async(
     check: bool | None = None,
     during: Action | Sequence[Action] | None = None,
     steady: str | float | None = None,
+    go_ycsb: str | Path | None = None,
     **more: Any,
 ) -> Summary:
     """Run a workload on the current event loop and return a summary. This is the async version of ``run``."""
@@ -231,6 +238,7 @@ async def run_async(
         save,
         stop,
         on_progress,
+        go_ycsb,
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.using_workload():
@@ -254,6 +262,7 @@ def capacity(
     fail_on: str | Sequence[str] = (),
     fail_inconclusive: bool = False,
     junit: str | Path | None = None,
+    go_ycsb: str | Path | None = None,
     **more: Any,
 ) -> Document:
     """Find the highest throughput that meets the SLOs in ``slo``, and return the report.
@@ -264,7 +273,9 @@ def capacity(
     The result is ``report.capacity.rate``. If the search has no result, ``report.capacity`` is ``None``, and the error
     messages in ``report.headlines`` give the reason.
     """
-    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _BenchmarkRequest(
+        files, database, {**(properties or {}), **more}, driver, workload, workers, save, go_ycsb=go_ycsb
+    )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = make_capacity_search_executor(minutes, call.make_job_executor(), max_rate)
     with call.using_workload():
@@ -285,6 +296,7 @@ def replay(
     speed: float | None = None,
     preload: bool = False,
     keep_misses: bool = False,
+    go_ycsb: str | Path | None = None,
     **more: Any,
 ) -> Summary:
     """Replay a recorded log of database operations (a trace), and return a summary.
@@ -297,7 +309,7 @@ def replay(
 
     The other arguments are those of ``load``.
     """
-    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, report_path=save)
+    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, report_path=save, go_ycsb=go_ycsb)
     config = call.config_without_workload_object()
     with prepare_trace_replay(
         trace, call.database_name, config, speed=speed, preload=preload, keep_misses=keep_misses, driver=driver
@@ -314,6 +326,7 @@ def verify_data(
     workers: str | int | None = None,
     save: str | Path | None = None,
     logs: str | Path | Sequence[str | Path] = (),
+    go_ycsb: str | Path | None = None,
     **more: Any,
 ) -> Verification:
     """Verify the data: read every loaded record, or run the checks of a scenario.
@@ -323,7 +336,9 @@ def verify_data(
 
     Raises ``DataIntegrityError`` if a record is missing or wrong, and ``ClusterError`` if a record cannot be read.
     """
-    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, None, workers, save)
+    call = _BenchmarkRequest(
+        files, database, {**(properties or {}), **more}, driver, None, workers, save, go_ycsb=go_ycsb
+    )
     if driver is not None and not driver.needs_tikv:
         _reject_loop_bound_driver(driver, "name the database instead")
     names = [str(log) for log in ((logs,) if isinstance(logs, str | Path) else logs)]
@@ -347,6 +362,7 @@ def drop(
     driver: Driver | SyncDriver | None = None,
     properties: Mapping[str, object] | None = None,
     all_keys: bool = False,
+    go_ycsb: str | Path | None = None,
     **more: Any,
 ) -> Dropped:
     """Delete the benchmark table and ycsbpy's metadata about it, without asking for confirmation.
@@ -359,7 +375,7 @@ def drop(
     """
     from ycsbpy.commands import drop as dropping
 
-    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver)
+    call = _BenchmarkRequest(files, database, {**(properties or {}), **more}, driver, go_ycsb=go_ycsb)
     if driver is not None and not driver.needs_tikv:
         _reject_loop_bound_driver(driver, "name the database instead")
     return dropping.drop(call.database_name, call.config_without_workload_object(), all_keys=all_keys, driver=driver)
@@ -385,6 +401,7 @@ class _BenchmarkRequest:
     report_path: str | Path | None = None
     stop: object = None
     on_progress: object = None
+    go_ycsb: str | Path | None = None
 
     def __post_init__(self) -> None:
         driver, workload = self.driver, self.workload
@@ -401,7 +418,7 @@ class _BenchmarkRequest:
     def database_name(self) -> str:
         if self.driver is not None:
             return self.driver.name
-        return parse_database_name_or_url(database_as_text(self.database))[0]
+        return with_checkout(parse_database_name_or_url(database_as_text(self.database))[0], self.go_ycsb)
 
     @property
     def _sources(self) -> list[str | Scenario | Workload | type[Workload]]:
@@ -420,10 +437,12 @@ class _BenchmarkRequest:
         flags: dict[str, str] = {}
         database: str | DriverBase | None = self.driver
         if database is None:
-            database, flags = parse_database_name_or_url(database_as_text(self.database))
+            database, flags = self.database_name, parse_database_name_or_url(database_as_text(self.database))[1]
         if duration is not None:
             flags["maxexecutiontime"] = Placed(to_property_text(duration), "duration")
         config = read_command_config(database, self._sources, flags=flags, arguments=values)
+        if self.go_ycsb is not None and (warning := unused_checkout_warning(self.database_name)):
+            config = config.with_warning(warning)
         if check is None:
             return config
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter

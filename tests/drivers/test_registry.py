@@ -109,12 +109,14 @@ def test_a_built_in_name_cannot_be_taken_over(declared: dict[str, Any]) -> None:
 
 @pytest.mark.usefixtures("declared")
 def test_an_unknown_name_is_answered_with_the_known_ones() -> None:
+    others = "--go-ycsb DIR runs the bindings of a go-ycsb checkout, and MODULE:CLASS a driver in Python"
+    available = f"available: {', '.join(NAMES)}; {others}"
     with pytest.raises(UsageError) as caught:
         driver_class("pyton")
-    assert str(caught.value) == (f'unknown database "pyton"; available: {", ".join(NAMES)}; did you mean "python"?')
+    assert str(caught.value) == f'unknown database "pyton"; {available}; did you mean "python"?'
     with pytest.raises(UsageError) as caught:
         choose_driver("tikvv", make_config())
-    assert str(caught.value) == (f'unknown database "tikvv"; available: {", ".join(NAMES)}; did you mean "tikv"?')
+    assert str(caught.value) == f'unknown database "tikvv"; {available}; did you mean "tikv"?'
 
 
 @pytest.mark.parametrize(

@@ -58,7 +58,7 @@ def links(monkeypatch):
     made = []
 
     @asynccontextmanager
-    async def tasks(count):
+    async def tasks(count, _isolated_name):
         made.extend(TaskLink() for _ in range(count))
         yield made[-count:]
 

@@ -132,6 +132,7 @@ def test_a_command_is_refused_before_it_changes_a_file(folder, line):
 def file_flags(command):
     """The flags that name files, of each command that has one for an output."""
     options = [one for one in command.params if isinstance(one, click.Option) and not one.hidden]
+    options = [one for one in options if one.name != "go_ycsb"]  # scripts write their results inside the checkout
     files = [
         one.opts
         for one in options

@@ -430,5 +430,8 @@ class GoLoadGenerator(LoadGeneratorBase):
         are_empty_reads_misses: bool,
         **general: Any,
     ) -> None: ...
+    def thread_cpu_times(self) -> list[tuple[int, int, int]]:
+        """Return nothing, because the clients run on Go's threads."""
+
     def empty_read_count(self) -> int:
         """Return how many successful calls have returned less than one record for each key."""

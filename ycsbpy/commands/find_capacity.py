@@ -20,6 +20,7 @@ from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.drivers.base import SyncDriver
+from ycsbpy.drivers.go_bindings import BindingName
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
 from ycsbpy.jobs.build import build_job_for_run_command
 from ycsbpy.jobs.execute import run_job_async
@@ -43,7 +44,7 @@ from ycsbpy.runner.run_problems import (
     find_script_errors,
     is_client_bound,
 )
-from ycsbpy.runner.stop import StopSignal
+from ycsbpy.runner.stop import BINDING_FAILED, StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.actions.record_range import workload_without_deleted_records
 from ycsbpy.tables.records.lookup import first_unused_record
@@ -131,6 +132,8 @@ def max_rate_search_from_config(
     config = config.with_value("maxexecutiontime", str(60 * minutes), "--minutes")
     if config.value("threadcount") == AUTO_CLIENTS:
         config = config.without("threadcount")  # a search chooses its clients anyway
+    if isinstance(database, BindingName) and not config.was_set("threadcount"):  # the search cannot add any later
+        config = config.with_value("threadcount", str(_MAX_THREADS), "capacity")
     if not config.was_set("arrivals"):
         config = config.with_value("arrivals", "poisson", "capacity")  # real requests arrive at random
     job = Job.from_config("run", database, config, driver=driver, workload=workload, paced=True)
@@ -368,6 +371,8 @@ class _RateTrialRunner:
             request, observer=_ProgressOnlyObserver(request.observer), sinks=MeasurementSinks(), start_barrier=None
         )
         self._max_clients = max(plan.clients, _MAX_THREADS if isinstance(driver, SyncDriver) else _MAX_CLIENTS)
+        if plan.has_fixed_clients:
+            self.clients = self._max_clients = plan.clients
         self._min_service_ns = 0.0
         """The lowest mean service time of any phase so far, used as the service time at low load."""
         self._steps_started = 0
@@ -486,7 +491,7 @@ class RateSearch:
         plan, stop = order.plan, order.stop
         steps = _RateTrialRunner(run, order, self._notify)
         summary = _mark_failed_if_script_errors(await steps.probe_peak_rate(self._max_rate), plan)
-        if _has_fatal_problem(summary):
+        if _has_fatal_problem(summary) or stop.reason == BINDING_FAILED:
             return summary
         if not summary.accounting.ok:
             self.problems = (_all_operations_failed_problem(summary),)
@@ -501,9 +506,9 @@ class RateSearch:
         while limit is CapacityLimitReason.CLUSTER and (step := search.next_step()) is not None:
             counter = _SloViolationCounter(step, search, self._slos)
             summary = await steps.run(step, counter)
-            if stop.reason:
+            if stop.reason not in ("", BINDING_FAILED):
                 limit = CapacityLimitReason.INTERRUPT
-            elif _has_fatal_problem(summary):
+            elif stop.reason or _has_fatal_problem(summary):
                 return summary
             elif not self._meets_slos(counter.measurements) and (
                 is_client_bound(summary) or steps.is_limited_by_client_count(summary)

@@ -25,6 +25,7 @@ from ycsbpy.config.builtin_workloads import (
     find_builtin_workload,
     is_scenario_script,
 )
+from ycsbpy.config.foreign_properties import ANY_PROPERTY, define_foreign_property, is_foreign, near_miss_hint
 from ycsbpy.config.input_files import path_for_display
 from ycsbpy.config.masking import (
     MASK,
@@ -572,6 +573,7 @@ def _build_config(
 ) -> Config:
     """Build a ``Config`` by parsing the last assignment of each property. Warnings are appended to ``warnings``."""
     table = _merge_driver_properties(extra)
+    _add_foreign_properties(table, raw, warnings)
     settings = {name: _default_setting(entry) for name, entry in table.items()}
     last_by_name, in_lower_case = _last_assignment_by_name(raw), {name.lower(): entry for name, entry in table.items()}
     variables = {name.lower() for item in raw for name in find_references(item.text)}
@@ -611,6 +613,18 @@ def _build_config(
         warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
     return Config(table, settings, tuple(warnings), unknown, _unused=unused)
+
+
+def _add_foreign_properties(table: dict[str, Property], raw: Sequence[_RawSetting], warnings: list[str]) -> None:
+    """If the driver takes any property, define each one that ycsbpy would reject or ignore."""
+    if table.pop(ANY_PROPERTY.name, None) is None:
+        return
+    known = {name.lower(): entry for name, entry in table.items()}
+    for name, item in _last_assignment_by_name(raw).items():
+        if is_foreign(entry := find_property(name, known)):
+            if entry is None and len(warnings) <= _MAX_WARNINGS and (hint := near_miss_hint(name, known)):
+                warnings.append(f"{item.origin}: {printable(item.name)}: only the binding gets this property; {hint}")
+            table[item.name] = define_foreign_property(item.name)
 
 
 def _instantiate_wildcard_property(wildcard: Property, item: _RawSetting) -> Property:

@@ -39,7 +39,7 @@ GO_YCSB_ONLY_DATABASES = frozenset({
     "aerospike", "badger", "boltdb", "cassandra", "dynamodb", "elastic", "fdb", "foundationdb", "minio", "pegasus",
     "rocksdb", "s3", "scylla", "spanner",
 })  # fmt: skip
-"""The databases that go-ycsb supports, and for which ycsbpy needs a plugin."""
+"""The databases that go-ycsb supports, and for which ycsbpy needs its checkout."""
 
 _DISABLING_VALUE_BY_PROPERTY = {
     "target": "0",

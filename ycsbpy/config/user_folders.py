@@ -1,11 +1,11 @@
-"""The user's folders for state and configuration, by the XDG base directory standard."""
+"""The user's folders for state, configuration and caches, by the XDG base directory standard."""
 
 from __future__ import annotations
 
 import os
 from pathlib import Path
 
-__all__ = ["config_folder", "state_folder"]
+__all__ = ["cache_folder", "config_folder", "state_folder"]
 
 
 def state_folder() -> Path:
@@ -16,6 +16,11 @@ def state_folder() -> Path:
 def config_folder() -> Path:
     """Return ``$XDG_CONFIG_HOME/ycsbpy``, which holds the user's properties file. It may not exist yet."""
     return _xdg_base_dir("XDG_CONFIG_HOME", ".config") / "ycsbpy"
+
+
+def cache_folder() -> Path:
+    """Return ``$XDG_CACHE_HOME/ycsbpy``, which holds the builds of go-ycsb's checkouts. It may not exist yet."""
+    return _xdg_base_dir("XDG_CACHE_HOME", ".cache") / "ycsbpy"
 
 
 def _xdg_base_dir(variable: str, default: str) -> Path:

@@ -55,6 +55,7 @@ _TIKV_CATALOG_IMPORT_PATH = "ycsbpy.databases.tikv.catalog:TikvCatalog"
 _TIKV_DATABASE_IMPORT_PATH = "ycsbpy.databases.tikv.database:TikvDatabase"
 """The import path of the ``DatabaseUnderTest`` subclass for TiKV drivers, which is imported on first use."""
 _TIDB_DATABASE_IMPORT_PATH = "ycsbpy.databases.tidb.database:TidbDatabase"
+_GO_DATABASE_IMPORT_PATH = "ycsbpy.databases.go.database:GoDatabase"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -197,6 +198,8 @@ class Capabilities:
     create_server_watcher: Callable[[Any], ServerStatsWatcher] | None = None
     create_engine_adapter: Callable[[Any], NativeEngineAdapter] | None = None
     supports_tidb: bool = False
+    is_go_binding: bool = False
+    """Whether this is a binding of go-ycsb, whose reads cannot tell whether a record exists."""
     unusual_durability_marks: tuple[str, ...] = ()
     """The words in a table's layout which show that its writes may be less durable than an ordinary table's."""
 
@@ -215,7 +218,9 @@ class Capabilities:
     @property
     def cluster_support_class_path(self) -> str:
         """The import path of the ``DatabaseUnderTest`` subclass that finds and monitors a TiKV or TiDB cluster during a
-        job. It is empty for other databases."""
+        job, or that watches a binding of go-ycsb. It is empty for other databases."""
+        if self.is_go_binding:
+            return _GO_DATABASE_IMPORT_PATH
         if self.needs_tikv:
             return _TIKV_DATABASE_IMPORT_PATH
         return _TIDB_DATABASE_IMPORT_PATH if self.supports_tidb else ""

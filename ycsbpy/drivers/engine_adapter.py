@@ -160,6 +160,10 @@ class NativeEngineAdapter(ABC):
         empty for standard YCSB workloads."""
         return {}
 
+    def empty_read_count(self) -> int:
+        """Return the phase's ``Summary.empty_reads`` so far."""
+        return 0
+
     def is_bug_in_user_script(self, error: str) -> bool:
         """Return whether an error name from the engine indicates a bug in the scenario."""
         return False

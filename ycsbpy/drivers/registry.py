@@ -13,6 +13,7 @@ import dataclasses
 import importlib
 import importlib.metadata
 import inspect
+import pkgutil
 import re
 import sys
 from collections.abc import Iterable
@@ -29,6 +30,7 @@ from ycsbpy.deprecated import RENAMED_DRIVERS, resolve_deprecated_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import unknown_database_hint
+from ycsbpy.drivers.go_bindings import BINDING_PREFIX, BindingName, find_checkout
 from ycsbpy.drivers.server_names import (
     BUILT_IN_DATABASES,
     SERVER_DRIVERS,
@@ -54,6 +56,7 @@ __all__ = [
     "driver_names",
     "driver_properties",
     "driver_specific_properties",
+    "with_checkout",
 ]
 
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
@@ -66,6 +69,8 @@ _BUILT_IN_DRIVERS: Mapping[str, str] = {
     "python": "ycsbpy.databases.tikv.python_driver:TikvPythonDriver",
     "tikv-client": "ycsbpy.databases.tikv.rust_driver:TikvClientDriver",
 }
+_BINDING_CLASS_FACTORY = "ycsbpy.databases.go.driver:class_for_binding"
+_OTHER_DATABASES_HINT = "--go-ycsb DIR runs the bindings of a go-ycsb checkout, and MODULE:CLASS a driver in Python"
 _YCSB_DUMMY_DATABASE = "basic"
 """The name of the dummy database in YCSB and go-ycsb, which maps to the memory driver."""
 _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "python")}
@@ -96,15 +101,29 @@ def driver_names() -> list[str]:
     return sorted({DATABASE_TIKV, *_BUILT_IN_DRIVERS, *SERVER_DRIVERS, *_entry_points()})
 
 
+def with_checkout(database: str, checkout: object) -> str:
+    """Return a database's name as a ``BindingName`` if it means a binding in ``checkout``, the value of ``--go-ycsb``.
+
+    ycsbpy's drivers and plugins keep their names. Raises ``UsageError`` if a needed checkout is none.
+    """
+    if checkout is None or database in (*driver_names(), *RENAMED_DRIVERS, _YCSB_DUMMY_DATABASE):
+        return database
+    if not re.fullmatch(rf"({BINDING_PREFIX})?[\w.+-]+", database):
+        return database
+    return BindingName(database, find_checkout(checkout))
+
+
 def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBase]:
     """Return the driver of that name. Raises ``UsageError`` if there is none, ``DriverError`` if it cannot be
     imported.
 
     If the name is a property's value, pass its ``origin``, which decides where a module may come from.
     """
+    if isinstance(name, BindingName):
+        made: type[DriverBase] = pkgutil.resolve_name(_BINDING_CLASS_FACTORY)(name, name.checkout)
+        return made
     if is_class_name(name):
-        restore_gc_for_user_code()
-        return _checked_driver_class(name, import_class(name, origin), UsageError)
+        return _import_driver_class(name, origin)
     name = resolve_deprecated_driver_name(name)
     if name in _BUILT_IN_DRIVERS:
         return _built_in_class(name, _BUILT_IN_DRIVERS[name])
@@ -125,6 +144,16 @@ def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBa
         raise DriverError(f'driver "{name}" is declared by several packages: {packages}')
     restore_gc_for_user_code()
     return _load_driver_class(name, _package_of(entries[0]), entries[0].load)
+
+
+def _import_driver_class(name: str, origin: str) -> type[DriverBase]:
+    restore_gc_for_user_code()
+    try:
+        return _checked_driver_class(name, import_class(name, origin), UsageError)
+    except UsageError:
+        if name.startswith(BINDING_PREFIX) and not Path("go.py").exists():  # a user's module may have that name
+            raise UsageError(f"{name} is a binding of go-ycsb; name its checkout with --go-ycsb DIR") from None
+        raise
 
 
 def choose_driver(database: str, config: Config) -> SelectedDriver:
@@ -169,7 +198,7 @@ def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Pr
     declared = (driver if isinstance(driver, type) else type(driver)).properties
     if capabilities.needs_tikv:
         return [*declared]
-    if capabilities.can_manage_tables:
+    if capabilities.can_manage_tables or capabilities.is_go_binding:
         return [*declared, _DROPDATA_PROPERTY]
     if any(entry.name == "dropdata" for entry in declared):
         return [*declared]
@@ -191,14 +220,11 @@ def _properties_rejected_by_driver(database: str) -> list[UnsupportedDriverPrope
 def _unknown_driver_error(name: str) -> UsageError:
     names = driver_names()
     if name in GO_YCSB_ONLY_DATABASES:
-        return NotSupportedError(
-            f"{name} is not built in; write a driver in my_{name}.py as the manual's page on plugins shows, and name "
-            f"its class: ycsbpy load my_{name}:MyDriver"
-        )
+        return NotSupportedError(f"{name} is not built in; {_OTHER_DATABASES_HINT}")
     if path := re.fullmatch(r"(?:[^:@]*/)?([\w-]+)\.py:(\w+)", name):
         return UsageError(f"a driver is named by its module; in the folder of {path[1]}.py, write {path[1]}:{path[2]}")
     if hint := unknown_database_hint(name):
-        return UsageError(f'unknown database "{name}"{hint}')
+        return UsageError(f'unknown database "{name}"{hint}; {_OTHER_DATABASES_HINT}')
     is_connection_string = "=" in name and " " in name
     if ":" in name or "@" in name or is_connection_string:  # not echoed: it may contain a password
         return UsageError(
@@ -207,7 +233,8 @@ def _unknown_driver_error(name: str) -> UsageError:
         )
     if "=" in name:
         return UsageError(f"{name} is a property, not a database; write -p {name}")
-    return UsageError(f'unknown database "{name}"; available: {", ".join(names)}{did_you_mean(name, names)}')
+    available = f"available: {', '.join(names)}; {_OTHER_DATABASES_HINT}"
+    return UsageError(f'unknown database "{name}"; {available}{did_you_mean(name, names)}')
 
 
 def _choose_tikv_driver(tikv: TikvSettings) -> SelectedDriver:

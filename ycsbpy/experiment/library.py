@@ -53,6 +53,7 @@ def sweep(
     workload: str | Scenario | type[Workload] | None = None,
     properties: Mapping[str, object] | None = None,
     quiet: bool = False,
+    go_ycsb: str | Path | None = None,
     **more: Any,
 ) -> SweepResult:
     """Run a benchmark for every combination of the settings in ``vary``, and compare the results.
@@ -91,7 +92,9 @@ def sweep(
         list_workload_sources(files, workload),
         [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()],
         configure,
-        SweepOptions(default_database, repeat, capacity, minutes, max_rate, before, before_timeout, reload, fleet),
+        SweepOptions(
+            default_database, repeat, capacity, minutes, max_rate, before, before_timeout, reload, fleet, go_ycsb
+        ),
         suite=suite,
     )
     stop = StopSignal()

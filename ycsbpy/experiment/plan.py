@@ -21,7 +21,7 @@ from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerp
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import database_as_text, parse_database_name_or_url
-from ycsbpy.drivers.registry import driver_properties
+from ycsbpy.drivers.registry import driver_properties, with_checkout
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.launcher import make_launcher
@@ -47,6 +47,7 @@ from ycsbpy.workload.registry import workload_names
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
+    from pathlib import Path
 
 __all__ = [
     "RELOAD_MODES",
@@ -109,6 +110,7 @@ class SweepOptions:
     before_timeout: float = 600.0
     reload: str = "changed"
     workers: str | None = None
+    go_ycsb: str | Path | None = None
 
     def __post_init__(self) -> None:
         if not isinstance(self.repeat, int) or self.repeat < 1:
@@ -496,6 +498,7 @@ def _configure_variant(
     if _FILE_SETTING_NAME in texts:
         files = [*files, Placed(texts[_FILE_SETTING_NAME], "--vary file")]
     database, in_url = parse_database_name_or_url(texts.get(_DATABASE_SETTING_NAME, options.database))
+    database = with_checkout(database, options.go_ycsb)
     return database, configure(database, files, {**in_url, **flags}, tolerates)
 
 

@@ -34,8 +34,6 @@ if TYPE_CHECKING:
 __all__ = ["CombinedProgress"]
 
 _POLL_INTERVAL_S = 0.1
-_SAME_SECOND_NS = NS_PER_SECOND // 2
-"""Workers' windows that are less than this apart belong to the same second."""
 
 
 class _WorkerWindow(NamedTuple):
@@ -54,6 +52,8 @@ class CombinedProgress:
         """The per-second timeline of the measured phase. Workers omit their timelines from their reports."""
         self._request = request
         self._workers = workers
+        self._same_window_ns = round(request.plan.measurement_window_s * NS_PER_SECOND / 2)
+        """Workers' windows that are less than this apart are merged."""
         self._target_rate: float | None = None
         self._reported_problems: set[str] = set()
         self._unmeasured_progress: dict[WorkerState, PhaseProgress] = {}
@@ -114,7 +114,7 @@ class CombinedProgress:
                 for one in self._workers
                 if one.is_result_pending and not one.metrics.has_received_final_metrics
             ]
-            while ends and 0 < (end_ns := self._next_window_end_ns()) < min(ends) + _SAME_SECOND_NS:
+            while ends and 0 < (end_ns := self._next_window_end_ns()) < min(ends) + self._same_window_ns:
                 self._publish_window(end_ns)
 
     def publish_final_window(self) -> None:
@@ -125,7 +125,7 @@ class CombinedProgress:
 
     def _next_window_end_ns(self) -> int:
         """Return the end of the next merged window, or 0 if no worker has reported it. No worker's window is split."""
-        middle_ns = self._published_until_ns + _SAME_SECOND_NS
+        middle_ns = self._published_until_ns + self._same_window_ns
         later = [one for queue in self._unpublished.values() for one in queue if one.histograms.end_ns > middle_ns]
         ends = (one.histograms.end_ns for one in later if one.start_ns <= middle_ns)
         return max(ends, default=min((one.histograms.end_ns for one in later), default=0))

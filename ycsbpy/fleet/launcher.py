@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.origins import Origin
+from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
 from ycsbpy.drivers.user_drivers import unimportable_classes
@@ -58,6 +59,7 @@ def make_worker_executor(workers_spec: str | None, max_auto_workers: int = MAX_S
             if (
                 workers.worker_count_or_dask_address != AUTO_WORKERS_KEYWORD
                 or job.command != "run"
+                or job.uses_go_binding
                 or workers.pool is None
                 or workers.pool.has_started
             ):
@@ -124,9 +126,10 @@ class _WorkerLauncher:
         else:
             count = self._limit_worker_count(running, int(self.worker_count_or_dask_address))
         job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_dask_address)
-        if count == 1 and not self.uses_remote_workers:
+        if count == 1 and not self.uses_remote_workers and not job.uses_go_binding:
             return None
 
+        from ycsbpy.fleet.isolated_worker import IsolatedWorker
         from ycsbpy.fleet.local_workers import start_local_workers
         from ycsbpy.fleet.worker import IS_WORKER
         from ycsbpy.fleet.worker_pool import WorkerPool
@@ -138,8 +141,11 @@ class _WorkerLauncher:
             await _load_data_into_new_cluster(job, running)
         packed = _pack_job(job)
         if not self.uses_remote_workers:
-            links = await stack.enter_async_context(start_local_workers(count))
-        pool = self.pool = WorkerPool(links[:count], running, partial(self._notify_once, running))
+            links = await stack.enter_async_context(
+                start_local_workers(count, job.database if job.uses_go_binding else "")
+            )
+        pool_class = IsolatedWorker if job.uses_go_binding else WorkerPool
+        pool = self.pool = pool_class(links[:count], running, partial(self._notify_once, running))
         stack.push_async_callback(pool.close)
         await pool.send_job_to_workers(packed)
         return pool
@@ -211,12 +217,26 @@ def _config_for_workers(job: Job) -> Config:
     """Return the configuration to send to workers.
 
     The settings for dropping the table, output files and SLOs are removed, because only the parent process handles
-    those.
+    those. A binding of go-ycsb drops its table itself.
     """
     config = job.config.with_value("seed", str(job.seed), Origin.WORKERS_FLAG)
     outputs = [name for name, entry in config.properties.items() if entry.section is Section.MEASUREMENT]
     config = config.without(*outputs, "startat", "slo", "slo.abort")
-    return config.without("dropdata") if job.drops_table else config
+    return config.without("dropdata") if job.drops_table and not job.uses_go_binding else config
+
+
+def _fields_for_isolated_worker(job: Job) -> dict[str, Any]:
+    """Return the parts of a job that one worker can do, but not several: logs of single operations, and replays."""
+    wanted = job.outputs
+    raw_file = "" if wanted.raw_file == "/dev/stdout" else wanted.raw_file
+    outputs = OutputSettings(
+        as_go_ycsb=wanted.as_go_ycsb,
+        raw=wanted.raw,
+        raw_file=raw_file,
+        history=wanted.history,
+        time_series_ms=wanted.time_series_ms,
+    )
+    return {"outputs": outputs, "phase_runner": job.phase_runner, "preload_record_count": job.preload_record_count}
 
 
 def _pack_job(job: Job) -> bytes:
@@ -245,13 +265,17 @@ def _pack_job(job: Job) -> bytes:
                 job.skipped_records,
                 job.reads_per_batch,
                 is_search,
+                _fields_for_isolated_worker(job) if job.uses_go_binding else {},
             )
         )
     except Exception as error:  # pickling a user's object can raise anything
         advice = (
             "name it as workload=MODULE:CLASS" if job.is_workload_user_supplied else "pass the scenario's file instead"
         )
-        raise UsageError(f"workers: the workload cannot be sent to them ({error}); {advice}") from error
+        problem = "workers: the workload cannot be sent to them"
+        if job.uses_go_binding:
+            problem = f"{job.database} runs in a worker process, to which the workload cannot be sent"
+        raise UsageError(f"{problem} ({error}); {advice}") from error
 
 
 async def _load_data_into_new_cluster(job: Job, running: RunningJob) -> None:

@@ -14,16 +14,18 @@ import socket
 import subprocess
 import sys
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, suppress
-from typing import TYPE_CHECKING, cast
+from functools import partial
+from typing import IO, TYPE_CHECKING, cast
 
 from ycsbpy.errors import ClusterError
+from ycsbpy.fleet.error_output import ErrorOutput
 from ycsbpy.fleet.worker_process import FRAME_HEADER
 from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.processes.open_files import raise_file_limit
 from ycsbpy.scenario.module_isolation import ScenarioModules
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Sequence
+    from collections.abc import AsyncIterator, Callable, Sequence
 
 __all__ = ["start_local_workers"]
 
@@ -38,8 +40,11 @@ _PRELOAD_PACKAGES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.",
 
 
 @asynccontextmanager
-async def start_local_workers(count: int) -> AsyncIterator[Sequence[WorkerLink]]:
-    """Start local worker processes and stop them on exit. Raises ``ClusterError`` if they cannot start."""
+async def start_local_workers(count: int, isolated_name: str = "") -> AsyncIterator[Sequence[WorkerLink]]:
+    """Start local worker processes and stop them on exit. Raises ``ClusterError`` if they cannot start.
+
+    With ``isolated_name``, the only worker has that name, and its standard error is watched for the cause of a crash.
+    """
     raise_file_limit()
     links: list[_SocketLink] = []
     async with AsyncExitStack() as stack:
@@ -49,17 +54,22 @@ async def start_local_workers(count: int) -> AsyncIterator[Sequence[WorkerLink]]
                     (stack.enter_context(parent_end), worker_ends.enter_context(worker_end))
                     for parent_end, worker_end in (socket.socketpair() for _ in range(count))
                 ]
-                first = _start_worker_that_forks_others([worker_end.fileno() for _, worker_end in pairs])
+                output = ErrorOutput() if isolated_name else None
+                sockets = [worker_end.fileno() for _, worker_end in pairs]
+                stderr = None if output is None else worker_ends.enter_context(output.pipe)
+                first = _start_worker_that_forks_others(sockets, stderr)
         except OSError as error:
             raise ClusterError(f"--workers {count}: they cannot be started: {error}") from error
         stack.push_async_callback(_stop_workers, first, links)
         for number, (parent_end, _) in enumerate(pairs):
-            links.append(link := _SocketLink(f"worker {number}"))
+            links.append(link := _SocketLink(isolated_name or f"worker {number}"))
+            if output is not None:
+                link.describe_end = partial(output.describe_end, first)
             await asyncio.get_running_loop().create_unix_connection(lambda link=link: link, sock=parent_end)  # type: ignore[misc]
         yield links
 
 
-def _start_worker_that_forks_others(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
+def _start_worker_that_forks_others(sockets: Sequence[int], stderr: IO[bytes] | None) -> subprocess.Popen[bytes]:
     """Start the first worker process, which forks the others.
 
     The worker stays in the parent's process group, so that Ctrl-Z also pauses the load. It starts with SIGINT blocked,
@@ -71,7 +81,7 @@ def _start_worker_that_forks_others(sockets: Sequence[int]) -> subprocess.Popen[
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
     try:
         process = subprocess.Popen(
-            [sys.executable, "-P", "-c", _BOOTSTRAP_CODE], stdin=subprocess.PIPE, pass_fds=sockets
+            [sys.executable, "-P", "-c", _BOOTSTRAP_CODE], stdin=subprocess.PIPE, stderr=stderr, pass_fds=sockets
         )
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
@@ -106,6 +116,7 @@ class _SocketLink(WorkerLink, asyncio.Protocol):
     def __init__(self, name: str) -> None:
         super().__init__(name, platform.node())
         self.is_closed = asyncio.Event()
+        self.describe_end: Callable[[], str] = lambda: "its process has ended"
         self._transport: asyncio.Transport | None = None
         self._received = bytearray()
         self._pid = 0
@@ -132,7 +143,7 @@ class _SocketLink(WorkerLink, asyncio.Protocol):
 
     def connection_lost(self, _error: Exception | None) -> None:
         self.is_closed.set()
-        self.on_lost("its process has ended")
+        self.on_lost(self.describe_end())
 
     def data_received(self, data: bytes) -> None:
         received = self._received

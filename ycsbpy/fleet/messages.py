@@ -69,6 +69,8 @@ class JobSpec:
     skipped_records: MissingRecordRanges
     reads_per_batch: int
     is_capacity_search: bool
+    job_fields: Mapping[str, Any]
+    """Further fields of the ``Job``, for what only a sole worker can do, such as logging each operation."""
 
 
 # ---- to a worker

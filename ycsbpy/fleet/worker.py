@@ -29,6 +29,7 @@ from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import PhaseStartBarrier
 from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal, clear_stop_after_measurement
+from ycsbpy.tables.actions.record_range import workload_without_deleted_records
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, get_insert_tracker
 from ycsbpy.workload.table_override import inherit_table_override
@@ -116,14 +117,17 @@ class Worker:
         WORKER_COUNT.set(assignment.shard.count)
         WORKERS_ON_HOST.set(assignment.workers_on_host)
         spec = _unpack_job(assignment)
-        config = spec.config.with_value("shard", str(assignment.shard), Origin.WORKERS_FLAG)
+        config = spec.config
+        if assignment.shard.count > 1 or not config.was_set("shard"):  # a sole worker runs the user's shard
+            config = config.with_value("shard", str(assignment.shard), Origin.WORKERS_FLAG)
         job = Job.from_config(
             spec.command, spec.database, config, workload=spec.workload, paced=spec.is_capacity_search
         )
+        job = replace(job, **{"phase_runner": run_in_process, **spec.job_fields})
         job = replace(
             job,
             settings=replace(job.settings, interval_seconds=0.0),
-            phase_runner=self._reporter.run_phase_and_send_metrics,
+            phase_runner=partial(self._reporter.run_phase_and_send_metrics, job.phase_runner),
             needs_existing_data=spec.needs_existing_data,
             skipped_records=spec.skipped_records,
             reads_per_batch=spec.reads_per_batch,
@@ -172,14 +176,15 @@ class Worker:
 
         The workload gets the step's seed, and its inserts start after the highest record that any worker has inserted.
         """
+        assert request.driver is not None
         workload, free = request.workload, 0
         if workload.appends_from:
-            assert request.driver is not None
             local_free = await first_unused_record(request.driver, last, workload.appends_from)
             free = max(filter(None, await self._barrier.all_gather(local_free)))
             if isinstance(last, CoreWorkload):
                 get_insert_tracker(last).mark_unsent_records_missing(free)
         fresh = workload if step.seed is None else inherit_table_override(workload, workload.with_seed(step.seed))
+        fresh = await workload_without_deleted_records(request.driver, fresh, last)
         return inherit_table_override(workload, fresh.with_inserts_from(free)) if free else fresh
 
 
@@ -282,13 +287,13 @@ class _ProgressSender(NullObserver):
         self._histograms: messages.OneSecondLatencyHistograms | None = None
         self._offset_ns = self._late_ns = 0
 
-    async def run_phase_and_send_metrics(self, request: RunPhaseArguments) -> Summary:
+    async def run_phase_and_send_metrics(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run a measured phase, then send the measurements of its final, partial second."""
         plan = request.plan
         sinks = replace(
             request.sinks, histogram_sinks=(*request.sinks.histogram_sinks, self), retains_full_time_series=True
         )
-        summary = await run_in_process(replace(request, sinks=sinks))
+        summary = await run(replace(request, sinks=sinks))
         clear_stop_after_measurement(request.stop)
         assert self._histograms is not None
         self._histograms = replace(self._histograms, is_final_window=True)

@@ -116,13 +116,15 @@ class WorkerPool:
         """
         if self._result is not None:
             return self._result
+        reported = [worker for worker in self._workers if worker.lost_contact_reason and self._is_measuring]
         for worker in self._workers:
             worker.metrics.has_received_final_metrics = True
             _send(worker, messages.FinishCapacitySearch())
         with self._forward_stop_requests(self._running.stop):
             await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
         for worker in self._workers:
-            if worker.error is not None and not isinstance(worker.error, Interrupted):
+            has_failed = worker.error is not None and not isinstance(worker.error, Interrupted)
+            if has_failed or (worker.lost_contact_reason and worker not in reported):
                 self._running.problems.append(worker.lost_worker_problem())
         empty = self._running.job.build_report(())
         return merge_shard_reports(
@@ -148,8 +150,23 @@ class WorkerPool:
                 worker.result_report = worker.error = None
                 _send(
                     worker,
-                    messages.RunCapacitySearchStep(_plan_for_shard(request.plan, worker.shard), request.workload.seed),
+                    messages.RunCapacitySearchStep(
+                        self._plan_for_worker(request.plan, worker.shard), request.workload.seed
+                    ),
                 )
+
+    def _plan_for_worker(self, plan: PhasePlan, shard: Shard) -> PhasePlan:
+        """Return one worker's share of a benchmark phase, with the clients divided among the workers.
+
+        The SLOs are removed, because they are checked against the combined results of all workers.
+        """
+        return replace(
+            plan,
+            shard=shard,
+            clients=shard.operations_in_shard(plan.clients),
+            clients_in_all_processes=plan.clients,
+            slos=(),
+        )
 
     async def _wait_for_results(self, request: RunPhaseArguments, progress: CombinedProgress) -> None:
         """Wait until every worker has finished the current benchmark phase or has failed, and show live progress
@@ -196,7 +213,8 @@ class WorkerPool:
         if self._is_measuring or self._running.stop.reason:
             return None
         for worker in self._workers:
-            if isinstance(worker.error, DriverError):  # such as a library that only this worker lacks
+            if isinstance(worker.error, DriverError) and not self._running.job.uses_go_binding:
+                # such as a library that only this worker lacks
                 return DriverError(f"{worker.link.name} on {worker.link.host}: {worker.error}")
             if worker.error is not None:
                 return worker.error
@@ -354,9 +372,9 @@ class WorkerPool:
         started_wall_ns = self._started_wall_ns + worker.metrics.worker_start_delay_ns
         document = worker.result_report
         if document is None:
-            return replace(
-                self._running.job.build_report(self._recover_lost_worker_results(worker, plan)), everything=all_settings
-            )
+            recovered = self._recover_lost_worker_results(worker, plan)
+            problems = [worker.lost_worker_problem()] if worker.lost_contact_reason and not recovered else []
+            return replace(self._running.job.build_report(recovered, problems=problems), everything=all_settings)
         phases = document.phases
         if self._started_wall_ns:
             phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)
@@ -367,7 +385,7 @@ class WorkerPool:
             return []
         phases = (phase for one in self._workers if one.result_report for phase in one.result_report.phases)
         others_elapsed_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.last_window_end_ns)
-        share, wall_ns = _plan_for_shard(plan, worker.shard), self._started_wall_ns
+        share, wall_ns = self._plan_for_worker(plan, worker.shard), self._started_wall_ns
         return [
             worker.estimate_summary_after_crash(
                 share, started_wall_ns=wall_ns, started_s=self._started_s, others_elapsed_ns=others_elapsed_ns
@@ -378,17 +396,3 @@ class WorkerPool:
 def _send(worker: WorkerState, message: messages.MessageToWorker) -> None:
     if not worker.has_ended:
         worker.link.send(messages.pack(message))
-
-
-def _plan_for_shard(plan: PhasePlan, shard: Shard) -> PhasePlan:
-    """Return one worker's share of a benchmark phase, with the clients divided among the workers.
-
-    The SLOs are removed, because they are checked against the combined results of all workers.
-    """
-    return replace(
-        plan,
-        shard=shard,
-        clients=shard.operations_in_shard(plan.clients),
-        clients_in_all_processes=plan.clients,
-        slos=(),
-    )

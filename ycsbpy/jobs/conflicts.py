@@ -20,6 +20,13 @@ if TYPE_CHECKING:
 __all__ = ["with_txn_conflicts_as_warning"]
 
 _CONFLICT_ERRORS = (WRITE_CONFLICT, "deadlock")
+_FAILURES = (ProblemKind.OPERATIONS_FAILED, ProblemKind.OUTCOME_UNKNOWN)
+
+
+def _is_conflict(error: str, job: Job) -> bool:
+    if job.uses_go_binding:  # its errors are named after their messages
+        return "conflict" in error or "deadlock" in error
+    return error in _CONFLICT_ERRORS
 
 
 def with_txn_conflicts_as_warning(job: Job, document: Document) -> Document:
@@ -32,14 +39,13 @@ def with_txn_conflicts_as_warning(job: Job, document: Document) -> Document:
         return document
     *earlier, run = document.phases
     ended = run.accounting
-    conflicts = sum(count.count for count in run.errors if count.error in _CONFLICT_ERRORS)
-    if not conflicts or conflicts != ended.failed or ended.unknown or not ended.ok:
+    conflicts = sum(count.count for count in run.errors if _is_conflict(count.error, job))
+    unknown = 0 if job.uses_go_binding else ended.unknown  # every failed write of a binding has an unknown outcome
+    if not conflicts or conflicts != ended.failed + ended.unknown or unknown or not ended.ok:
         return document
-    advice = (
-        "on TiKV, txn.retries sets how often such transactions are retried; --allow-errors 0 makes them fail the run"
-    )
+    advice = "--allow-errors 0 makes them fail the run"
+    if not job.uses_go_binding:
+        advice = f"on TiKV, txn.retries sets how often such transactions are retried; {advice}"
     warning = make_problem(ProblemKind.WRITE_CONFLICTS, f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
-    problems = worst_first(
-        (warning, *(problem for problem in run.problems if problem.kind != ProblemKind.OPERATIONS_FAILED))
-    )
+    problems = worst_first((warning, *(problem for problem in run.problems if problem.kind not in _FAILURES)))
     return replace_document_fields(document, phases=(*earlier, replace(run, problems=problems)))

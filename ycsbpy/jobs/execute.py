@@ -134,8 +134,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     if database.choice.reason:
         running.notify(f"driver {database.choice.name}: {database.choice.reason}")
     connection = await stack.enter_async_context(AsyncExitStack())
-    connecting = connect_job_to_database if needs_database else try_connect_to_database
-    resources = await stop.unless_requested(connecting(running, database, connection))
+    resources = await stop.unless_requested(_connect(running, database, connection, is_needed=needs_database))
     if stop.reason:
         return
     if job.config_to_complete_from_db is not None and not is_remote:
@@ -156,6 +155,17 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
             await run_on_workers(running, database, started, files)
     elif resources is not None:
         await _prepare_and_run(running, database, resources)
+
+
+async def _connect(
+    running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack, *, is_needed: bool
+) -> JobConnection | None:
+    """Open the driver, unless only workers may or need to."""
+    if running.job.uses_go_binding and not running.is_worker:
+        running.notify(f"note: {running.job.database} is a {database.describe_address()}")
+        running.driver_info = {"name": database.driver().name, **database.driver().describe()}  # in case of a crash
+        return None
+    return await (connect_job_to_database if is_needed else try_connect_to_database)(running, database, stack)
 
 
 async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobConnection) -> None:
@@ -182,9 +192,11 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
 @contextmanager
 def _open_output_files(running: RunningJob, database: DatabaseUnderTest) -> Iterator[MeasurementWriters]:
     """Open the output files of the measured phase, and attach the database's live dashboard if it has one."""
-    job = running.job
+    job, outputs = running.job, running.job.outputs
+    if job.uses_go_binding and not running.is_worker:  # only the worker sees single operations
+        outputs = replace(outputs, raw=False, history="")
     with (
-        open_measurement_writers(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
+        open_measurement_writers(outputs, job.settings.shown_latency, job.workload.kind_names) as files,
         nullcontext(running.observer)
         if running.is_worker
         else database.attach_dashboard_observer(running.observer) as running.observer,

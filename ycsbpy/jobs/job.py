@@ -14,6 +14,7 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import AUTO_CLIENTS, Role
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
+from ycsbpy.drivers.go_bindings import BindingName
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
 from ycsbpy.jobs.journal import PartialResultsJournal
@@ -223,6 +224,11 @@ class Job:
         return self.config.value("threadcount") == AUTO_CLIENTS
 
     @property
+    def uses_go_binding(self) -> bool:
+        """Whether the database is a binding of go-ycsb. One worker then runs the whole job, and opens it once."""
+        return isinstance(self.database, BindingName)
+
+    @property
     def drops_table(self) -> bool:
         """Whether this is a load that drops the table first (``dropdata``), on a database that supports that."""
         config = self.config
@@ -308,7 +314,7 @@ class Job:
             context["not_affecting"] = " ".join(names)
         document = Document(
             command=self.command,
-            database=self.database,
+            database=str(self.database),
             profile=self.config.text("profile"),
             seed=self.seed,
             config=self.non_default_properties(),

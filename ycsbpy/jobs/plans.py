@@ -35,6 +35,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         clients=shard.operations_in_shard(settings.threadcount),
         clients_in_all_processes=0 if shard.is_unsharded else settings.threadcount,
         has_auto_clients=job.has_auto_clients,
+        has_fixed_clients=job.uses_go_binding,
         can_split_across_processes=error_if_job_cannot_use_workers(job) is None
         and job.preload_record_count is None,  # replay has no --workers
         target_rate=settings.target,
@@ -76,7 +77,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         load = PhasePlan(
             phase=Phase.LOAD,
             max_operations=records,
-            clients=max(job.config.integer("threadcount"), 16),
+            clients=measured.clients if measured.has_fixed_clients else max(job.config.integer("threadcount"), 16),
             insert_retries=measured.insert_retries,
             no_progress_timeout_s=measured.no_progress_timeout_s,
             engine="python" if measured.engine == "python" else "auto",

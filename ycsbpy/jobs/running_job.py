@@ -10,7 +10,7 @@ from ycsbpy.errors import Interrupted, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.observe.events import with_ddl_job_events, with_recovery_stats
 from ycsbpy.report.document import replace_document_fields
-from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
+from ycsbpy.runner.stop import BINDING_FAILED, LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
@@ -116,7 +116,7 @@ class RunningJob:
         measured = {problem.kind for phase in self.phase_summaries for problem in phase.problems}
         problems = [problem for problem in dict.fromkeys(self.problems) if problem.kind not in measured]
         if (
-            self.stop.reason not in ("", LOW_DISK, TABLE_LOST)
+            self.stop.reason not in ("", LOW_DISK, TABLE_LOST, BINDING_FAILED)
             and not self.has_run_measured_phase
             and not any(phase.stopped_by for phase in self.phase_summaries)
         ):

@@ -1,4 +1,4 @@
-"""Detects jobs that cannot run on worker processes."""
+"""Detects jobs that cannot be divided among worker processes."""
 
 from __future__ import annotations
 
@@ -16,6 +16,8 @@ def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:  # noqa: PLR
     """Return the error that explains why the job cannot run on workers, or ``None`` if it can."""
     if job.driver is not None:
         return UsageError("workers: they cannot use an open driver of this process; name a database instead")
+    if job.uses_go_binding:
+        return NotSupportedError("--workers: a binding of go-ycsb is opened once, and uses all cores from one process")
     if not job.settings.shard.is_unsharded:
         return job.config.error("shard", "--workers divides the work itself; use only one of the two")
     if job.outputs.history:

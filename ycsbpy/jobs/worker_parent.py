@@ -128,7 +128,7 @@ async def run_on_workers(
         running.has_run_measured_phase = True
     shards = await workers.finish()
     running.cluster_info = {**shards.cluster, **running.cluster_info}
-    running.driver_info = dict(shards.driver)
+    running.driver_info = dict(shards.driver or running.driver_info)
     running.warnings += deduplicated_warnings(shards)
     running.problems += shards.problems
     running.passed_checks += shards.proofs

@@ -95,6 +95,7 @@ class PhaseCounts:
     errors: tuple[ErrorCount, ...] = make_mergeable_field(merge_errors, default=(), work=False)
     integrity_violations: int = make_summed_field(default=0, work=False)
     integrity_example: str = make_first_nonempty_field("", work=False)
+    empty_reads: int = make_summed_field(default=0, work=False)
     attempts: Attempts | None = make_optional_mergeable_field(operator.add, work=False)
     times: _TimesByKind = make_mergeable_field(_sum_request_stage_times, default_factory=dict, work=False)
     calls: Mapping[str, CallCounts] = make_summed_dict_field(work=True)

@@ -46,6 +46,7 @@ class ProblemKind(StrEnum):
     NOTHING_FOUND = "nothing_found", "An operation of a scenario only reads, and never found anything."
     NOTHING_WRITTEN = "nothing_written", "A load has ended without errors, but none of its operations wrote a record."
     ROWS_NOT_FOUND = "rows_not_found", "Over 1 % of a scenario's statements were counted as missing rows."
+    EMPTY_READS = "empty_reads", "A binding of go-ycsb returned neither a record nor an error."
     OPERATIONS_FAILED = "operations_failed", "More operations failed than --allow-errors allows."
     OUTCOME_UNKNOWN = "outcome_unknown", "More writes got no response than --allow-errors allows."
     NO_ANSWERS = "no_answers", "For a second or more, operations waited and none got a response.", "No responses"
@@ -56,6 +57,7 @@ class ProblemKind(StrEnum):
     # the course of a run
     INCOMPLETE = "incomplete", "The run was killed, and ycsbpy report has recovered a part of it."
     STOPPED = "stopped", "The run missed an SLO for the time of --slo-abort."
+    BINDING_FAILED = "binding_failed", "A binding of go-ycsb has panicked, hung, or failed to close."
     COMMAND_FAILED = "command_failed", "A command of --during has failed."
     NOT_SETTLED = "not_settled", "The run ended before the commands of --during and their effects were over."
     STALL_OMITTED = "stall_omitted", "Without a target rate, a period's percentiles leave out its standstill."

@@ -310,6 +310,9 @@ class Summary(_WithReport):
     own."""
     has_auto_clients: bool = False
     """Whether clients started on demand (``threads="auto"``). ``clients`` is then their limit."""
+    empty_reads: int = 0
+    """The reads, scans and batches for which a binding of go-ycsb returned no error, but also lacked a record. They
+    count as successful."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:

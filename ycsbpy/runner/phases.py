@@ -419,6 +419,7 @@ class _BenchmarkPhaseExecutor:
             errors=state.errors.counts(),
             integrity_violations=state.checks.violations,
             integrity_example=state.checks.violation_example,
+            empty_reads=adapter.empty_read_count() if (adapter := self._connected.engine_adapter) else 0,
             attempts=attempts
             if state.retries is None
             else state.retries.count_requests_and_retries(ended.done, attempts),

@@ -120,6 +120,8 @@ class PhasePlan:
     remains an operation of its own. With ``AUTOMATIC_READS_PER_BATCH``, the size of the records decides."""
     has_auto_clients: bool = False
     """Whether clients start when an operation is due and none is free. ``clients`` is then their limit."""
+    has_fixed_clients: bool = False
+    """Whether no phase of the job may have more clients, because the driver was opened for this number."""
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
         """Build a phase's summary from its counters and this plan."""

@@ -90,6 +90,7 @@ PROBLEM_KINDS_FROM_FINAL_RESULTS = (
     ProblemKind.NOTHING_FOUND,
     ProblemKind.NOTHING_WRITTEN,
     ProblemKind.ROWS_NOT_FOUND,
+    ProblemKind.EMPTY_READS,
     ProblemKind.OPERATIONS_FAILED,
     ProblemKind.OUTCOME_UNKNOWN,
     ProblemKind.NO_ANSWERS,
@@ -148,6 +149,7 @@ def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Pro
         missing_records_problem(plan, summary.by_kind),
         *_restart_and_eviction_problems(summary),
         _detect_always_empty_reads(summary) or rows_not_found(summary.calls),
+        _empty_reads_warning(summary),
         _detect_load_without_writes(plan, summary),
         failed_operations_problem(plan, _op_counts_without_lost_workers(summary), summary.errors, summary.calls),
         stall,
@@ -239,6 +241,17 @@ def _detect_always_empty_reads(summary: Summary) -> Problem | None:
     if any(reads_rows(succeeded[name]) for name in names):
         what = "no query returned a row, so the run measured only empty results; --dry-run shows the values"
     return make_problem(ProblemKind.NOTHING_FOUND, f"in {', '.join(names)}, {what}")
+
+
+def _empty_reads_warning(summary: Summary) -> Problem | None:
+    if not summary.empty_reads:
+        return None
+    reads = sum(ended.done for kind, ended in summary.by_kind.items() if "READ" in kind or kind in READING_KINDS)
+    text = (
+        f"{summary.empty_reads:,} of {max(reads, summary.empty_reads):,} lacked a record, and count as successful, as "
+        "in go-ycsb; either records are missing, or the binding does not return them"
+    )
+    return make_problem(ProblemKind.EMPTY_READS, text)
 
 
 def _detect_load_without_writes(plan: PhasePlan, summary: Summary) -> Problem | None:
@@ -494,6 +507,8 @@ def is_client_bound(summary: Summary) -> bool:
     """Whether the client, or one of several load generators, had no CPU time left for a higher rate."""
     if _is_delayed_by_python(summary):
         return True
+    if summary.engine == "native" and summary.client_load is None:  # a binding's CPU time may be its database's
+        return False
     clients = [(one.load, one.cpu) for one in summary.load_generators]
     clients = clients or [(summary.client_load, summary.cpu_ns / max(1, summary.elapsed_ns))]
     return any(load.is_limit if load is not None else cpu >= PYTHON_CPU_SATURATION_THRESHOLD for load, cpu in clients)

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
 ResultT = TypeVar("ResultT")
 
 __all__ = [
+    "BINDING_FAILED",
     "INCOMPLETE_STEP",
     "INTERRUPT",
     "LOW_DISK",
@@ -33,6 +34,7 @@ MISSED_OBJECTIVE = "a missed objective"
 MEASURED = "the end of the measurement"
 """The stop reason when ``--during`` has nothing left to measure. It ends only the phase, not the job."""
 LOW_DISK = "low disk space"
+BINDING_FAILED = "a failure of the binding"
 TABLE_LOST = "the loss of its table"
 REFUSED_CALL = "a refused call"
 """The stop reason when a resumed load rejected a database call as unsafe to repeat."""

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import make_config
 from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.go_bindings import LETTER_OF_BYTE
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
@@ -95,6 +96,7 @@ class ReplayWorkload(Workload):
         with_ttls: bool = False,
         stream: TraceStream | None = None,
         as_text: bool = False,
+        _as_letters: bool = False,
     ) -> None:
         """Prepare to replay a trace.
 
@@ -111,8 +113,8 @@ class ReplayWorkload(Workload):
         self._random_pool = random.Random(0).randbytes(  # noqa: S311
             _RANDOM_BUFFER_BYTES + max(store.max_value_bytes, self._field_length)
         )
-        if as_text:
-            self._random_pool = self._random_pool.translate(_BYTE_TO_PRINTABLE_ASCII)
+        if as_text or _as_letters:
+            self._random_pool = self._random_pool.translate(LETTER_OF_BYTE if _as_letters else _BYTE_TO_PRINTABLE_ASCII)
         self._preload_keys: DiskBackedList | list[tuple[bytes, int | None]] = []
         self._load_bytes = 0
         self._ycsbpy_value_seed = 0

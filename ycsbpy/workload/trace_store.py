@@ -11,10 +11,11 @@ from __future__ import annotations
 
 import marshal
 import sqlite3
+import tempfile
 import threading
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from itertools import compress, groupby, islice
-from typing import TYPE_CHECKING, Any
+from typing import IO, TYPE_CHECKING, Any
 
 from ycsbpy.errors import RunError
 from ycsbpy.ops import OpKind
@@ -119,6 +120,10 @@ class DiskBackedTrace:
         self._file.query("DROP TABLE needed")
         return needed, int(size), len(needed) - sized
 
+    def share_with_worker(self) -> None:
+        """Make the trace picklable as it is now, for one other process on this machine."""
+        self._file.make_named_copy()
+
     def close(self) -> None:
         """Close and delete the temporary file."""
         self._file.close()
@@ -204,8 +209,9 @@ class _TemporaryDatabase:
     """A thread-safe temporary SQLite database. Write placeholders as ``?``, because early CPython 3.12 releases warn
     about numbered ones such as ``?1``."""
 
-    def __init__(self) -> None:
-        self._database = sqlite3.connect("", check_same_thread=False)
+    def __init__(self, path: str = "") -> None:
+        self._database = sqlite3.connect(path, check_same_thread=False)
+        self._copy: IO[bytes] | None = None
         self._lock = threading.RLock()
         self._tables = 0
         self.query("PRAGMA journal_mode = OFF")
@@ -231,9 +237,23 @@ class _TemporaryDatabase:
         with self._exclusive_access():
             self._database.executemany(statement, rows)
 
+    def make_named_copy(self) -> None:
+        """Copy the database to a file that an unpickled object opens. SQLite's own temporary file has no name."""
+        self._copy = tempfile.NamedTemporaryFile(prefix="ycsbpy-trace-")  # noqa: SIM115  until ``close``
+        with self._exclusive_access(), closing(sqlite3.connect(self._copy.name)) as copy:
+            self._database.commit()
+            self._database.backup(copy)
+
+    def __reduce__(self) -> tuple[type, tuple[str]]:
+        if self._copy is None:
+            raise TypeError("a trace belongs to the process that has read it")
+        return _TemporaryDatabase, (self._copy.name,)
+
     def close(self) -> None:
         with self._lock:
             self._database.close()
+            if self._copy is not None:
+                self._copy.close()
 
     @contextmanager
     def _exclusive_access(self) -> Iterator[None]:

@@ -13,7 +13,8 @@ SHORT_HELP_CONTEXT_KEY = "ycsbpy.short_help"
 
 _DEFAULT_GROUP_TITLE = "Options"
 _FLAG_GROUPS = {
-    "Workload and table": "--property-file --prop --pd --table --dry-run --seed --ignore-manifest --lenient --force",
+    "Workload and table": "--property-file --prop --pd --table --dry-run --seed --ignore-manifest --lenient --force "
+    "--go-ycsb",
     "Clients, target rate and duration": "--threads --target --duration --warmup --stages --arrivals --catchup "
     "--give-up-after",
     "Results": "--report --json --summary --interval --verbose --exporter --hlog --hgrm --metrics-listen "
@@ -30,7 +31,7 @@ _FLAGS_HIDDEN_IN_SHORT_HELP = (
     "--seed --ignore-manifest --lenient --force --stages --arrivals --catchup --give-up-after --interval --verbose "
     "--exporter --hlog --hgrm --metrics-listen --no-diagnosis --no-events --fail-inconclusive --slo-abort --junit "
     "--shard --start-at --log --history --pd.port --kv.port --pd.binpath --kv.binpath --pd.config --kv.config --tiup "
-    "--wait --before-timeout --max-rate --conncount --steady"
+    "--wait --before-timeout --max-rate --conncount --steady --go-ycsb"
 )
 _MAX_UNGROUPED_FLAGS = 12
 """The maximum number of flags that help shows as one complete list, without groups."""

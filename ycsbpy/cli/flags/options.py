@@ -103,6 +103,7 @@ class BenchArguments:
     go_ycsb_compatibility_mode: bool = False
     """Whether the program was started through a link named ``go-ycsb``."""
     force_human_readable: bool = False
+    go_ycsb_checkout: str | None = None
 
     def config(self, tolerates: Callable[[str], bool] | None = None) -> Config:
         """Read the property files, apply ``-p`` and the flags, and return the configuration. Raises ``UsageError``."""
@@ -161,6 +162,13 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         is_flag=True,
         help="Ignore the manifest, in which the load stored the table's properties.",
     )
+    @click.option(
+        "--go-ycsb",
+        cls=OptionWithGlobalEnvVar,
+        metavar="DIR",
+        help="A checkout of go-ycsb or of a fork. DB may then be any of its bindings, such as badger or go:redis.",
+        shell_complete=completers.complete_files,
+    )
     @click.option("--force", is_flag=True, help="Continue even if a safety check warns of harm to the cluster.")
     @click.option(
         "--lenient", cls=OptionWithGlobalEnvVar, is_flag=True, help="Warn about unknown properties instead of failing."
@@ -175,6 +183,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         ignore_manifest: bool,
         lenient: bool,
         force: bool = False,
+        go_ycsb: str | None = None,
         **rest: Any,
     ) -> None:
         from ycsbpy.drivers.database_names import parse_database_name_or_url
@@ -182,7 +191,8 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         database, flags = parse_database_name_or_url(database)
         if _is_workload_script_name(database):
             database, property_files = "tikv", (database, *property_files)
-        _reject_workload_as_database(database)
+        checkout = go_ycsb and tag_with_source_env_var("go_ycsb", go_ycsb)
+        database = _choose_database(database, checkout)
         given = {"tikv.pd": ("pd", pd), "table": ("table", table)}
         flags |= {
             name: tag_with_source_env_var(flag, value) for name, (flag, value) in given.items() if value is not None
@@ -196,7 +206,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
             database, property_files, properties, flags, lenient, user_defaults_file=find_user_config_file()
         )
         as_go_ycsb = click.get_current_context().find_root().info_name == "go-ycsb"
-        command(replace(arguments, go_ycsb_compatibility_mode=as_go_ycsb), **rest)
+        command(replace(arguments, go_ycsb_compatibility_mode=as_go_ycsb, go_ycsb_checkout=checkout), **rest)
 
     return wrapped
 
@@ -219,13 +229,25 @@ def _is_workload_script_name(name: str) -> bool:
     return is_scenario_script(name) and name not in driver_names()
 
 
-def _reject_workload_as_database(name: str) -> None:
-    """Raise ``UsageError`` if a workload was given instead of a database, as in ``run workloada``."""
+def _choose_database(name: str, checkout: str | None) -> str:
+    """Return the name of a driver or a binding. Raises ``UsageError`` for a workload, as in ``run workloada``."""
+    from ycsbpy.config import Placed
     from ycsbpy.config.builtin_workloads import find_builtin_workload
-    from ycsbpy.drivers.registry import driver_names
+    from ycsbpy.drivers.go_bindings import unused_checkout_warning
+    from ycsbpy.drivers.registry import driver_names, with_checkout
 
-    if find_builtin_workload(name) or (os.path.isfile(name) and name not in driver_names()):  # noqa: PTH113
+    database = name if find_builtin_workload(name) else with_checkout(name, checkout)
+    if find_builtin_workload(name) or (os.path.isfile(database) and name not in driver_names()):  # noqa: PTH113
         raise UsageError(f"{name} is a workload, not a database; write -P {name}")
+    is_varied = any(text.startswith("database=") for text in click.get_current_context().params.get("vary", ()))
+    if (
+        checkout
+        and not isinstance(checkout, Placed)
+        and not is_varied
+        and (warning := unused_checkout_warning(database))
+    ):
+        echo.notify(f"warning: {warning}")
+    return database
 
 
 def _warn_of_wrong_extension(

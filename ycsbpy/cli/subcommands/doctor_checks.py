@@ -62,7 +62,7 @@ NON_FLAG_ENV_VARS = (
     "YCSBPY_OWN_CLUSTERS", "YCSBPY_PORT_OFFSET", "YCSBPY_SUPERVISOR",
     "YCSBPY_COVERAGE", "YCSBPY_DEBUG", "YCSBPY_PORTABLE", "YCSBPY_SANITIZE", "YCSBPY_STATIC",
     "YCSBPY_TLS",
-    "YCSBPY_GO_YCSB", "YCSBPY_PD_SERVER", "YCSBPY_SOAK_SECONDS", "YCSBPY_TIKV_SERVER",
+    "YCSBPY_GO_YCSB_SOURCE", "YCSBPY_PD_SERVER", "YCSBPY_SOAK_SECONDS", "YCSBPY_TIKV_SERVER",
 )  # fmt: skip
 """Known environment variables that set no flag. They configure the program, its build, tests or benchmarks."""
 

@@ -137,7 +137,7 @@ def sweep(
         flags = {**arguments.flags, **flags}
         return replace(arguments, database=database, property_files=tuple(files), flags=flags).config(tolerates)
 
-    shared = SweepOptions(arguments.database, **options)
+    shared = SweepOptions(arguments.database, go_ycsb=arguments.go_ycsb_checkout, **options)
     plan = SweepPlan.build(arguments.property_files, map(parse_vary_option, vary), configure, shared, suite=suite)
     folder = Path(out) if out else default_output_folder(plan)
     if dry_run:

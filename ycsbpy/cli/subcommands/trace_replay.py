@@ -22,6 +22,7 @@ from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
 from ycsbpy.drivers.user_drivers import is_class_name
 from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
@@ -150,7 +151,7 @@ def replay(arguments: BenchArguments, files: list[Path], **how: Any) -> None:
     ycsbpy replay cluster52.0.zst --threads 256 --preload --duration 5m
     """
     with prepare_trace_replay(files, arguments.database, arguments.config(), notify=echo.notify, **how) as job:
-        run_and_report(job, arguments)
+        run_and_report(job, arguments, make_worker_executor("1"))
 
 
 replay.params.append(click.Argument(["more"], nargs=-1, metavar="", shell_complete=completers.complete_files))

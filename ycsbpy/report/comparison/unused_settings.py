@@ -45,7 +45,7 @@ def _inapplicable_properties(document: Document) -> Iterator[tuple[str, str]]:
 
 def _inapplicable_core_properties(document: Document) -> Iterator[tuple[str, str]]:
     value = document.everything.get
-    if document.database != "tikv" and "server" in document.driver:
+    if document.database != "tikv" and "server" in document.driver and "checkout" not in document.driver:
         yield "tikv.* txn.timestamps", "it is for TiKV"
     for distribution in ("hotspot", "exponential"):
         if value("requestdistribution") != distribution:

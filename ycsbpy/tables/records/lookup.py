@@ -6,6 +6,8 @@ number in tens of reads.
 
 Failed inserts leave gaps that could be mistaken for the end of the table. So the result is confirmed by also probing
 higher numbers.
+
+A binding of go-ycsb is never asked. Its answer would prove nothing, and some exit if a record is missing.
 """
 
 from __future__ import annotations
@@ -60,14 +62,17 @@ the table ends there."""
 async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first record number from ``start`` on that is not in the table. Raises ``ClusterError`` if a read
     fails."""
+    can_look_up = not capabilities_of(driver).is_go_binding
     # a stub server for tests returns every key, so the search would never end
-    if await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):
+    if can_look_up and await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):
         return start
     free = start
     if isinstance(workload, CoreWorkload):
         results = get_insert_tracker(workload)
         results.update_from_finished_inserts()
         free = max(start, results.end)
+    if not can_look_up:
+        return free
     while True:
         free = await _bisect_end_of_records(driver, workload, free)
         existing = await records_exist(driver, workload, [free + ahead for ahead in PROBE_OFFSETS_PAST_LAST_RECORD])
@@ -100,6 +105,8 @@ async def first_existing_record(
     - ``size``: how many record numbers to search.
     - ``search_beyond``: also probe higher numbers, in larger steps, in case the whole range has been deleted.
     """
+    if capabilities_of(driver).is_go_binding:
+        return start
     gaps = possibly_missing_records(workload).fully_unacknowledged_ranges()
 
     async def exist_at(offsets: Iterable[int]) -> list[bool]:
@@ -172,6 +179,8 @@ async def estimate_missing_fraction(
 
 async def records_exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
     """Return whether each of the numbered records exists. Raises ``ClusterError`` if a read fails."""
+    if capabilities_of(driver).is_go_binding:
+        raise NotSupportedError(f"{driver.name} cannot tell which records exist")
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):
         # An SQL table may have other fields than are configured so far.

@@ -181,6 +181,9 @@ class TraceStream:
         self.operations_before_error = 0
         """The number of operations before the invalid line."""
 
+    def __reduce__(self) -> tuple[type, tuple[Sequence[FilePath], str]]:
+        return TraceStream, ([os.path.realpath(path) for path in self._paths], self._table)  # also /dev/stdin
+
     def request_at_index(self, number: int) -> TraceRequest:
         """Return the operation at an index. Access is fast as long as the indexes increase."""
         if number < self._next:

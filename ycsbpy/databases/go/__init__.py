@@ -1,0 +1,1 @@
+"""Runs the bindings of a checkout of go-ycsb, or of a fork, in a worker process."""

@@ -1,0 +1,136 @@
+"""Takes a binding through go-ycsb's steps, from ``Create`` to ``Close``, and limits how long each may take."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.config.values import printable
+from ycsbpy.databases.go.checkout import build_library, unknown_binding_message
+from ycsbpy.databases.go.library import GoLibrary
+from ycsbpy.drivers.go_bindings import LETTER_OF_BYTE
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.measure.statement_progress import report_elapsed_time
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.databases.go.settings import BindingSettings
+    from ycsbpy.drivers.go_bindings import BindingName
+
+__all__ = ["FATAL_ERRORS", "Binding"]
+
+FATAL_ERRORS = ("panic", "timeout")
+"""The errors that end a job. After them, a client is lost, and the binding may hold a lock for ever."""
+_SHOW_PROGRESS_AFTER_S = 3.0
+_HURRIED_CLEANUP_S = 1.0
+_HURRIED_CLOSE_S = 3.0
+_MAX_NAME_CHARS = 60
+_MAX_MESSAGE_CHARS = 500
+
+
+class Binding:
+    """One opening of a binding. ``on_failure`` gets the cause of each fatal error, on the event loop."""
+
+    library: GoLibrary
+
+    def __init__(self, name: BindingName, settings: BindingSettings, notify: Callable[[str], None]) -> None:
+        self.name = name
+        self.settings = settings
+        self.can_scan = False
+        self.empty_reads_in_python = 0
+        self.on_failure: Callable[[str], None] = lambda _: None
+        self._notify = notify
+        self._loop = asyncio.get_running_loop()
+        self._is_open = self._are_clients_ready = False
+        self._closing: asyncio.Task[Any] | None = None
+
+    async def open(self) -> None:
+        """Build the checkout, and call ``Create`` and ``InitThread``. Raises ``YcsbpyError``."""
+        name, settings = self.name, self.settings
+        async with build_library(name.checkout, self._notify) as path:
+            self.library = await GoLibrary.load(path)
+        for_go = {
+            "Name": name.binding,
+            "Properties": settings.properties,
+            "Table": settings.table,
+            "Fields": settings.fields,
+            "Clients": settings.clients,
+            "Letters": LETTER_OF_BYTE if settings.makes_letters else None,
+            "ValuesHaveKey": settings.values_have_key,
+        }
+        created = await self._run_step("Create", settings.call_timeout_s, Settings=for_go)
+        self._is_open, self.can_scan = True, created["CanScan"]
+        await self._run_step("InitThread", settings.call_timeout_s)
+        self._are_clients_ready = True
+
+    async def finish(self, *, analyzes: bool, warn: Callable[[str], None]) -> None:
+        """Close the binding in good order. Raises ``ClusterError``; ``close_in_a_hurry`` then does what is left."""
+        timeout_s = self.settings.close_timeout_s
+        await self._clean_up_clients(timeout_s)
+        if analyzes:
+            try:
+                await self._run_step("Analyze", timeout_s)
+            except ClusterError as error:
+                warn(str(error))
+        await self._close(timeout_s)
+
+    async def close_in_a_hurry(self) -> None:
+        """Close the binding if it is still open, although calls may hang. Raises ``ClusterError``."""
+        if self._is_open:
+            with suppress(ClusterError):
+                await self._run_step("Cancel", _HURRIED_CLEANUP_S)
+                await self._clean_up_clients(_HURRIED_CLEANUP_S)
+            await self._close(_HURRIED_CLOSE_S)
+
+    async def _clean_up_clients(self, timeout_s: float | None) -> None:
+        if self._are_clients_ready:
+            self._are_clients_ready = False
+            await self._run_step("CleanupThread", timeout_s)
+
+    async def _close(self, timeout_s: float | None) -> None:
+        """Call ``Close``, or go on waiting for it if an earlier wait was cancelled."""
+        self._closing = self._closing or asyncio.create_task(self._run_step("Close", None))
+        await asyncio.wait([self._closing], timeout=timeout_s)
+        self._is_open = False
+        self.library.disconnect()
+        if self._closing.cancel():
+            raise ClusterError(f"{self.name}: Close has not returned within {timeout_s:g} s")
+        self._closing.result()
+
+    async def _run_step(self, method: str, timeout_s: float | None, **arguments: object) -> dict[str, Any]:
+        """Call a method of the binding, on each client's goroutine if it is for threads, and return a response."""
+        clients = range(self.settings.clients) if method.endswith("Thread") else [None]
+        requests = [self.library.request(method, Client=client, **arguments) for client in clients]
+        try:
+            with report_elapsed_time(self._notify, f"{self.name}: {method}:", _SHOW_PROGRESS_AFTER_S):
+                responses = await asyncio.wait_for(asyncio.gather(*requests), timeout_s)
+        except TimeoutError:
+            hint = "; perhaps another program has the store open (see --give-up-after)" if method == "Create" else ""
+            raise ClusterError(f"{self.name}: {method} has not returned within {timeout_s:g} s{hint}") from None
+        for response in responses:
+            if response["Code"] == "not_registered":
+                raise UsageError(unknown_binding_message(self.name.checkout, self.name.binding))
+            if response["Code"]:
+                where = "" if response["Code"] == "panic" else f"{method} has failed: "
+                raise ClusterError(f"{self.name}: {where}{_one_safe_line(response['Message'])}")
+        return responses[0]
+
+    def name_error(self, code: str, message: str) -> tuple[str, str]:
+        """Return the name and the detail of an operation's error, and report a fatal one. Any thread may call this.
+
+        The ``message`` of a timeout is the operation's key.
+        """
+        detail = _one_safe_line(message)
+        if code == "timeout":
+            detail = f"a call for {detail} has not returned within {self.settings.call_timeout_s:g} s (--give-up-after)"
+        if code in FATAL_ERRORS:
+            self._loop.call_soon_threadsafe(self.on_failure, f"{self.name}: {detail}")
+        return "_".join(re.findall("[a-z]+", sanitize_for_output(code).lower()))[:_MAX_NAME_CHARS], detail
+
+
+def _one_safe_line(message: str) -> str:
+    return printable(" ".join(sanitize_for_output(message).split()), _MAX_MESSAGE_CHARS)

@@ -1,0 +1,123 @@
+"""Fits a binding into a job: refuses what it cannot do, ends the job if it fails, and closes it."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.foreign_properties import ForeignProperty
+from ycsbpy.config.no_effect_warnings import no_effect_warning
+from ycsbpy.databases.go.checkout import find_go
+from ycsbpy.databases.go.driver import GoDriver
+from ycsbpy.databases.go.settings import BindingSettings, check_deletes_nothing_unasked
+from ycsbpy.errors import ClusterError, NotSupportedError, RunError
+from ycsbpy.jobs.database import DatabaseUnderTest
+from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
+from ycsbpy.ops import OpKind, Phase
+from ycsbpy.processes.cpus import usable_cores
+from ycsbpy.runner.stop import BINDING_FAILED
+from ycsbpy.wording import format_count
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from ycsbpy.databases.go.binding import Binding
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.jobs.job import Job, Notify
+    from ycsbpy.jobs.running_job import RunningJob
+
+__all__ = ["GoDatabase"]
+
+_GRACE_AFTER_FAILURE_S = 2.0
+_BUSY_CORES_FRACTION = 0.8
+_FILES_OF_THIS_PROCESS = ("/dev/stdout", "/dev/fd/", "/proc/self/")
+
+
+class GoDatabase(DatabaseUnderTest):
+    """The database behind a binding of go-ycsb."""
+
+    def driver(self) -> GoDriver:
+        driver = super().driver()
+        assert isinstance(driver, GoDriver)
+        return driver
+
+    def check_job_is_supported(self, job: Job, warn: Notify) -> None:
+        super().check_job_is_supported(job, warn)
+        config, driver = job.config, self.driver()
+        if job.command == "run" and config.boolean("check.writes"):
+            raise config.error("check.writes", "needs a table of its own, which a binding of go-ycsb cannot create")
+        if job.workload.own_calls(driver, Phase.LOAD if job.command == "load" else Phase.RUN):
+            raise NotSupportedError(f"{driver.name}: a binding of go-ycsb cannot run a workload with calls of its own")
+        check_deletes_nothing_unasked(driver.binding_name.binding, job)
+        for file in (job.outputs.raw_file.removesuffix("/dev/stdout"), job.outputs.history):
+            if file.startswith(_FILES_OF_THIS_PROCESS):
+                raise NotSupportedError(f"{file}: is another file in the binding's process; name a file or a FIFO")
+        find_go()
+        if config.was_set("allowmisses"):
+            warn(no_effect_warning("allowmisses", "a binding does not tell misses; dataintegrity=true finds them"))
+        if job.command == "run" and job.workload.appends_from and job.settings.insert_from_found:
+            warn(
+                "inserts begin at recordcount as in go-ycsb, so they may overwrite those of an earlier run "
+                "(insertfrom=recordcount hides this)"
+            )
+        driver.settings = BindingSettings.from_job(job)
+
+    def describe_address(self) -> str:
+        shown = self.config.everything()
+        names = [name for name, entry in self.config.properties.items() if isinstance(entry, ForeignProperty)]
+        passed = " ".join(f"{name}={shown[name]}" for name in names)
+        return f"binding in {self.driver().binding_name.checkout}" + (f", which gets {passed}" if passed else "")
+
+    @asynccontextmanager
+    async def protect_server_during_job(
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
+    ) -> AsyncIterator[None]:
+        binding, workload = self.driver().binding, running.job.workload
+        assert binding is not None
+        declares_kinds = workload.operation_names(Phase.RUN) != workload.kind_names
+        if OpKind.SCAN.name in intent.operations and declares_kinds and not binding.can_scan:
+            raise NotSupportedError(f"{driver.name} has no method Scan, and this workload has scans")
+        binding.on_failure = lambda cause: _stop_after_failure(running, cause)
+        try:
+            yield
+        finally:
+            await _close(running, binding)
+        _warn_if_cores_were_busy(running)
+
+
+def _stop_after_failure(running: RunningJob, cause: str) -> None:
+    if has_problem(running.problems, ProblemKind.BINDING_FAILED):
+        return
+    running.report_problem(make_problem(ProblemKind.BINDING_FAILED, cause, RunError.exit_code))
+    if not running.stop.reason:
+        running.stop.request(BINDING_FAILED)
+    asyncio.get_running_loop().call_later(_GRACE_AFTER_FAILURE_S, running.stop.request)  # other calls may hang now
+
+
+async def _close(running: RunningJob, binding: Binding) -> None:
+    """Close the binding, patiently unless a stop is forced. A failure is an error, because writes may be lost."""
+    stop = running.stop
+    analyzes = running.job.command == "load" and running.has_run_measured_phase and not stop.reason
+    finishing = asyncio.create_task(binding.finish(analyzes=analyzes, warn=running.warn))
+    with stop.listening(lambda: stop.forced and finishing.cancel()):
+        await asyncio.wait([finishing])
+    errors = [None if finishing.cancelled() else finishing.exception()]
+    try:
+        await binding.close_in_a_hurry()
+    except ClusterError as error:
+        errors.append(error)
+    for failure in filter(None, errors):
+        text = f"{failure}; the store may have lost writes"
+        running.problems.append(make_problem(ProblemKind.BINDING_FAILED, text, RunError.exit_code))
+
+
+def _warn_if_cores_were_busy(running: RunningJob) -> None:
+    cores = usable_cores()
+    for phase in running.phase_summaries[-1:]:
+        if phase.seconds >= 1 and phase.cpu_ns > _BUSY_CORES_FRACTION * cores * phase.elapsed_ns:
+            running.warn(
+                f"the binding kept this machine's {format_count(cores, 'core')} busy; unless the database is "
+                "embedded, the client has limited the result"
+            )

@@ -1,0 +1,62 @@
+"""Names a binding in a checkout of go-ycsb. ``databases/go`` runs it."""
+
+from __future__ import annotations
+
+import os
+import string
+from pathlib import Path
+from typing import Self
+
+from ycsbpy.errors import UsageError
+
+__all__ = [
+    "BINDING_PREFIX",
+    "LETTER_OF_BYTE",
+    "MAIN_PACKAGE",
+    "BindingName",
+    "find_checkout",
+    "unused_checkout_warning",
+]
+
+BINDING_PREFIX = "go:"
+MAIN_PACKAGE = "cmd/go-ycsb"
+LETTER_OF_BYTE = (string.ascii_letters * 5)[:256].encode()
+"""Translates random bytes to letters. go-ycsb's values have nothing else, and some bindings rely on that."""
+
+
+class BindingName(str):
+    """A database's name such as ``go:badger``, together with its checkout.
+
+    A checkout runs code. It travels with the name instead of being a property, so that no file can set it.
+    """
+
+    __slots__ = ("checkout",)
+    checkout: Path
+
+    def __new__(cls, name: str, checkout: Path = Path()) -> Self:  # pickle restores the checkout afterwards
+        made = super().__new__(cls, BINDING_PREFIX + name.removeprefix(BINDING_PREFIX))
+        made.checkout = checkout
+        return made
+
+    @property
+    def binding(self) -> str:
+        """The name under which the checkout has registered the binding."""
+        return self.removeprefix(BINDING_PREFIX)
+
+
+def unused_checkout_warning(database: str) -> str:
+    """Return the warning for a user who has named a checkout, but chosen another driver; empty for a binding."""
+    if isinstance(database, BindingName):
+        return ""
+    return f"--go-ycsb: has no effect, because ycsbpy has a driver {database}; for a binding, write go:{database}"
+
+
+def find_checkout(folder: object) -> Path:
+    """Return the absolute path of the checkout that the user has named, or raise ``UsageError``."""
+    if not isinstance(folder, str | Path) or not folder:
+        raise UsageError("--go-ycsb: write the folder of a checkout of go-ycsb")
+    path = Path(os.path.expanduser(folder))  # noqa: PTH111  it raises nothing
+    if not os.path.isdir(path / MAIN_PACKAGE):  # noqa: PTH112  nor does this
+        origin = getattr(folder, "place", "--go-ycsb")
+        raise UsageError(f"{origin}: {folder} is not a checkout of go-ycsb's source: it has no folder {MAIN_PACKAGE}")
+    return path.resolve()
