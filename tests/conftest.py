@@ -38,7 +38,7 @@ OURS = (
     "TIKV_SERVER",
     "TIDB_SERVER",
     "TIUP",
-    "GO_YCSB",
+    "GO_YCSB_SOURCE",
     "NEED_ALL",
     "HDRHISTOGRAM_JAR",
     "SOAK_SECONDS",
@@ -71,6 +71,10 @@ def _isolate() -> None:
         os.environ.setdefault("TIUP_HOME", str(Path.home() / ".tiup"))
     else:
         os.environ.pop("TIUP_HOME", None)
+    if program := os.environ.get("YCSBPY_GO_YCSB"):  # for ycsbpy itself, this variable names a checkout
+        os.environ["GO_YCSB_PROGRAM"] = program
+    os.environ.setdefault("GOCACHE", str(Path.home() / ".cache" / "go-build"))  # an empty one would cost minutes
+    os.environ.setdefault("GOPATH", str(Path.home() / "go"))
     for name in list(os.environ):
         ours = name.removeprefix("YCSBPY_") if name.startswith("YCSBPY_") else None
         if (ours is not None and ours not in OURS) or name in FOREIGN or name.lower() in FOREIGN or name[:2] == "PG":

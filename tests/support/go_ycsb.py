@@ -13,7 +13,7 @@ import pytest
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-GO_YCSB = os.environ.get("YCSBPY_GO_YCSB", "")
+GO_YCSB = os.environ.get("YCSBPY_GO_YCSB") or os.environ.get("GO_YCSB_PROGRAM", "")  # conftest.py renames it
 WORKLOADS = Path(__file__).parents[2] / "workloads"
 
 needs_go_ycsb = pytest.mark.skipif(not GO_YCSB, reason="YCSBPY_GO_YCSB does not name go-ycsb")
