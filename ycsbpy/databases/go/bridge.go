@@ -32,7 +32,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -128,6 +130,20 @@ func (b *ycsbpyBinding) guarded(method string, result *ycsbpyResult, call func()
 		result.Message = err.Error()
 		result.Code = b.groups.code(result.Message)
 	}
+}
+
+// ycsbpyLogWriter turns log.Fatal into a panic, after which the operations so far can still be reported.
+type ycsbpyLogWriter struct{ io.Writer }
+
+func (w ycsbpyLogWriter) Write(line []byte) (int, error) {
+	var callers [4]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
+	for frame, _ := frames.Next(); frame.PC != 0; frame, _ = frames.Next() {
+		if strings.HasPrefix(frame.Function, "log.Fatal") {
+			panic("log.Fatal: " + strings.TrimSpace(string(line)))
+		}
+	}
+	return w.Writer.Write(line)
 }
 
 func (c *ycsbpyClient) perform(call *ycsbpyCall) (result ycsbpyResult) {
@@ -427,6 +443,9 @@ type ycsbpyResponse struct {
 //
 //export ycsbpyStart
 func ycsbpyStart(socketFd C.int, pipeFd C.int) {
+	if log.Writer() != io.Discard { // for which log skips its work
+		log.SetOutput(ycsbpyLogWriter{log.Writer()})
+	}
 	binding := &ycsbpyBinding{groups: ycsbpyErrorGroups{known: map[string]bool{}}}
 	binding.ctx, binding.cancel = context.WithCancel(context.Background())
 	go binding.forwardWakeups(os.NewFile(uintptr(pipeFd), "wake-ups"))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.config.foreign_properties import ANY_PROPERTY
 from ycsbpy.databases.go.binding import Binding
-from ycsbpy.databases.go.checkout import describe_commit
+from ycsbpy.databases.go.checkout import describe_commit, registered_names, unknown_binding_message
 from ycsbpy.databases.go.native import GoEngineAdapter
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy.databases.go.settings import BindingSettings
+    from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.drivers.go_bindings import BindingName
     from ycsbpy.ops import Operation, Row
 
@@ -40,6 +41,7 @@ class GoDriver(Driver):
         has_server=True,  # at least, none of its work is done on Python's thread
         is_go_binding=True,
         register_progress_callback=lambda driver, notify: setattr(driver, "notify", notify),
+        validate_job_before_connect=lambda driver, job: driver.check_name(job),
         create_engine_adapter=lambda driver: GoEngineAdapter(driver.binding),
     )
 
@@ -53,6 +55,12 @@ class GoDriver(Driver):
         name = self.binding_name
         commit = describe_commit(name.checkout)
         return {"server": f"{name.binding} of go-ycsb, {commit}", "checkout": str(name.checkout), "remark": _LIMITS}
+
+    def check_name(self, job: JobToValidate) -> None:
+        """Warn of a misspelt name in a dry run, which builds nothing, and so cannot ask the checkout."""
+        name = self.binding_name
+        if job.is_dry_run and name.binding not in registered_names(name.checkout):
+            job.warn(f"it seems that {unknown_binding_message(name.checkout, name.binding)}")
 
     async def open(self) -> None:
         if self.settings is None:

@@ -16,9 +16,9 @@ pytestmark = needs_go
 on_both_paths = pytest.mark.parametrize("engine", ["native", "python"])
 
 
-@on_both_paths
-def test_a_panic_ends_the_job_with_exact_counts(tiny, engine):
-    summary = tiny.load(fault=("panic", "Insert", 30), engine=engine, allow_errors="100%")
+@pytest.mark.parametrize(("fault", "engine"), [("panic", "native"), ("panic", "python"), ("fatal", "native")])
+def test_a_panic_ends_the_job_with_exact_counts(tiny, fault, engine):
+    summary = tiny.load(fault=(fault, "Insert", 30), engine=engine, allow_errors="100%")
     assert "planted fault" in summary.problems[0].text
     assert (summary.problems[0].kind, summary.accounting.ok) == ("binding_failed", 30)
     assert summary.accounting.unknown == tiny.saved["Calls"]["Insert"] - 30

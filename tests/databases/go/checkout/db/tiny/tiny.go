@@ -63,8 +63,11 @@ func (s *store) note(method string) error {
 	case "crash":
 		go panic("planted fault")
 		select {}
+	case "fatal":
+		log.Fatalf("planted fault")
 	case "exit":
-		log.Fatal("planted fault")
+		log.Print("planted fault")
+		os.Exit(0)
 	case "hang":
 		if number == after+1 {
 			fmt.Println("tiny hangs")
