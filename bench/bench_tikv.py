@@ -58,6 +58,11 @@ class Case(NamedTuple):
     clients: int
 
 
+RACE = (Case("C", 256), Case("A", 256), Case("C", 16), Case("A", 16), Case("E", 16))
+"""Workload E is last, because it adds records."""
+CHARTED_CLIENTS = 256
+
+
 class Stores(ServerMeter):
     """Three real stores, and their CPU time by the kernel's count."""
 
@@ -107,6 +112,7 @@ def ours(threads: int, connections: int, stores: Stores, case: Case, operations:
     """Measure ycsbpy. With 0, it chooses the threads or the connections itself."""
     properties = stores.properties(case, operations) | {"native.threads": threads, "tikv.conncount": connections}
     properties |= {"ignoremanifest": "true", "profile": "ycsb" if case.phase == "load" else "go-ycsb"}
+    properties["insertfrom"] = "recordcount"  # as in go-ycsb
     if properties["tikv.type"] == "txn":
         properties["txn.retries"] = 10
     return contestants.ycsbpy("native", case.phase, properties, server=stores)
@@ -167,6 +173,12 @@ def compare_settings(stores: Stores, options: argparse.Namespace) -> bool:
     return geometric_mean(medians) >= MIN_MEAN_OF_DEFAULT and min(medians) >= MIN_OF_DEFAULT
 
 
+def race_cases(options: argparse.Namespace) -> list[Case]:
+    if options.only:
+        return [Case(phase, clients) for phase in options.only for clients in options.clients]
+    return [case for case in RACE if case.phase == "C" or not options.txn]  # go-ycsb does not retry after a conflict
+
+
 def race(stores: Stores, options: argparse.Namespace) -> bool:
     tuned = {
         f"go-ycsb, GOMAXPROCS={cores}, tikv.conncount={each}": partial(go_ycsb, {"GOMAXPROCS": cores}, each)
@@ -176,41 +188,45 @@ def race(stores: Stores, options: argparse.Namespace) -> bool:
     lines, savings = [], []
     rate_bars, cpu_bars = [], []
     print("| Work | Client | ops/s | p99 ms | Client CPU µs | Stores' CPU µs |\n| --- | --- | --: | --: | --: | --: |")
-    phases = ("C",) if options.txn else ("C", "A")  # go-ycsb does not retry transactions that conflict
-    for case in (Case(phase, max(options.clients)) for phase in options.only or phases):
+    for case in race_cases(options):
+        work = f"{case.phase}, {case.clients} clients"
         rounds = Rounds(stores, case, options.seconds)
         best = rounds.fastest(tuned)
-        sides: dict[str, Contestant] = {"ycsbpy": DEFAULT, best: tuned[best], "go-ycsb, tikv.conncount=16": tutorial}
+        sides: dict[str, Contestant] = {"ycsbpy": DEFAULT, best: tuned[best]}
+        if case.clients == CHARTED_CLIENTS:
+            sides["go-ycsb, tikv.conncount=16"] = tutorial
         results = rounds.run(sides, options.rounds)
         for name, runs in results.items():
             rate, p99, cpu, server = (median(figures(runs, each)) for each in ("rate", "p99_us", "cpu_us", "server_us"))
-            print(f"| {case.phase} | {name} | {rate:,.0f} | {p99 / 1000:.0f} | {cpu:.1f} | {server:.0f} |", flush=True)
-            label = f"{case.phase}: " + ("go-ycsb at its best" if name == best else name)
-            rate_bars.append(Bar(label, rate, f"{round(rate, -2):,.0f}"))
-            cpu_bars.append(Bar(label, cpu, f"{cpu:.0f} µs"))
+            print(f"| {work} | {name} | {rate:,.0f} | {p99 / 1000:.0f} | {cpu:.1f} | {server:.0f} |", flush=True)
+            if case.clients == CHARTED_CLIENTS:
+                label = f"{case.phase}: " + ("go-ycsb at its best" if name == best else name)
+                rate_bars.append(Bar(label, rate, f"{round(rate, -2):,.0f}"))
+                cpu_bars.append(Bar(label, cpu, f"{cpu:.0f} µs"))
         for name in list(results)[1:]:
             by_figure = {
                 figure: ratios(figures(results["ycsbpy"], figure), figures(results[name], figure))
                 for figure in ("rate", "p99_us", "cpu_us", "server_us")
             }
-            lines.append(f"| {case.phase} | {name} | {' | '.join(map(with_range, by_figure.values()))} |")
-            savings.append(1 / median(by_figure["cpu_us"]))
+            lines.append(f"| {work} | {name} | {' | '.join(map(with_range, by_figure.values()))} |")
+            if case.clients == CHARTED_CLIENTS:
+                savings.append(1 / median(by_figure["cpu_us"]))
     print("\n| Work | ycsbpy ÷ | ops/s | p99 | Client CPU | Stores' CPU |\n| --- | --- | --: | --: | --: | --: |")
     print(*lines, sep="\n")
     if options.chart:
         options.chart.write_text(bar_chart({"Operations per second": rate_bars, "Client CPU per operation": cpu_bars}))
-    return bool(min(savings) >= options.min_ratio)
+    return all(saving >= options.min_ratio for saving in savings)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="+", choices=("settings", "race"))
     parser.add_argument("--txn", action="store_true", help="each operation is a transaction")
-    parser.add_argument("--only", nargs="+", choices=contestants.PHASES)
-    parser.add_argument("--clients", type=int, nargs="+", default=[32, 256], help="the race takes the highest")
+    parser.add_argument("--only", nargs="+", choices=[*contestants.PHASES, "E"])
+    parser.add_argument("--clients", type=int, nargs="+", default=[32, 256], help="in the race, only with --only")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=10, help="the length of each run (default: 10)")
-    parser.add_argument("--min-ratio", type=float, default=0, help="the limit for go-ycsb's client CPU ÷ ycsbpy's")
+    parser.add_argument("--min-ratio", type=float, default=0, help="the lowest saving of CPU with 256 clients")
     parser.add_argument("--chart", type=Path, help="write the race as an SVG picture")
     options = parser.parse_args()
     print(*machine(), "", sep="\n")

@@ -43,6 +43,7 @@ __all__ = [
 ]
 
 PHASES = {"load": ("load", "workloada"), "A": ("run", "workloada"), "C": ("run", "workloadc")}
+_PHASES_WITH_SCANS = {**PHASES, "E": ("run", "workloade")}
 ROOT = Path(__file__).resolve().parents[1]
 
 
@@ -179,7 +180,7 @@ def ycsbpy(
     """Measure a command of ycsbpy. All its operations must succeed. Without ``confirmed``, the outcome of writes may be
     unknown. ``file`` replaces the workload of the phase. The ycsbpy that is installed for ``python`` runs, whatever
     the current directory contains."""
-    verb, workload = PHASES[phase]
+    verb, workload = _PHASES_WITH_SCANS[phase]
     if database == "tikv":
         properties = {"tikv.driver": driver, "tikv.conncount": 1, **properties}
     with tempfile.TemporaryDirectory() as folder:
@@ -206,7 +207,7 @@ def go_ycsb(
     environment: Mapping[str, object] | None = None,
 ) -> Result:
     """Measure a command of go-ycsb. ``environment`` has settings of Go's runtime."""
-    verb, workload = PHASES[phase]
+    verb, workload = _PHASES_WITH_SCANS[phase]
     clients = int(str(properties.get("threadcount", 1)))
     best: dict[str, object] = {"tikv.conncount": 1, "tikv.batchsize": max(128, clients)}
     best["debug.pprof"] = "127.0.0.1:0"  # by default, its profiler listens on all interfaces
