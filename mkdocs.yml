@@ -57,6 +57,7 @@ nav:
           - etcd: databases/etcd.md
           - MongoDB: databases/mongodb.md
           - SQLite: databases/sqlite.md
+          - go-ycsb's bindings: databases/go-ycsb-bindings.md
       - Coming from:
           - go-ycsb: coming-from/go-ycsb.md
           - YCSB (Java): coming-from/ycsb.md
