@@ -194,12 +194,17 @@ class PreparedStatements {
         Entry entry;
     };
 
+    /// With the default hash, libstdc++ searches a small map linearly, and each entry costs a miss of the CPU's cache.
+    struct KeyHash {
+        std::size_t operator()(const std::string& key) const { return std::hash<std::string>()(key); }
+    };
+
     static constexpr std::size_t kMaxTextBytes = 2 << 20;
 
     std::size_t _capacity;
     std::size_t _text_bytes = 0;
     std::list<Prepared> _lru;
-    std::unordered_map<std::string, std::list<Prepared>::iterator> _by_key;
+    std::unordered_map<std::string, std::list<Prepared>::iterator, KeyHash> _by_key;
 };
 
 /// The protocol state of one connection, which runs one statement at a time. It is unusable after `receive` throws.
