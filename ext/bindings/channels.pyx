@@ -75,8 +75,16 @@ cdef class NativeDbConnection:
         self.max_message_bytes = max_message_bytes
         self.loop = _asyncio.get_running_loop()
         self.done_future = make_finished_future(self.loop)
-        self.loop.add_reader(fd, self._on_readable)
+        self.start_reading()
         self.is_open = True
+
+    cdef start_reading(self):
+        self.loop.add_reader(self.fd, self._on_readable)
+
+    cdef stop_watching_socket(self):
+        if not self.loop.is_closed():
+            self.loop.remove_reader(self.fd)
+            self.loop.remove_writer(self.fd)
 
     # -- what a subclass provides
 
@@ -109,9 +117,7 @@ cdef class NativeDbConnection:
         if not self.is_open:
             return
         self.is_open = False
-        if not self.loop.is_closed():
-            self.loop.remove_reader(self.fd)
-            self.loop.remove_writer(self.fd)
+        self.stop_watching_socket()
         if self.timer is not None:
             self.timer.cancel()
         before_closing, self.before_closing = self.before_closing, None
@@ -140,6 +146,10 @@ cdef class NativeDbConnection:
         self.send_output()
 
     def _on_readable(self):
+        self.receive()
+
+    @cython.final
+    cdef receive(self):
         cdef char[READ_SIZE] buffer
         cdef Py_ssize_t arrived = READ_SIZE
         try:
@@ -200,7 +210,7 @@ cdef class NativeDbConnection:
     def _check_deadline(self):
         self.timer = None
         if self.deadline_ns != 0 and self.deadline_ns <= now_ns():
-            self._on_readable()  # the response may have arrived while a scenario blocked the event loop
+            self.receive()  # the response may have arrived while a scenario blocked the event loop
         if not self.is_open or self.deadline_ns == 0:
             return
         if self.deadline_ns <= now_ns():

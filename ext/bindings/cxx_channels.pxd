@@ -2,6 +2,7 @@
 
 from libc.stdint cimport int64_t, uint8_t, uint32_t, uint64_t
 from libcpp cimport bool
+from libcpp.span cimport span
 from libcpp.string cimport string
 from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
@@ -9,6 +10,20 @@ from libcpp.vector cimport vector
 
 cdef extern from "network/loop/clock.hpp" namespace "ycsbpy::loop" nogil:
     int64_t now_ns()
+
+
+cdef extern from "network/loop/system.hpp" namespace "ycsbpy::loop" nogil:
+    const uint32_t kReadable
+
+    ctypedef struct Event:
+        uint64_t id "data.u64"
+
+    cdef cppclass Poller:
+        Poller() except +
+        int fd()
+        void add(int, uint32_t, uint64_t) except +
+        void remove(int)
+        size_t wait(span[Event], int64_t)
 
 
 cdef extern from "servers/worker/bytes.hpp" namespace "ycsbpy::servers" nogil:

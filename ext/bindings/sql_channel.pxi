@@ -1,6 +1,7 @@
 # A connection to an SQL server, with one statement at a time. Part of channels.pyx. The uncommon cases are in
 # ycsbpy/databases/sql/sessions.py.
 
+from cpython.contextvars cimport PyContext_CopyCurrent
 from cpython.ref cimport Py_INCREF
 from cpython.tuple cimport PyTuple_New, PyTuple_SET_ITEM
 from cpython.unicode cimport PyUnicode_DecodeUTF8
@@ -40,7 +41,7 @@ cdef class TransactionErrorState:
     cdef readonly object failed_statement
 
 
-include "outbox.pxi"
+include "sql_poller.pxi"
 include "sql_request.pxi"
 
 
@@ -90,7 +91,8 @@ cdef class NativeSqlConnection(NativeDbConnection):
     cdef public bint has_prepared_statements
     cdef unique_ptr[StatementCodec] codec
     cdef object errors
-    cdef SqlSendBatcher outbox
+    cdef SqlPoller poller
+    cdef object context  # the context variables of the job that has opened the connection
     cdef SqlRequest current
     cdef list queued
     cdef int64_t sent_ns
@@ -110,7 +112,15 @@ cdef class NativeSqlConnection(NativeDbConnection):
         self.errors = errors
         self.queued = []
         self.attach_socket(wire, fd, server, max_bytes)
-        self.outbox = get_or_create_send_batcher(self.loop)
+
+    cdef start_reading(self):
+        self.context = PyContext_CopyCurrent()
+        self.poller = get_or_create_poller(self.loop)
+        self.poller.add(self)
+
+    cdef stop_watching_socket(self):
+        self.poller.remove(self)
+        NativeDbConnection.stop_watching_socket(self)
 
     @property
     def is_busy(self):
@@ -215,9 +225,9 @@ cdef class NativeSqlConnection(NativeDbConnection):
         codec.send(statement.id, as_string_view(statement.text))
         if codec.reply.is_complete:  # the codec has rejected the statement, or has nothing to prepare
             self.loop.call_soon(self._complete_without_round_trip)
-        elif self.outbox.is_deferring_sends:
+        elif self.poller.is_deferring_sends:
             self.deadline_ns = 0  # until it is sent
-            self.outbox.pending_channels.append(self)
+            self.poller.pending_channels.append(self)
         else:
             self.send_output()
 
@@ -273,9 +283,6 @@ cdef class NativeSqlConnection(NativeDbConnection):
         return self.current is not None and self.codec.get().reply.is_complete
 
     cdef complete_answered_requests(self):
-        self.outbox.process_response(self)
-
-    cdef process_response(self):
         cdef SqlRequest request = self.current
         cdef Reply* reply = &self.codec.get().reply
         if request is None or not reply.is_complete:

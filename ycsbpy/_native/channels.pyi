@@ -45,8 +45,8 @@ class NativeDbConnection:
         """Close the connection immediately, and fail its pending calls."""
 
 @final
-class SqlSendBatcher:
-    """Buffers the SQL statements of one event loop iteration, so that all connections write together. Internal."""
+class SqlPoller:
+    """Reads the responses of an event loop's SQL connections, and then sends their next statements. Internal."""
 
 class Rows(list[tuple[Any, ...]]):
     """The rows that an SQL statement returned. ``changed`` is the number of rows inserted, updated or deleted."""

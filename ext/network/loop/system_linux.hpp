@@ -43,6 +43,9 @@ class Poller {
     }
     void remove(int fd) noexcept { epoll_ctl(_fd.get(), EPOLL_CTL_DEL, fd, nullptr); }
 
+    /// A descriptor that is readable while there are events, so that another event loop can watch this poller.
+    [[nodiscard]] int fd() const noexcept { return _fd.get(); }
+
     /// Wait up to `timeout_ns` (-1: no limit) for socket events, write them to `buffer`, and return their number. May
     /// return 0 before the timeout.
     [[nodiscard]] std::size_t wait(std::span<Event> buffer, std::int64_t timeout_ns) {

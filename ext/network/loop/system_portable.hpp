@@ -55,6 +55,9 @@ class Poller {
         }
     }
 
+    /// Return -1, because poll(2) has no descriptor that another event loop could watch.
+    [[nodiscard]] int fd() const noexcept { return -1; }
+
     /// Wait up to `timeout_ns` (-1: no limit) for socket events, write them to `buffer`, and return their number. May
     /// return 0 up to a millisecond early, because the timeout of poll(2) is rounded down.
     [[nodiscard]] std::size_t wait(std::span<Event> buffer, std::int64_t timeout_ns) {
