@@ -174,6 +174,12 @@ class SqlSessionFactory(SessionFactory):
     def _inlines_parameters(self) -> bool:
         return self.dialect.syntax.is_mysql and not self.dialect.prepares_statements
 
+    @property
+    def _prepares_begin_and_commit(self) -> bool:
+        """Whether to spare PostgreSQL the parsing of each ``BEGIN`` and ``COMMIT``, as pgbench and sysbench do. MySQL
+        cannot prepare ``BEGIN``, and a script may discard prepared statements between its transactions."""
+        return self.dialect.prepares_statements and not self.dialect.syntax.is_mysql and not self.takes_scripts
+
     async def prepare_statements(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:
         with self._borrow_idle_sessions() as sessions:
             channels = [
@@ -235,7 +241,10 @@ class SqlSessionFactory(SessionFactory):
         if not is_key_value:
             if not self.first_session_change and modifies_session_state(text, syntax):
                 self.first_session_change = text
-            self.known[text] = StatementBuilder(syntax, counts, self.parameter_types).build_from_sql(text)
+            builder = StatementBuilder(
+                syntax, counts, self.parameter_types, prepares_begin_and_commit=self._prepares_begin_and_commit
+            )
+            self.known[text] = builder.build_from_sql(text)
             self.known[text].skips_row_decoding = self.skips_row_decoding
             self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]

@@ -35,6 +35,8 @@ def requests_in(server, sent):
             size, name = 4 + int.from_bytes(sent[:3], "little"), MYSQL_COMMANDS.get(sent[4])
         if b"BEGIN" in sent[:size]:
             name = "begin"
+        elif b"COMMIT" in sent[:size]:  # preparing it costs no round trip
+            name = None
         if name:
             yield name
         sent = sent[size:]
@@ -76,6 +78,21 @@ def test_without_prepared_statements_only_the_types_are_looked_up(server, scenar
     before, measured = run_and_count(server, scenario, operationcount=6, **{"pg.prepare": "never"})
     assert sum(before, Counter()).keys() == {"lookup"}
     assert measured.keys() == {"begin", "execute"}
+
+
+@on(PostgreSQL)
+@pytest.mark.parametrize(("prepare", "expected"), [("always", [("BEGIN", 3), ("COMMIT", 2)]), ("never", [])])
+def test_begin_and_commit_are_prepared_like_other_statements(server, prepare, expected):
+    scenario = ycsbpy.Scenario("control")
+    query = "SELECT statement, generic_plans FROM pg_prepared_statements WHERE length(statement) < 7 ORDER BY 1"
+    executions = []
+
+    @scenario.operation(transaction=True)
+    async def count_executions(db, draw):
+        executions[:] = await db.sql(query)
+
+    run(server, scenario, operationcount=3, threadcount=1, **{"pg.prepare": prepare})
+    assert executions == expected
 
 
 @on(MariaDB)

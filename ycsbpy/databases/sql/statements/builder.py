@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement
 from ycsbpy.databases.sql.statements.parsing import (
+    TRANSACTION_STATEMENT_IDS,
     PlaceholderSyntaxRole,
     find_placeholders,
     parse,
@@ -61,6 +62,7 @@ class StatementBuilder:
         types: dict[str, ParameterTypes] | None = None,
         *,
         is_insert_only: bool = False,
+        prepares_begin_and_commit: bool = False,
     ) -> None:
         """Set up the building of ``SqlStatement`` objects for one SQL dialect.
 
@@ -69,6 +71,7 @@ class StatementBuilder:
         """
         self._known_types = {} if types is None else types
         self._syntax, self._counts, self._is_insert_only = syntax, counts, is_insert_only
+        self._prepares_begin_and_commit = prepares_begin_and_commit
 
     def build_from_sql(self, text: str) -> SqlStatement:
         return self._build_statement(text, self._parameter_types(text), (), self._make_rewriter(text))
@@ -91,6 +94,8 @@ class StatementBuilder:
         rewriter: StatementRewriter | None,
     ) -> SqlStatement:
         parsed = parse(text, self._syntax)
+        if self._prepares_begin_and_commit and text in TRANSACTION_STATEMENT_IDS:
+            parsed = parsed._replace(id=TRANSACTION_STATEMENT_IDS[text])
         return SqlStatement(
             **parsed._asdict(),
             plain_value=self._syntax.encode_parameter,

@@ -19,6 +19,7 @@ __all__ = [
     "MAX_PARAMETERS",
     "MYSQL_SYNTAX",
     "POSTGRES_SYNTAX",
+    "TRANSACTION_STATEMENT_IDS",
     "ParsedStatement",
     "Placeholder",
     "PlaceholderSyntaxRole",
@@ -137,6 +138,8 @@ _TOKENS_BEFORE_CONDITION = ("where", "and", "or", "not", "on", "having", "when",
 _DATE_ARITHMETIC_FUNCTIONS = ("date_add", "date_sub", "adddate", "subdate")
 _MAX_PAREN_SEARCH_TOKENS = 200
 _statement_ids = itertools.count(1)
+TRANSACTION_STATEMENT_IDS = {text: next(_statement_ids) for text in ("BEGIN", "COMMIT")}
+"""The ids with which a caller may prepare these statements. ``parse`` leaves all transaction control unprepared."""
 
 
 def max_cached_statements(text: str) -> int:
