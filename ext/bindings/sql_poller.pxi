@@ -7,7 +7,7 @@
 # 2. The event loop watches one epoll descriptor instead of the sockets. It does not run between responses, as long as
 #    further ones have arrived and the poller's turn lasts.
 #
-# Without epoll, the event loop watches each socket, and statements are sent at once.
+# Without epoll, the event loop watches each socket, and the first readable one schedules a turn.
 
 from libcpp.span cimport span
 
@@ -30,6 +30,7 @@ cdef class SqlPoller:
     cdef dict channels  # keyed by their descriptors
     cdef list pending_channels  # the channels that have a statement to send
     cdef bint is_deferring_sends  # true while responses are being processed
+    cdef bint is_turn_scheduled
     cdef object __weakref__
 
     cdef add(self, NativeSqlConnection channel):
@@ -37,7 +38,7 @@ cdef class SqlPoller:
             self.sockets.reset(new Poller())
         self.sockets.get().add(channel.fd, kReadable, channel.fd)
         if self.sockets.get().fd() < 0:
-            self.loop.add_reader(channel.fd, channel._on_readable)
+            self.loop.add_reader(channel.fd, self._schedule_turn)
         elif not self.channels:
             self.loop.add_reader(self.sockets.get().fd(), self._take_turn)
         self.channels[channel.fd] = channel
@@ -50,10 +51,16 @@ cdef class SqlPoller:
                 self.loop.remove_reader(self.sockets.get().fd())
             self.sockets.reset()
 
+    def _schedule_turn(self):
+        if not self.is_turn_scheduled:
+            self.is_turn_scheduled = True
+            self.loop.call_soon(self._take_turn)
+
     def _take_turn(self):
         cdef Event[MAX_EVENTS] events
         cdef size_t count
         cdef int64_t end_ns = now_ns() + MAX_TURN_NS
+        self.is_turn_scheduled = False
         while self.channels:
             count = self.sockets.get().wait(span[Event](&events[0], <size_t> MAX_EVENTS), 0)
             if count == 0:
