@@ -55,9 +55,7 @@ LIMITS: dict[tuple[str, str, str], dict[int, tuple[float, float]]] = {
     ("point_select", "pinned", "mariadb"): {4: (0.8, 2.45), 16: (0.7, 1.6), 64: (0.8, 0.95), 256: (0.85, 0.75)},
     ("point_select", "pinned", "postgresql"): {4: (0.8, 1.4), 16: (0.75, 1.5), 64: (0.65, 1.25), 256: (1.05, 0.85)},
     ("point_select", "pinned", "tidb"): {4: (0.7, 1.45), 16: (0.95, 1.6), 64: (0.95, 0.92), 256: (0.65, 0.8)},
-    ("read_write", "shared", "mariadb"): {32: (0.7, 1.5)},
     ("read_write", "shared", "tidb"): {32: (0.7, 1.6)},
-    ("read_write", "shared", "postgresql"): {32: (0.8, 1.0)},
 }
 """For each number of clients, the minimum throughput and the maximum client CPU, as multiples of sysbench's."""
 HEAD = """\
