@@ -177,7 +177,7 @@ class SqlSessionFactory(SessionFactory):
     @property
     def _prepares_begin_and_commit(self) -> bool:
         """Whether to spare PostgreSQL the parsing of each ``BEGIN`` and ``COMMIT``, as pgbench and sysbench do. MySQL
-        cannot prepare ``BEGIN``, and a script may discard prepared statements between its transactions."""
+        would need a round trip to prepare each, and a script may discard prepared statements between transactions."""
         return self.dialect.prepares_statements and not self.dialect.syntax.is_mysql and not self.takes_scripts
 
     async def prepare_statements(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:
