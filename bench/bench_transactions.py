@@ -51,8 +51,8 @@ class Case(NamedTuple):
 CASES = {
     "tpcb-4": Case("tpcb", "postgresql", 4, min_throughput=0.55, max_client_cpu=1.9),
     "tpcb-32": Case("tpcb", "postgresql", 32, min_throughput=0.6, max_client_cpu=1.9),
-    "oltp-mariadb": Case("oltp_read_write", "mariadb", 32, min_throughput=0.6, max_client_cpu=1.9),
-    "oltp-postgresql": Case("oltp_read_write", "postgresql", 32, min_throughput=0.6, max_client_cpu=1.7),
+    "oltp-mariadb": Case("oltp_read_write", "mariadb", 32, min_throughput=0.7, max_client_cpu=1.5),
+    "oltp-postgresql": Case("oltp_read_write", "postgresql", 32, min_throughput=0.8, max_client_cpu=1.4),
 }
 
 
