@@ -25,7 +25,6 @@ from ycsbpy.config.builtin_workloads import (
     find_builtin_workload,
     is_scenario_script,
 )
-from ycsbpy.config.foreign_properties import ANY_PROPERTY, define_foreign_property, is_foreign, near_miss_hint
 from ycsbpy.config.input_files import path_for_display
 from ycsbpy.config.masking import (
     MASK,
@@ -617,8 +616,10 @@ def _build_config(
 
 def _add_foreign_properties(table: dict[str, Property], raw: Sequence[_RawSetting], warnings: list[str]) -> None:
     """If the driver takes any property, define each one that ycsbpy would reject or ignore."""
-    if table.pop(ANY_PROPERTY.name, None) is None:
+    if table.pop(go_ycsb.ANY_PROPERTY_NAME, None) is None:
         return
+    from ycsbpy.config.foreign_properties import define_foreign_property, is_foreign, near_miss_hint
+
     known = {name.lower(): entry for name, entry in table.items()}
     for name, item in _last_assignment_by_name(raw).items():
         if is_foreign(entry := find_property(name, known)):

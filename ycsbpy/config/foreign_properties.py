@@ -5,6 +5,7 @@ from __future__ import annotations
 from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.go_ycsb import ANY_PROPERTY_NAME
 from ycsbpy.config.masking import is_secret, resembles_secret_name
 from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.property_hints import guess_property
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ANY_PROPERTY", "ForeignProperty", "define_foreign_property", "is_foreign", "near_miss_hint"]
 
-ANY_PROPERTY = Property("go.any", Kind.TEXT, None, "", ignored="it stands for the binding's own properties")
+ANY_PROPERTY = Property(ANY_PROPERTY_NAME, Kind.TEXT, None, "", ignored="it stands for the binding's own properties")
 """A driver that declares this gets each property that ycsbpy does not know, or ignores."""
 _NEVER_PASSED_ON = ("command", "dotransactions", "debug.pprof")
 _FLAGS_WITHOUT_PROPERTY = ("go-ycsb", "workers", "report", "json", "baseline", "junit")

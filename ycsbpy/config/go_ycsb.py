@@ -10,6 +10,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.property_class import Property
 
 __all__ = [
+    "ANY_PROPERTY_NAME",
     "GO_YCSB_MODE_DEFAULTS",
     "GO_YCSB_ONLY_DATABASES",
     "NON_TIKV_PROPERTY_PREFIXES",
@@ -20,6 +21,8 @@ __all__ = [
 ]
 
 PROGRAM_NAME = "go-ycsb"
+ANY_PROPERTY_NAME = "go.any"
+"""Stands for all properties of a binding; see ``foreign_properties``."""
 GO_YCSB_MODE_DEFAULTS = {"profile": "go-ycsb", "outputprofile": "go-ycsb", "outputstyle": "plain"}
 """The property defaults that apply when ycsbpy is invoked as ``go-ycsb``."""
 
