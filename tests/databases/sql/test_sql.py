@@ -45,7 +45,7 @@ def dialect(name, **properties):
         (f"cdb --table {'t' * 64}", "at most 63 bytes"),
         ("cockroach --table YCSBPY_notes", "is reserved for ycsbpy's metadata"),
         ("postgresql -p zeropadding=61", "keys have up to 65 bytes, and postgresql holds 64"),
-        ("rocksdb", "ycsbpy load my_rocksdb:MyDriver"),
+        ("rocksdb", "--go-ycsb DIR"),
     ],
 )
 def test_bad_input_is_one_line(words, reason):
