@@ -104,7 +104,7 @@ def driver_names() -> list[str]:
 def with_checkout(database: str, checkout: object) -> str:
     """Return a database's name as a ``BindingName`` if it means a binding in ``checkout``, the value of ``--go-ycsb``.
 
-    ycsbpy's drivers and plugins keep their names. Raises ``UsageError`` if a needed checkout is none.
+    ycsbpy's drivers and plugins keep their names. Raises ``UsageError`` if the folder is not a checkout.
     """
     if checkout is None or database in (*driver_names(), *RENAMED_DRIVERS, _YCSB_DUMMY_DATABASE):
         return database

@@ -226,7 +226,7 @@ def _config_for_workers(job: Job) -> Config:
 
 
 def _fields_for_isolated_worker(job: Job) -> dict[str, Any]:
-    """Return the parts of a job that one worker can do, but not several: logs of single operations, and replays."""
+    """Return the ``Job`` fields with which a binding's worker logs each operation, or replays a trace."""
     wanted = job.outputs
     raw_file = "" if wanted.raw_file == "/dev/stdout" else wanted.raw_file
     outputs = OutputSettings(

@@ -160,7 +160,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
 async def _connect(
     running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack, *, is_needed: bool
 ) -> JobConnection | None:
-    """Open the driver, unless only workers may or need to."""
+    """Open the driver in this process. Return ``None`` if only workers connect to the database."""
     if running.job.uses_go_binding and not running.is_worker:
         running.notify(f"note: {running.job.database} is a {database.describe_address()}")
         running.driver_info = {"name": database.driver().name, **database.driver().describe()}  # in case of a crash
