@@ -12,7 +12,7 @@ from tiny_checkout import CHECKOUT, failures, needs_go
 import ycsbpy
 from ycsbpy.errors import ClusterError
 
-pytestmark = needs_go
+pytestmark = [needs_go, pytest.mark.sanitized]
 on_both_paths = pytest.mark.parametrize("engine", ["native", "python"])
 
 

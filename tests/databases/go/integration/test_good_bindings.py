@@ -9,7 +9,7 @@ from tiny_checkout import failures, needs_go
 import ycsbpy
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError
 
-pytestmark = needs_go
+pytestmark = [needs_go, pytest.mark.sanitized]
 on_both_paths = pytest.mark.parametrize("engine", ["native", "python"])
 FIELDS = [f"field{number}" for number in range(10)]
 

@@ -10,6 +10,8 @@ from ycsbpy.jobs import auto_clients
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.workload.key_order import PerKeySequencer
 
+pytestmark = pytest.mark.sanitized
+
 QUIET = {"ignoremanifest": True, "diagnosis": False, "events": False, "threads": "auto"}
 
 
