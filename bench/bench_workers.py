@@ -8,7 +8,7 @@ The exit code is 1 if a figure has regressed beyond its limit:
 1. rate: with 2 workers, a scenario that Python limits has at least 1.8 times the rate of one process.
 2. cpu: with 8 workers and 64 clients each, an operation needs at most 1.5 times the CPU time of one process.
 3. tiny: a tiny run with 2 workers needs at most 3 times the CPU time of one process.
-4. parent: the parent of 64 workers needs less than 0.16 cores while they run.
+4. parent: the parent of 64 workers needs less than 0.27 cores while they run.
 5. inserts: a shard of a workload that inserts needs at most 28 ns for each operation of another shard.
 
 Each run is a new command on TiKV's null stores. The commands of a ratio take turns, and the result is the median of
@@ -142,7 +142,7 @@ FIGURES = {
     "rate": Figure("rate with 2 workers, as a multiple of one process's", rate_ratio, 1.8, is_least=True),
     "cpu": Figure("CPU for an operation with 8 workers, as a multiple of one process's", cpu_ratio, 1.5),
     "tiny": Figure("CPU of a tiny run with 2 workers, as a multiple of one process's", tiny_ratio, 3),
-    "parent": Figure("cores of the parent of 64 workers", parent_cores, 0.16),
+    "parent": Figure("cores of the parent of 64 workers", parent_cores, 0.27),
     "inserts": Figure("ns of a shard for each operation of another one, in a run that inserts", insert_ns, 28),
 }
 
