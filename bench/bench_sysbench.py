@@ -11,6 +11,7 @@ figure depends on the machine's speed.
   which equal distributions exceed once in a million times. The table shows the distance that is nearest to its limit.
 - QPS: ycsbpy's QPS times its seconds must be what the log has, and within 1 % of the server's counter of queries.
   A run of one event is subtracted from the counter, which also has the statements that set a run up.
+  PostgreSQL counts a prepared BEGIN or COMMIT only once, also for sysbench, so their number comes from its log.
 
 The exit code is 1 if one of these fails, or if a server is not installed.
 """
@@ -96,6 +97,8 @@ class Witness(ABC):
     kind: ClassVar[type[Server]]
     set_up: ClassVar[str]
     log_name = "output.log"
+    uncounted: tuple[str, ...] = ()
+    """Statements that are in the log, but not in the counter."""
 
     def __init__(self, server: Any) -> None:
         self.server = server
@@ -140,12 +143,14 @@ class MariadbWitness(Witness):
 class LoggingPostgreSQL(PostgreSQL):
     def commands(self) -> list[list[object]]:
         more = ["--log_statement=all", "--shared_preload_libraries=pg_stat_statements"]
+        more.append("--pg_stat_statements.track_utility=off")
         return [[*command, *more] for command in super().commands()]
 
 
 class PostgresWitness(Witness):
     kind = LoggingPostgreSQL
     set_up = "CREATE EXTENSION pg_stat_statements"
+    uncounted = ("BEGIN", "COMMIT")
 
     def statements_in(self, log: str) -> Iterator[str]:
         entries = re.findall(r"LOG:  (?:statement|execute \S+): (.*(?:\n\t.*)*)(\n.*DETAIL:  [Pp]arameters.*)?", log)
@@ -181,14 +186,16 @@ def sysbench(server: Server, test: str, command: str, options: Mapping[str, obje
     output_of("sysbench", test, *sysbench_login(server), *flags, f"--events={EVENTS}", "--time=0", command)
 
 
-def ycsbpy(witness: Witness, test: str, events: int, options: Mapping[str, object]) -> tuple[int, int]:
-    """Run a test, and return its number of queries by ycsbpy's QPS and by the server's counter."""
+def ycsbpy(witness: Witness, test: str, events: int, options: Mapping[str, object]) -> tuple[Work, int, int]:
+    """Run a test. Return its logged work, and its number of queries by ycsbpy's QPS and by the server's counter."""
     tables = {"table_prefix": "sbtest", "tables": TABLES, "recordcount": ROWS}
     properties = {**witness.server.properties, **tables, **options, "operationcount": events, "diagnosis": False}
     before = witness.queries()
-    summary = run(test, database=witness.server.database, properties=properties)
+    with witness.logged() as work:
+        summary = run(test, database=witness.server.database, properties=properties)
     assert summary.qps is not None
-    return round(summary.qps * summary.seconds), witness.queries() - before
+    counted = witness.queries() - before + sum(work.counts[statement] for statement in witness.uncounted)
+    return work, round(summary.qps * summary.seconds), counted
 
 
 def distance_and_limit(ours: list[int], theirs: list[int]) -> tuple[float, float]:
@@ -202,9 +209,8 @@ def compare(witness: Witness, title: str, test: str, options: Mapping[str, objec
     """Print the row of a test, and return whether all its figures agree."""
     with witness.logged() as theirs:
         sysbench(witness.server, test, "run", options)
-    with witness.logged() as ours:
-        reported, counted = ycsbpy(witness, test, EVENTS, options)
-    reported_for_one, counted_for_one = ycsbpy(witness, test, 1, options)
+    ours, reported, counted = ycsbpy(witness, test, EVENTS, options)
+    _, reported_for_one, counted_for_one = ycsbpy(witness, test, 1, options)
     counted -= counted_for_one - reported_for_one
     is_same = ours.counts == theirs.counts and ours.tables == theirs.tables
     distances = [distance_and_limit(ours.keys[key], theirs.keys[key]) for key in ours.keys if key in theirs.keys]
