@@ -3,13 +3,7 @@
     python bench/bench_workers.py                # about six minutes
     python bench/bench_workers.py --rounds 1 --only tiny parent
 
-The exit code is 1 if a figure has regressed beyond its limit:
-
-1. rate: with 2 workers, a scenario that Python limits has at least 1.8 times the rate of one process.
-2. cpu: with 8 workers and 64 clients each, an operation needs at most 1.5 times the CPU time of one process.
-3. tiny: a tiny run with 2 workers needs at most 3 times the CPU time of one process.
-4. parent: the parent of 64 workers needs less than 0.27 cores while they run.
-5. inserts: a shard of a workload that inserts needs at most 28 ns for each operation of another shard.
+The exit code is 1 if one of ``FIGURES`` has regressed beyond its limit.
 
 Each run is a new command on TiKV's null stores. The commands of a ratio take turns, and the result is the median of
 the rounds. It needs two idle cores: with less CPU time, what each process needs each second weighs more.
@@ -83,7 +77,7 @@ class Commands:
 
 
 def rate_ratio(commands: Commands) -> float:
-    """The loop makes the stores' share of the machine small."""
+    """For a scenario that Python limits: the loop makes the stores' share of the machine small."""
     one, two = (commands.run(f"--duration {SECONDS} --threads 64 -p work=5000 --workers {count}") for count in (1, 2))
     return float(two["accounting"]["ok"] / two["elapsed_ns"] / (one["accounting"]["ok"] / one["elapsed_ns"]))
 
