@@ -25,6 +25,7 @@ from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.formatting.capacity_curve import describe_capacity, format_capacity_result
+from ycsbpy.report.summary_json import summary_from_json, summary_to_json
 from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -115,6 +116,7 @@ def test_finds_the_highest_rate_of_a_database() -> None:
     assert summary.target == capacity.rate
     assert [point.met for point in capacity.points] == sorted((point.met for point in capacity.points), reverse=True)
     assert CapacitySearchResult.from_json(json.loads(json.dumps(capacity.to_json()))) == capacity
+    assert summary_from_json(json.loads(json.dumps(summary_to_json(summary)))).accounting == summary.accounting
     lines = format_capacity_result(capacity)
     assert max(map(len, lines)) <= 80
     assert "operations per second meet READ.p99 < 100ms" in lines[0]

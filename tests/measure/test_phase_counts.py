@@ -91,6 +91,13 @@ def test_a_later_part_of_a_phase_has_only_its_own_calls_and_errors():
     assert (part.errors, part.attempts, part.cpu_ns, part.batch) == (timeouts(3), Attempts(3), 4, 10)
 
 
+@pytest.mark.parametrize("name", [field.name for field in fields(PhaseCounts) if field.type == "bool"])
+@pytest.mark.parametrize("value", [False, True])
+def test_a_later_part_of_a_phase_keeps_its_flags(name, value):
+    counts = PhaseCounts(**{name: value})
+    assert getattr(counts.delta_since(counts, {}, {}), name) is value
+
+
 def test_a_summary_has_only_the_counts_and_what_is_found_in_them():
     """So a new figure cannot be left out when summaries are merged."""
     beside = {field.name for field in fields(Summary)} - {field.name for field in fields(PhaseCounts)}

@@ -135,8 +135,8 @@ def merge_fields(left: _DataclassT, right: _DataclassT) -> _DataclassT:
 def counter_delta(now: Any, earlier: Any) -> Any:
     """Return how much each integer counter grew between two snapshots, recursing into mappings and dataclasses.
 
-    Counters in a mapping are omitted if they did not change. Values that are not counters (``max_ns`` fields and
-    non-integers) are copied from ``now``.
+    Counters in a mapping are omitted if they did not change. Values that are not counters (``max_ns`` fields, booleans
+    and other non-integers) are copied from ``now``.
     """
     if isinstance(now, Mapping):
         gains = {key: counter_delta(value, earlier.get(key)) if earlier else value for key, value in now.items()}
@@ -144,4 +144,4 @@ def counter_delta(now: Any, earlier: Any) -> Any:
     if earlier is not None and is_dataclass(earlier):
         names = (one.name for one in fields(earlier) if one.name != "max_ns")
         return replace(now, **{name: counter_delta(getattr(now, name), getattr(earlier, name)) for name in names})
-    return now - earlier if isinstance(now, int) and earlier is not None else now
+    return now - earlier if type(now) is int and earlier is not None else now
