@@ -20,17 +20,17 @@ from typing import TYPE_CHECKING, NamedTuple
 import pytest
 from click.testing import CliRunner
 from manual import join_lines
+from processes import no_traceback
 from servers import PostgreSQL, Redis
 
 from ycsbpy import load
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
+from ycsbpy.minicluster import MiniCluster
 from ycsbpy.processes.child import python_environment
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-
-    from ycsbpy.minicluster import MiniCluster
 
 pytestmark = pytest.mark.long
 
@@ -181,11 +181,13 @@ def folder(tmp_path: Path) -> Iterator[Path]:
         subprocess.run(clean, env=environment(tmp_path), check=False, timeout=120)
 
 
-@pytest.fixture(scope="module")
-def loaded(cluster: MiniCluster) -> MiniCluster:
-    """A cluster with records, which some pages need from the start."""
-    load("workloada", properties={"tikv.pd": cluster.pd_address}, recordcount=3000, threadcount=16)
-    return cluster
+@pytest.fixture
+def loaded() -> Iterator[MiniCluster]:
+    """A new cluster with records, which some pages need. Another test's transactions would forbid ``--pre-split``."""
+    with MiniCluster(stores=1) as cluster:
+        load("workloada", properties={"tikv.pd": cluster.pd_address}, recordcount=3000, threadcount=16)
+        yield cluster
+        no_traceback(cluster)
 
 
 def environment(folder: Path) -> dict[str, str]:
