@@ -77,7 +77,7 @@ class Commands:
 
 
 def rate_ratio(commands: Commands) -> float:
-    """For a scenario that Python limits: the loop makes the stores' share of the machine small."""
+    """The throughput of two workers divided by that of one. A busy loop makes Python the bottleneck."""
     one, two = (commands.run(f"--duration {SECONDS} --threads 64 -p work=5000 --workers {count}") for count in (1, 2))
     return float(two["accounting"]["ok"] / two["elapsed_ns"] / (one["accounting"]["ok"] / one["elapsed_ns"]))
 
