@@ -21,7 +21,7 @@ import json
 import os
 import re
 import sys
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
@@ -102,16 +102,17 @@ class Ycsbpy:
 
 
 @contextmanager
-def placed_server(name: str, placement: str) -> Iterator[Any]:
-    """Start a server. If it is pinned, commands inside the block run on the other half of the cores."""
+def placed_servers(name: str, placement: str, count: int = 1) -> Iterator[list[Any]]:
+    """Start servers. If they are pinned, commands inside the block run on the other half of the cores."""
     cores = sorted(os.sched_getaffinity(0))
     half = len(cores) // 2
     server_cores, client_cores = (cores[half:], cores[:half]) if placement == "pinned" else (cores, cores)
     try:
         os.sched_setaffinity(0, server_cores)
-        with SERVERS[name]() as server:
+        with ExitStack() as stack:
+            servers = [stack.enter_context(SERVERS[name]()) for _ in range(count)]
             os.sched_setaffinity(0, client_cores)
-            yield server
+            yield servers
     finally:
         os.sched_setaffinity(0, cores)
 
@@ -152,7 +153,7 @@ def show(case: str, results: Mapping[str, list[Result]], limits: tuple[float, fl
 def compare(name: str, placement: str, options: argparse.Namespace) -> bool:
     """Print the rows of one server and placement, and return whether ycsbpy is within all limits."""
     test, limits, is_within = options.test, LIMITS.get((options.test, placement, name), {}), True
-    with placed_server(name, placement) as server:
+    with placed_servers(name, placement) as [server]:
         tools: dict[str, Sysbench | Ycsbpy] = {"sysbench": Sysbench(server, test), "ycsbpy": Ycsbpy(server, test)}
         tools |= {f"ycsbpy {flags}": Ycsbpy(server, test, flags) for flags in options.also}
         if options.against:

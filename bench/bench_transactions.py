@@ -1,11 +1,15 @@
 """Compares ``tpcb`` with pgbench and ``oltp_read_write`` with sysbench, and shows where the cores' time goes.
 
-    python bench/bench_transactions.py                               # about 35 minutes
+    python bench/bench_transactions.py                               # about 40 minutes
     python bench/bench_transactions.py --only tpcb-4 --cores shared --against ../other-checkout
 
-Both tools run on the tables that the original has loaded, with prepared statements, and take turns in alternating
-order. Client and server either share all cores, or are each pinned to half of them. pgbench gets a thread for each of
-its cores. All figures are taken from outside, in the middle of a run, and the server counts the transactions.
+Both tools run on the tables that the original has loaded, with prepared statements. Client and server either share all
+cores, or are each pinned to half of them. pgbench gets a thread for each of its cores. All figures are taken from
+outside, in the middle of a run, and the server counts the transactions.
+
+A virtual machine's speed can change within seconds by more than the tools differ. So each tool has its own server, and
+the two pairs take short turns, while the other pair is suspended. The tools swap servers after each round. To see how
+much noise remains, add --control.
 
 The exit code is 1 if ycsbpy is beyond a limit.
 """
@@ -13,25 +17,34 @@ The exit code is 1 if ycsbpy is beyond a limit.
 from __future__ import annotations
 
 import argparse
+import contextlib
+import math
 import os
 import subprocess
 import sys
 import time
+from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
 import psutil
-from bench_point_select import PLACEMENTS, ROWS, placed_server, sysbench_command
+from bench_point_select import PLACEMENTS, ROWS, placed_servers, sysbench_command
 from contestants import ROOT
 from harness import machine
+from processes import until
 from rounds import ratios, with_range
 from serverkit import arguments
 from servers import output_of
 
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
 WARM_UP_TRANSACTIONS = 300
+TURN_S = 0.25
+MAX_OTHER_CPU = 1.3
 MAX_RUN_S = 3600
 HEAD = """\
 | Case | Cores | Program | TPS | ÷ original's | Client CPU, µs | ÷ original's | Other CPU, µs | ÷ original's | Idle |
@@ -56,12 +69,15 @@ CASES = {
 }
 
 
-class Counters(NamedTuple):
-    transactions: float
-    seconds: float
-    client_s: float
-    busy_s: float
-    idle_s: float
+@dataclass
+class Counters:
+    """The totals of one program's turns in a round."""
+
+    transactions: int = 0
+    seconds: float = 0
+    client_s: float = 0
+    busy_s: float = 0
+    idle_s: float = 0
 
 
 def load_with_original(case: Case, server: Any) -> list[str]:
@@ -89,30 +105,85 @@ def count_transactions(server: Any) -> int:
     return int(server.sql("SELECT pg_snapshot_xmax(pg_current_snapshot())"))
 
 
-def read_counters(server: Any, client: psutil.Process) -> Counters:
-    transactions = count_transactions(server)
-    own = client.cpu_times()
+def busy_and_idle_s() -> tuple[float, float]:
     cores = psutil.cpu_times()
-    busy_s = cores.user + cores.nice + cores.system + cores.irq + cores.softirq
-    return Counters(transactions, time.monotonic(), own.user + own.system, busy_s, cores.idle + cores.iowait)
+    return cores.user + cores.nice + cores.system + cores.irq + cores.softirq, cores.idle + cores.iowait
 
 
-def measure(command: list[str], server: Any, seconds: float) -> Counters:
-    """Start a run, and return how much the counters grow in ``seconds`` after its warm-up."""
+def cpu_s(process: psutil.Process) -> float:
+    times = process.cpu_times()
+    return times.user + times.system
+
+
+@contextlib.contextmanager
+def warm_client(command: list[str], server: Any) -> Iterator[psutil.Process]:
+    """Start a run, and suspend it after its warm-up. It must not end before the block does."""
     warm = count_transactions(server) + WARM_UP_TRANSACTIONS
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
         client = psutil.Process(process.pid)
         try:
-            while client.status() != psutil.STATUS_ZOMBIE and count_transactions(server) < warm:
-                time.sleep(0.1)
-            before = read_counters(server, client)
-            time.sleep(seconds)
-            after = read_counters(server, client)
+            if not until(lambda: client.status() == psutil.STATUS_ZOMBIE or count_transactions(server) >= warm):
+                raise SystemExit(f"did not warm up: {' '.join(command)}")
+            client.suspend()
+            yield client
             if process.poll() is not None:
                 raise SystemExit(f"ended early: {' '.join(command)}\n{process.communicate()[1]}")
         finally:
             process.kill()
-    return Counters(*(end - start for start, end in zip(before, after, strict=True)))
+
+
+def take_turn(client: psutil.Process, totals: Counters) -> None:
+    """Let a suspended client run for one turn, and add the times to ``totals``."""
+    client_before = cpu_s(client)
+    busy_before, idle_before = busy_and_idle_s()
+    start = time.monotonic()
+    client.resume()
+    time.sleep(TURN_S)
+    client.suspend()
+    totals.seconds += time.monotonic() - start
+    busy, idle = busy_and_idle_s()
+    totals.busy_s += busy - busy_before
+    totals.idle_s += idle - idle_before
+    totals.client_s += cpu_s(client) - client_before
+
+
+def measure_round(commands: list[list[str]], servers: list[Any], seconds: float) -> list[Counters]:
+    """Run each command on its server, in turns that add up to ``seconds``."""
+    results = [Counters() for _ in commands]
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(warm_client(*pair)) for pair in zip(commands, servers, strict=True)]
+        counts = [count_transactions(server) for server in servers]
+        for _ in range(math.ceil(seconds / TURN_S)):
+            for client, server, totals in zip(clients, servers, results, strict=True):
+                with contextlib.ExitStack() as frozen:  # so that other servers' background work does not count
+                    for other in set(servers) - {server}:
+                        frozen.enter_context(other.frozen())
+                    take_turn(client, totals)
+        for server, before, totals in zip(servers, counts, results, strict=True):
+            totals.transactions = count_transactions(server) - before
+    return results
+
+
+def measure(case: Case, placement: str, options: argparse.Namespace) -> dict[str, list[Counters]]:
+    """Return the rounds of each program."""
+    checkouts: dict[str, Path | None] = {"original": None, "ycsbpy": ROOT}
+    if options.control:
+        checkouts["control"] = None
+    if options.against:
+        checkouts[str(options.against)] = options.against
+    results: dict[str, list[Counters]] = {program: [] for program in checkouts}
+    with placed_servers(case.server, placement, len(checkouts)) as servers:
+        originals = {server: load_with_original(case, server) for server in servers}
+        measure_round(list(originals.values()), servers, seconds=3)  # warms up the servers
+        for _ in range(options.rounds):
+            commands = [
+                ycsbpy_command(case, server, checkout) if checkout else originals[server]
+                for checkout, server in zip(checkouts.values(), servers, strict=True)
+            ]
+            for program, totals in zip(checkouts, measure_round(commands, servers, options.seconds), strict=True):
+                results[program].append(totals)
+            servers.append(servers.pop(0))
+    return results
 
 
 def figures(rounds: list[Counters]) -> list[list[float]]:
@@ -127,17 +198,7 @@ def figures(rounds: list[Counters]) -> list[list[float]]:
 def compare(name: str, placement: str, options: argparse.Namespace) -> bool:
     """Print the rows of one case and placement, and return whether ycsbpy is within the limits."""
     case = CASES[name]
-    with placed_server(case.server, placement) as server:
-        commands = {"original": load_with_original(case, server), "ycsbpy": ycsbpy_command(case, server, ROOT)}
-        if options.against:
-            commands[str(options.against)] = ycsbpy_command(case, server, options.against)
-        measure(commands["original"], server, seconds=3)  # warms up the server
-        results: dict[str, list[Counters]] = {program: [] for program in commands}
-        order = list(commands)
-        for _ in range(options.rounds):
-            for program in order:
-                results[program].append(measure(commands[program], server, options.seconds))
-            order.reverse()
+    results = measure(case, placement, options)
     original = figures(results["original"])
     for program, rounds in results.items():
         cells = [name, placement, program]
@@ -145,8 +206,8 @@ def compare(name: str, placement: str, options: argparse.Namespace) -> bool:
             cells += [with_range(own, 0), with_range(ratios(own, reference))]
         idle = median(one.idle_s / (one.idle_s + one.busy_s) for one in rounds)
         print(f"| {' | '.join(cells)} | {idle:.0%} |", flush=True)
-    throughput, client_cpu, _ = map(ratios, figures(results["ycsbpy"]), original)
-    return median(throughput) >= case.min_throughput and median(client_cpu) <= case.max_client_cpu
+    throughput, client_cpu, other_cpu = map(median, map(ratios, figures(results["ycsbpy"]), original))
+    return throughput >= case.min_throughput and client_cpu <= case.max_client_cpu and other_cpu <= MAX_OTHER_CPU
 
 
 def main() -> int:
@@ -154,6 +215,7 @@ def main() -> int:
     parser.add_argument("--only", nargs="+", choices=CASES, default=list(CASES), help="default: all")
     parser.add_argument("--cores", nargs="+", choices=PLACEMENTS, default=PLACEMENTS, help="default: both")
     parser.add_argument("--against", type=Path, metavar="FOLDER", help="also run the ycsbpy that is built there")
+    parser.add_argument("--control", action="store_true", help="also compare the original with itself")
     parser.add_argument("--seconds", type=float, default=10, help="of each run (default: 10)")
     parser.add_argument("--rounds", type=int, default=10, help="default: 10")
     options = parser.parse_args()
