@@ -2,6 +2,7 @@
 
 import ast
 import inspect
+from functools import cached_property
 
 import pytest
 
@@ -18,7 +19,7 @@ def test_public_names_and_their_methods_have_help(name):
     for member, method in inspect.getmembers(value, inspect.isroutine):
         if not member.startswith("_") and str(getattr(method, "__module__", "")).startswith("ycsbpy"):
             assert inspect.getdoc(method), member
-            inspect.signature(method)
+            inspect.signature(method.func if isinstance(method, cached_property) else method)
 
 
 @pytest.mark.parametrize("compiled", [ycsbpy.Operation, ycsbpy.Draw, ycsbpy.Db.__base__])
