@@ -9,6 +9,7 @@ import atexit
 import contextlib
 import gc
 import os
+import random
 import shutil
 import signal
 import socket
@@ -327,6 +328,12 @@ def _handlers() -> Iterator[None]:
     for number, handler in before.items():
         if signal.getsignal(number) is not handler:
             signal.signal(number, handler)
+
+
+@pytest.fixture(autouse=True)
+def _seed_jitter(request: pytest.FixtureRequest) -> None:
+    """Make the random pauses between retries the same in each run of a test."""
+    random.seed(request.node.nodeid)
 
 
 @pytest.fixture(autouse=True)
