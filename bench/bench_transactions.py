@@ -8,8 +8,8 @@ cores, or are each pinned to half of them. pgbench gets a thread for each of its
 outside, in the middle of a run, and the server counts the transactions.
 
 A virtual machine's speed can change within seconds by more than the tools differ. So each tool has its own server, and
-the two pairs take short turns, while the other pair is suspended. The tools swap servers after each round. To see how
-much noise remains, add --control.
+the tools take short turns: while one runs, the other and its server are suspended. They swap servers after each round.
+To see how much noise remains, add --control.
 
 The exit code is 1 if ycsbpy is beyond a limit.
 """
@@ -117,7 +117,7 @@ def cpu_s(process: psutil.Process) -> float:
 
 @contextlib.contextmanager
 def warm_client(command: list[str], server: Any) -> Iterator[psutil.Process]:
-    """Start a run, and suspend it after its warm-up. It must not end before the block does."""
+    """Start a run, and suspend it after its warm-up. Exit with an error if the run ends early."""
     warm = count_transactions(server) + WARM_UP_TRANSACTIONS
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
         client = psutil.Process(process.pid)

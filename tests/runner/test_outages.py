@@ -132,7 +132,7 @@ def test_the_recovery_counts_from_when_the_failed_operations_began_to_wait():
 def test_the_recovery_does_not_count_from_when_a_lost_store_was_noticed():
     summary = through_outage("load", "timeout", 10, 90)
     noticed = ClusterEvent(summary.started_wall_ns + 40 * SECOND, "lost", "store 1 does not respond")
-    # After the outage's 80 s, the last failure takes up to 1 s, the pause up to 1.2 s, and the insert 0.5 s.
+    # After the outage's 80 s, the last failure takes up to 1 s, the pause up to 0.96 s, and the insert 0.5 s.
     assert 80 <= with_recovery_stats(summary, [noticed]).recovery.back_ns / SECOND <= 83
 
 
