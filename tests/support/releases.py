@@ -22,6 +22,7 @@ RELEASES = (
     "81683839",
     "9e89d579",
     "6b790a5e",
+    "2271ee0c",
 )
 """The oldest first."""
 

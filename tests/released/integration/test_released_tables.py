@@ -11,7 +11,7 @@ from releases import restore, unpacked
 from serverkit import ask, invoke, notes
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisStrings
 
-from ycsbpy import read_document
+from ycsbpy import Operation, OpKind, Workload, read_document, run
 from ycsbpy.cluster import Playground
 
 RELEASE = "6b790a5e"
@@ -44,13 +44,13 @@ def short_wait_for_killed_runs(monkeypatch):
 def restored(shared_servers, kind, tmp_path):
     """A function that unpacks the release's files into ``tmp_path``, and returns a database with one of its dumps."""
 
-    def database_with(name):
+    def database_with(name, release=RELEASE):
         if kind is SQLite:
-            return SQLite(unpacked(RELEASE, "sqlite", tmp_path) / f"{name}.db")
+            return SQLite(unpacked(release, "sqlite", tmp_path) / f"{name}.db")
         database = shared_servers.of(kind)
         if kind in SQL_KINDS:
             database = cleanup.enter_context(AppDatabase(database))
-        restore(database, (unpacked(RELEASE, "servers", tmp_path) / f"{kind.name}.{name}.dump").read_text())
+        restore(database, (unpacked(release, "servers", tmp_path) / f"{kind.name}.{name}.dump").read_text())
         return database
 
     with ExitStack() as cleanup:
@@ -119,9 +119,11 @@ def test_the_probes_of_a_killed_run_do_not_disturb_the_next(restored, tmp_path):
 
 @pytest.mark.parametrize("kind", SQL_KINDS, ids=lambda kind: kind.name)
 @pytest.mark.parametrize(("name", "other"), [("declared", "sampled"), ("sampled", "declared")], ids=["Fields", "none"])
-def test_a_table_with_the_columns_of_a_workload_is_run_and_dropped(restored, tmp_path, name, other):
-    """No note names the columns, and only the run writes ``coupon``."""
-    database, workload, report = restored("columns"), f"-P {tmp_path / name}.py", tmp_path / "run.json"
+@pytest.mark.parametrize("release", ["6b790a5e", "2271ee0c"])
+def test_a_table_with_the_columns_of_a_workload_is_run_and_dropped(restored, tmp_path, release, name, other):
+    """Only the run writes ``coupon``. 6b790a5e has created that column, but left no note. 2271ee0c has not created it
+    without ``Fields``, but has marked the table as one that may be altered."""
+    database, workload, report = restored("columns", release), f"-P {tmp_path / name}.py", tmp_path / "run.json"
     invoke(database, f"run {workload} --json {report}", recordcount=20, operationcount=20)
     assert read_document(str(report)).phases[0].accounting.ok == 20
     for column, prefix in (("owner", "user"), ("itemList", "book"), ("coupon", "off")):
@@ -132,5 +134,28 @@ def test_a_table_with_the_columns_of_a_workload_is_run_and_dropped(restored, tmp
     invoke(database, f"drop {workload} --yes")
     assert sql_tables(database) == {other}
     invoke(database, f"drop -P {tmp_path / other}.py --yes")  # which no run has opened
+    assert not sql_tables(database)
+    assert not database.sql("SELECT name FROM ycsbpy_notes")
+
+
+@pytest.mark.parametrize("kind", SQL_KINDS, ids=lambda kind: kind.name)
+def test_the_noted_fields_give_a_row_its_names_and_let_the_table_be_dropped(restored, tmp_path):
+    """PostgreSQL has the column ``itemlist``, and only the run's note says that ``coupon`` is not the user's."""
+    database, rows = restored("columns-run", "2271ee0c"), []
+
+    class Reader(Workload):
+        table = "sampled"
+
+        def draw(self, phase, number):
+            return Operation(number, OpKind.READ, "cart4")
+
+        def completed(self, phase, operation, result):
+            rows.append(dict(result.row))
+
+    run(workload=Reader, database=database.database, properties=database.properties, recordcount=20, operationcount=1)
+    assert rows == [{"owner": b"user4", "itemList": b"book4", "coupon": b"off4"}]
+
+    for name in ("sampled", "declared"):
+        invoke(database, f"drop -P {tmp_path / name}.py --yes")
     assert not sql_tables(database)
     assert not database.sql("SELECT name FROM ycsbpy_notes")
