@@ -18,7 +18,7 @@ import shutil
 import subprocess
 import tempfile
 import time
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -348,7 +348,22 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
     details = {"endpoints": list(located.endpoints), **located.details_for_report}
     checks = [DoctorCheck("pd", CheckStatus.OK, located.selection_reason, details, must_pass=True)]
     checks += [DoctorCheck("pd", CheckStatus.WARN, warning) for warning in clock_skew_warnings(located.endpoints, tls)]
-    return [*checks, _check_stores(located.endpoints, tls)]
+    checks.append(_check_stores(located.endpoints, tls))
+    if tls is not None:
+        tikv = replace(tikv, ca=tls.ca, cert=tls.cert, key=tls.key)
+    return checks + await _check_reach_of_stores(replace(tikv, pd=located.endpoints))
+
+
+async def _check_reach_of_stores(tikv: TikvSettings) -> list[DoctorCheck]:
+    """Check that this machine reaches the stores. PD calls them Up if they reach PD."""
+    from ycsbpy.databases.tikv.store_probes import survey_stores
+
+    stores = await survey_stores(tikv)
+    if stores.are_all_silent:
+        return [DoctorCheck("reach", CheckStatus.FAIL, stores.describe_silent_stores(), must_pass=True, exit_code=4)]
+    if stores.silent_addresses:
+        return [DoctorCheck("reach", CheckStatus.WARN, stores.describe_silent_stores())]
+    return []
 
 
 def _check_stores(endpoints: tuple[str, ...], tls: TlsFiles | None) -> DoctorCheck:

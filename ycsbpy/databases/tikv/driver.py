@@ -31,6 +31,7 @@ from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, snake_case
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.storage_api import check_api_version
+from ycsbpy.databases.tikv.store_probes import StoreSurvey, can_elect_new_leader, survey_stores
 from ycsbpy.drivers.access import AccessError, KeyValueApi, KeyValueReadWriteApi
 from ycsbpy.drivers.base import Driver, modified
 from ycsbpy.drivers.capabilities import Capabilities
@@ -188,25 +189,41 @@ class TikvDriver(Driver):
         Raises ``ClusterError`` within ``OPEN_SECONDS`` if the cluster is unusable, and ``PropertyError`` if the
         settings do not match the cluster. Transient errors are retried, because a new cluster may briefly have no
         Region leader. If the leader is on a dead store, the timeout is extended to ``tikv.timeout`` to allow for an
-        election.
+        election. If no store responds after ``RETRY_SECONDS``, the error names their addresses.
         """
         raise_file_limit()  # each connection is an open file
         started, began = self._clock.now_ns(), asyncio.get_running_loop().time()
         awaits_election, failure = False, None
+        stores = StoreSurvey()
+        limit = asyncio.timeout(OPEN_SECONDS)
+
+        async def give_up_if_no_store_responds() -> None:
+            nonlocal stores
+            await asyncio.sleep(RETRY_SECONDS)
+            stores = await survey_stores(self.settings)
+            if stores.are_all_silent and not limit.expired():
+                limit.reschedule(began)
+
+        survey = asyncio.create_task(give_up_if_no_store_responds())  # a client library may wait without an error
         try:
-            async with asyncio.timeout(OPEN_SECONDS) as limit:
+            async with limit:
                 while (failure := await self._try_to_connect()) is not None:
                     check_api_version(failure, self.settings)
+                    if failure.name in _NON_RETRYABLE_CONNECT_ERRORS:
+                        raise self._to_cluster_error(failure, StoreSurvey())
                     if not awaits_election and await self._should_await_election(failure):
                         awaits_election = True
                         limit.reschedule(began + max(OPEN_SECONDS, self.settings.timeout_seconds))
-                    late = not awaits_election and self._clock.now_ns() - started > RETRY_SECONDS * NS_PER_SECOND
-                    if late or failure.name in _NON_RETRYABLE_CONNECT_ERRORS:
-                        raise self._to_cluster_error(failure)
+                    if not awaits_election and self._clock.now_ns() - started > RETRY_SECONDS * NS_PER_SECOND:
+                        await survey
+                        raise self._to_cluster_error(failure, stores)
                     await asyncio.sleep(_CONNECT_RETRY_PAUSE_S)
         except TimeoutError:
+            survey.cancel()
             await self._disconnect()
-            raise self._to_cluster_error(failure or Failure("timeout", WriteOutcome.MAYBE_APPLIED)) from None
+            raise self._to_cluster_error(failure or Failure("timeout", WriteOutcome.MAYBE_APPLIED), stores) from None
+        finally:
+            survey.cancel()
 
     async def _try_to_connect(self) -> Failure | None:
         try:
@@ -224,21 +241,25 @@ class TikvDriver(Driver):
         so, notify the user of the delay."""
         if failure.name not in _ERRORS_FIXED_BY_ELECTION:
             return False
-        key, store = self.codec.add_prefix(record_key(self._table, b"")), 0
+        region = None
         with closing(self.directory()) as directory, suppress(ClusterError):
-            # if the port is open, TLS has failed, and would with any leader
-            must_be_gone = failure.name == "store_unreachable"
-            store = await asyncio.to_thread(directory.replaceable_leader, key, must_be_gone=must_be_gone)
-        if store:
-            seconds = max(OPEN_SECONDS, self.settings.timeout_seconds)
-            self._notify(
-                f"store {store} does not respond; waiting up to {seconds:g} s for the election of a new leader"
-            )
-        return bool(store)
+            region = await asyncio.to_thread(directory.region, self.codec.add_prefix(record_key(self._table, b"")))
+        must_be_gone = failure.name == "store_unreachable"  # if the port is open, TLS has failed, and would again
+        if region is None or not await can_elect_new_leader(region, self.settings, must_be_gone=must_be_gone):
+            return False
+        seconds = max(OPEN_SECONDS, self.settings.timeout_seconds)
+        store = region.leader.store
+        self._notify(f"store {store} does not respond; waiting up to {seconds:g} s for the election of a new leader")
+        return True
 
-    def _to_cluster_error(self, failure: Failure) -> ClusterError:
+    def _to_cluster_error(self, failure: Failure, stores: StoreSurvey) -> ClusterError:
+        pd = ",".join(self.settings.pd)
         sentence = _OPEN_ERROR_MESSAGES.get(failure.name, f"the cluster of PD {{pd}} cannot be used: {failure.name}")
-        line = sentence.format(pd=",".join(self.settings.pd))
+        line = sentence.format(pd=pd)
+        if stores.are_all_silent:
+            line = f"PD at {pd} responds, but {stores.describe_silent_stores()}"
+        elif stores.silent_addresses:
+            line += f", and {stores.describe_silent_stores()}"
         if failure.name == "not_bootstrapped":  # the text of PD's error adds nothing
             return ClusterError(line)
         address, problem = explain_connection_error(failure.detail, tls=self.settings.ca is not None)

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
 
-__all__ = ["Disk", "PdDirectory", "Peer", "RegionRoute"]
+__all__ = ["Disk", "PdDirectory", "Peer", "RegionRoute", "accepts_connections"]
 
 _STORE_ADDRESS_CACHE_TTL_S = 1.0
 """How long the address of a store is cached. PD is queried for each store at most once in this time, and only during
@@ -255,26 +255,8 @@ class PdDirectory:
         """Return the ID and address of each store that does not accept connections."""
         stores = self.stores()
         with ThreadPoolExecutor(_MAX_CONCURRENT_CALLS) as pool:
-            reachable = list(pool.map(_accepts_connections, (store.address for store in stores)))
+            reachable = list(pool.map(accepts_connections, (store.address for store in stores)))
         return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
-
-    def replaceable_leader(self, key: bytes, *, must_be_gone: bool) -> int:
-        """Check whether the Region that holds ``key`` could elect a new leader.
-
-        Return the current leader's store ID if so. Return 0 in these cases:
-
-        - Too few of the other voters are reachable to form a quorum.
-        - ``must_be_gone`` is true, but the current leader is still reachable.
-        """
-        region = self.region(key)
-        if region is None:
-            return 0
-        leader = region.leader.store
-        voters = {peer.store for peer in region.peers if peer.role != metapb.Learner}
-        alive = {store for store, address in region.addresses.items() if _accepts_connections(address)}
-        if len(voters & alive - {leader}) <= len(voters) // 2 or (must_be_gone and leader in alive):
-            return 0
-        return leader
 
     def address(self, store_id: int) -> str:
         """Return a store's address, or an empty string if the store is removed or unknown."""
@@ -369,7 +351,8 @@ def _is_tiflash(label: metapb.StoreLabel) -> bool:
     return label.key == "engine" and label.value.startswith("tiflash")
 
 
-def _accepts_connections(address: str) -> bool:
+def accepts_connections(address: str) -> bool:
+    """Return whether a TCP port is open, which does not prove that a store is behind it."""
     host, _, port = address.rpartition(":")
     try:
         socket.create_connection((host.strip("[]"), int(port)), _PROBE_TIMEOUT_S).close()
