@@ -72,7 +72,7 @@ def phase_details(
         failed = summary.attempts.failed
         most_first = sorted(failed, key=lambda name: (-failed[name], name))
         reasons = ", ".join(f"{failed[name]:,} x {name}" for name in most_first)
-        lines.append(("Requests", f"{summary.attempts.requests:,}, some retried after {reasons}"))
+        lines.append(("Requests", f"{summary.attempts.requests:,} including any retries; failed: {reasons}"))
     if recovery := describe_first_recovery(summary):
         lines.append(("Recovery", recovery))
     if has_writes(summary) and (writes := describe_durability(get_server_settings(summary))):
