@@ -160,7 +160,8 @@ def test_places_are_those_of_files_and_flags() -> None:
 
 def test_a_load_needs_records() -> None:
     assert str(refused_by_load(load_config())) == (
-        "recordcount: is not set, so there is nothing to load; write recordcount=N"
+        "recordcount: is not set, so there is nothing to load; "
+        "name a workload, such as -P workloada, or write recordcount=N"
     )
     assert str(refused_by_load(load_config(overrides=["recordcount=0"]))) == (
         "-p: recordcount: is 0, so there is nothing to load; write recordcount=N"

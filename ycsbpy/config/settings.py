@@ -467,10 +467,8 @@ def _record_count_and_insert_range(config: Config) -> tuple[int, int, int]:
 def _record_count_to_load(config: Config) -> int:
     recordcount, _, insertcount = _record_count_and_insert_range(config)
     if recordcount == 0:
-        raise config.error(
-            "recordcount",
-            f"{_explain_why_property_is_zero(config, 'recordcount')}, so there is nothing to load; write recordcount=N",
-        )
+        reason = f"{_explain_why_property_is_zero(config, 'recordcount')}, so there is nothing to load"
+        raise _missing_count_error(config, "recordcount", reason, "write recordcount=N")
     if insertcount == 0:
         raise conflicting_properties_error(
             config, "no record is left to load", "insertcount", "insertstart", "recordcount"
@@ -504,9 +502,8 @@ def _operation_count_to_run(config: Config, *, staged: bool) -> int | None:
     needs_records = any(config.number(name) > 0 for name in PROPORTION_PROPERTIES if name != "insertproportion")
     if needs_records and recordcount == 0:
         why = "a run needs the number of loaded records (YCSB and go-ycsb would assume 2147483647)"
-        raise config.error(
-            "recordcount", f"{_explain_why_property_is_zero(config, 'recordcount')}; {why}; write recordcount=N"
-        )
+        reason = f"{_explain_why_property_is_zero(config, 'recordcount')}; {why}"
+        raise _missing_count_error(config, "recordcount", reason, "write recordcount=N")
     if needs_records and insertcount == 0:
         raise conflicting_properties_error(
             config, "there are no records to read", "insertcount", "insertstart", "recordcount"
@@ -516,9 +513,19 @@ def _operation_count_to_run(config: Config, *, staged: bool) -> int | None:
     only_time = is_timed and (by_flag or config.is_example("operationcount"))
     count = 0 if staged or only_time else config.integer("operationcount")
     if not staged and count == 0 and not is_timed:
-        reason = "and no duration is set; write operationcount=N or maxexecutiontime=SECONDS"
-        raise config.error("operationcount", f"{_explain_why_property_is_zero(config, 'operationcount')} {reason}")
+        reason = f"{_explain_why_property_is_zero(config, 'operationcount')} and no duration is set"
+        raise _missing_count_error(
+            config, "operationcount", reason, "write operationcount=N or maxexecutiontime=SECONDS"
+        )
     return count or None
+
+
+def _missing_count_error(config: Config, name: str, reason: str, advice: str) -> PropertyError:
+    """Build the error for a count of 0. If the user has named no workload, that is the likely mistake."""
+    has_workload = config.was_set("workload") or any(map(config.was_set, PROPORTION_PROPERTIES))
+    if not has_workload and not config.was_set(name):
+        advice = f"name a workload, such as -P workloada, or {advice}"
+    return config.error(name, f"{reason}; {advice}")
 
 
 def _explain_why_property_is_zero(config: Config, name: str) -> str:
