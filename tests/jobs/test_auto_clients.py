@@ -1,8 +1,10 @@
 """The limit of ``--threads auto`` follows from the rate and the timeout."""
 
 import pytest
+from click.testing import CliRunner
 
 import ycsbpy
+from ycsbpy.cli.app import app
 from ycsbpy.commands.find_capacity import max_rate_search_from_config
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs import auto_clients
@@ -41,8 +43,14 @@ def test_a_capacity_search_chooses_as_without_it():
 
 @pytest.mark.parametrize(
     ("database", "target", "reason"),
-    [("tikv", 0, "--target"), ("sqlite", 9, "only on TiKV"), ("pg", 9, "only on TiKV")],
+    [("tikv", 0, "--target"), ("sqlite", 9, "only on TiKV"), ("pg", 9, "only on TiKV"), ("pg", 0, "only on TiKV")],
 )
 def test_it_is_refused_where_it_cannot_work(database, target, reason):
     with pytest.raises(UsageError, match=reason):
         ycsbpy.load("workloada", database=database, threads="auto", target=target)
+
+
+@pytest.mark.parametrize(("line", "reason"), [("explain", "--target"), ("run pg --dry-run", "only on TiKV")])
+def test_a_plan_without_a_rate_is_refused_too(line, reason):
+    result = CliRunner().invoke(app, [*line.split(), "-P", "workloada", "--threads", "auto"])
+    assert (result.exit_code, reason in result.stderr) == (2, True)

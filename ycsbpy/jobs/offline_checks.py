@@ -33,7 +33,12 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = ["check_driver_supports_job", "to_job_to_validate", "validate_job_without_connecting"]
+__all__ = [
+    "check_auto_clients_have_rate",
+    "check_driver_supports_job",
+    "to_job_to_validate",
+    "validate_job_without_connecting",
+]
 
 _MAX_KEY_HASH_DIGITS = 19
 
@@ -141,6 +146,13 @@ def _check_auto_clients(job: Job, database: DatabaseUnderTest) -> None:
         raise job.config.error(
             "threadcount", "auto works only on TiKV, where clients share connections; write a number"
         )
+    check_auto_clients_have_rate(job)  # second, because a rate does not help on another database
+
+
+def check_auto_clients_have_rate(job: Job) -> None:
+    """Raise ``PropertyError`` if clients are to start whenever an operation is due, but the job has no schedule."""
+    if job.has_auto_clients and not job.settings.target and not job.settings.stages:
+        raise job.config.error("threadcount", "auto needs a rate; add --target, or write a number")
 
 
 def _check_dropdata_option(job: Job, warn: Notify) -> None:

@@ -27,7 +27,7 @@ from ycsbpy.jobs.build import build_resume_job
 from ycsbpy.jobs.finalize import with_report_files
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import input_files
-from ycsbpy.jobs.offline_checks import validate_job_without_connecting
+from ycsbpy.jobs.offline_checks import check_auto_clients_have_rate, validate_job_without_connecting
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.user_command import describe_action
 from ycsbpy.report.files import write_whole
@@ -61,9 +61,17 @@ def explain_command(arguments: BenchArguments) -> None:
     ycsbpy explain -P workloada
     ycsbpy explain -P workloade -p recordcount=10000000 -p fieldlength=50
     """
-    print_benchmark_plan(
-        {command: _try_build_benchmark_job(command, arguments) for command in ("load", "run")}, arguments
-    )
+    print_benchmark_plan({command: _job_to_explain(command, arguments) for command in ("load", "run")}, arguments)
+
+
+def _job_to_explain(command: Command, arguments: BenchArguments) -> Job | UsageError:
+    job = _try_build_benchmark_job(command, arguments)
+    if isinstance(job, Job):
+        try:
+            check_auto_clients_have_rate(job)
+        except UsageError as error:
+            return error
+    return job
 
 
 remove_options(explain_command, *MEASUREMENT_FLAGS, "arrivals")
