@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import random
+import re
 from contextlib import chdir
 from dataclasses import replace
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
 
 import pytest
+import reportkit
 from click.testing import CliRunner
 from phasekit import MS, OK, SECOND, go
 
@@ -254,6 +256,20 @@ def test_searches_are_compared_by_their_rates(rate: float, high: float | None, r
     found = compare_reports.compare(old, new, fail_on="capacity -20%")
     assert f"gate 'capacity -20%': {result}" in str(found)
     assert found.exit_code == 5 * (result == "failed")
+
+
+@pytest.mark.parametrize(
+    ("threads", "clients", "differences"),
+    [("2", 64, []), ("100", 100, ["64, 100"]), ("2", 2, ["64, 2"])],
+    ids=["two workers", "more from the start", "no more allowed"],
+)
+def test_searches_differ_in_their_clients_only_if_they_began_with_others(threads, clients, differences):
+    def search(threads, clients):
+        found = replace(reportkit.capacity(), clients=clients)
+        return replace(run(2, 1.0, 1), capacity=found, everything={"threadcount": threads})
+
+    text = str(compare_reports.compare(search("1", 64), search(threads, clients)))
+    assert re.findall(r"differ in threadcount: (\d+, \d+)", text) == differences
 
 
 def test_a_new_run_that_failed_does_not_pass(folder: Path) -> None:

@@ -25,7 +25,7 @@ from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, 
 from ycsbpy.jobs.build import build_job_for_run_command
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.capacity import CapacityLimitReason, CapacityPoint, CapacitySearchResult
+from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS, CapacityLimitReason, CapacityPoint, CapacitySearchResult
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import SloMissCount
@@ -82,7 +82,7 @@ _CLIENT_HEADROOM_FACTOR = 4
 The clients needed for a target rate are estimated from the latency at low load, then multiplied by this factor. Latency
 grows with load, and spare clients are cheap.
 """
-_MIN_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
+_MAX_CLIENTS, _MAX_THREADS = 4096, 256
 _SATURATED_CLIENT_BUSY_FRACTION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
 _SAME_RATE_TOLERANCE_FACTOR = 1.005
 _WIDE_CONFIDENCE_INTERVAL_RATIO = 1.12
@@ -355,7 +355,7 @@ class _RateTrialRunner:
         self._accepted_clients = plan.clients
         """The highest client count that the database has accepted; initially the configured count."""
         self._run = run
-        self.clients = max(plan.clients, _MIN_CLIENTS)
+        self.clients = max(plan.clients, MIN_SEARCH_CLIENTS)
         self._plan = replace(
             plan,
             max_operations=None,

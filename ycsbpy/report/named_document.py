@@ -12,6 +12,7 @@ from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.summary import compute_tps_qps_tpmc
@@ -81,7 +82,11 @@ class NamedReport:
         if settings.get("table", "").startswith("sweep_"):  # each load of a sweep has another name
             del settings["table"]
         capacity = self.document.capacity
-        return settings if capacity is None else {**settings, "slo": " and ".join(capacity.objectives)}
+        if capacity is None:
+            return settings
+        if capacity.clients >= MIN_SEARCH_CLIENTS and settings.get("threadcount", "").isdecimal():
+            settings["threadcount"] = str(max(int(settings["threadcount"]), MIN_SEARCH_CLIENTS))
+        return {**settings, "slo": " and ".join(capacity.objectives)}
 
     @property
     def has_window_histograms(self) -> bool:
