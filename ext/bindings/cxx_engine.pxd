@@ -181,6 +181,7 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         string violation
         int64_t ended_ns
         int64_t worst_lag_ns
+        uint64_t clients
         bool has_lacked_clients
 
     cdef cppclass RegionScanSummary:

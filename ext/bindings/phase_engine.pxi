@@ -97,6 +97,7 @@ cdef class LoadGeneratorBase:
             "violation": totals.violation.decode(errors="replace"),
             "ended_ns": totals.ended_ns,
             "worst_lag_ns": totals.worst_lag_ns,
+            "clients": totals.clients,
             "has_lacked_clients": totals.has_lacked_clients,
         }
 

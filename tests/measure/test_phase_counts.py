@@ -63,6 +63,7 @@ SUMS = {
     "connections_per_store": (2, 3, 5),
     "has_auto_clients": (False, True, True),
     "empty_reads": (2, 3, 5),
+    "peak_clients": (2, 3, 5),
     "is_store_size_assumed": (False, True, True),
     "load_generators": ((ONE,), (OTHER,), (ONE, OTHER)),
     "problems": ((WARNING,), (FAILURE,), (FAILURE, WARNING)),

@@ -147,6 +147,7 @@ class LoadGeneratorBase:
         - ``violations``, ``violation``: the number of data integrity violations, and the first one's message.
         - ``ended_ns``: when the last operation ended.
         - ``worst_lag_ns``: the longest delay of a scheduled start.
+        - ``clients``: the number of clients, including those that were created on demand.
         - ``has_lacked_clients``: whether an operation was due while ``max_clients`` were busy.
         """
 

@@ -116,6 +116,7 @@ class PhaseCounts:
     stores: Mapping[int, str] = make_mergeable_field(operator.or_, default_factory=dict, work=False)
     connections_per_store: int = make_summed_field(default=0, work=False)
     is_store_size_assumed: bool = make_mergeable_field(operator.or_, default=False, work=False)
+    peak_clients: int = make_summed_field(default=0, work=False)
     load_generators: tuple[LoadGenerator, ...] = make_summed_field(default=(), work=False)
     problems: tuple[Problem, ...] = make_mergeable_field(
         lambda left, right: worst_first((*left, *right)), default=(), work=False

@@ -313,6 +313,8 @@ class Summary(_WithReport):
     empty_reads: int = 0
     """The reads, scans and batches for which a binding of go-ycsb returned no error, but also lacked a record. They
     count as successful."""
+    peak_clients: int = 0
+    """With ``has_auto_clients``, how many clients have started, in all processes; otherwise, or if unknown, 0."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:

@@ -86,6 +86,7 @@ async def run_clients_as_coroutines(phase: PhaseState, driver: Driver) -> FinalC
         client_cpu_usage=watch.load,
         client_bottleneck_detector=watch,
         has_lacked_clients=clients.has_lacked_clients,
+        started_clients=len(clients.tasks),
     )
 
 

@@ -240,6 +240,7 @@ def _collect_client_stats(engine: LoadGeneratorBase, origin_ns: int) -> FinalCli
     return FinalClientStats(
         ended_ns=int(totals["ended_ns"]) or origin_ns,
         has_lacked_clients=bool(totals["has_lacked_clients"]),
+        started_clients=int(totals["clients"]),
         request_attempts=NativeEngineStatsReader(engine).request_counts(),
         client_cpu_usage=ClientLoad.of(engine.thread_cpu_times()),
     )

@@ -52,6 +52,7 @@ class FinalClientStats:
     """The monitor that reports whether Python delayed the operations."""
     has_lacked_clients: bool = False
     """Whether an operation was due while all clients that may start on demand were busy."""
+    started_clients: int = 0
 
 
 class PhaseState:

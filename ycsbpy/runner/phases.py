@@ -254,6 +254,7 @@ class _BenchmarkPhaseExecutor:
         ended_ns = max(rest.ended_ns, in_engine.ended_ns)
         if in_engine.has_lacked_clients:
             rest = replace(rest, has_lacked_clients=True)
+        rest = replace(rest, started_clients=max(rest.started_clients, in_engine.started_clients))
         return replace(rest, ended_ns=ended_ns, request_attempts=attempts + (in_engine.request_attempts or Attempts(0)))
 
     async def _run_in_python(self) -> FinalClientStats:
@@ -461,6 +462,7 @@ class _BenchmarkPhaseExecutor:
             stores={} if self._counting_engine is None else self._counting_engine.addresses_by_store_id(),
             connections_per_store=0 if self._counting_engine is None else self._counting_engine.connections_per_store(),
             is_store_size_assumed=adapter is not None and adapter.is_server_size_assumed(),
+            peak_clients=result.started_clients if self._plan.has_auto_clients else 0,
         )
         summary = self._plan.build_summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)

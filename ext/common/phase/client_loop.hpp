@@ -85,6 +85,7 @@ class ClientLoop : public LoopThread {
         for (std::size_t i = 0; i < _clients.size(); ++i) {
             _clients[i].batch = new_batch_if_needed();
         }
+        _client_count = _clients.size();
         if (_plan.max_clients != 0) {
             _spare.creatable = (_plan.max_clients - 1 - number) / _plan.threads;
         }
@@ -304,6 +305,7 @@ class ClientLoop : public LoopThread {
             _queue->set_client_count(_clients.size());
         }
         --_spare.creatable;
+        ++_client_count;
         _spare.idle.push_back(index);
     }
 

@@ -44,6 +44,7 @@ class LoopThread {
     [[nodiscard]] std::int64_t ended_ns() const noexcept { return _ended_ns; }
     [[nodiscard]] std::int64_t max_schedule_lag_ns() const noexcept { return _worst_lag_ns; }
     [[nodiscard]] bool has_lacked_clients() const noexcept { return _has_lacked_clients; }
+    [[nodiscard]] std::uint64_t client_count() const noexcept { return _client_count; }
     /// The thread's CPU usage, which is available after the thread has ended.
     [[nodiscard]] const ThreadCpuUsage& cpu_usage() const noexcept { return _load; }
 
@@ -64,6 +65,7 @@ class LoopThread {
     std::uint64_t _begun = 0;
     std::int64_t _ended_ns = 0;
     std::int64_t _worst_lag_ns = 0;
+    std::uint64_t _client_count = 0;
     bool _has_lacked_clients = false;
     ThreadCpuUsage _load;
 };

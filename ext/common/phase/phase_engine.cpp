@@ -140,6 +140,7 @@ PhaseTotals LoadGeneratorBase::totals() {
         all.violations += one.integrity_violations().count;
         all.ended_ns = std::max(all.ended_ns, one.ended_ns());
         all.worst_lag_ns = std::max(all.worst_lag_ns, one.max_schedule_lag_ns());
+        all.clients += one.client_count();
         all.has_lacked_clients = all.has_lacked_clients || one.has_lacked_clients();
     });
     return all;

@@ -17,6 +17,7 @@ struct PhaseTotals {
     std::string violation;
     std::int64_t ended_ns = 0;
     std::int64_t worst_lag_ns = 0;
+    std::uint64_t clients = 0;        ///< including those that were created on demand
     bool has_lacked_clients = false;  ///< whether an operation was due while `max_clients` were busy
 };
 
