@@ -197,8 +197,10 @@ def _format_operation_counts(summary: Summary) -> str:
     if done.planned > done.done:  # the outcomes add up to the first number
         count = f"{done.planned:,} planned, {count} ended"
     clients = format_count(summary.clients, "client")
-    if summary.has_auto_clients:
-        clients = f"clients on demand (at most {summary.clients:,})"
+    if summary.peak_clients:
+        clients = f"clients on demand ({summary.peak_clients:,} at the peak)"
+    elif summary.has_auto_clients:
+        clients = f"clients on demand, with a limit of {summary.clients:,}"
     text = f"{count} in {format_seconds(summary.seconds)} by {clients}"
     if summary.records_by_kind or summary.batch > 1:
         text += f", each a batch of up to {summary.batch:,} records"

@@ -8,6 +8,7 @@ from scripted_cluster import ScriptedCluster
 import ycsbpy
 from ycsbpy.jobs import auto_clients
 from ycsbpy.minicluster import NullCluster
+from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.workload.key_order import PerKeySequencer
 
 pytestmark = pytest.mark.sanitized
@@ -66,6 +67,15 @@ def test_all_due_operations_are_sent_and_their_retries_flood_nobody(workload):
     assert not has_lacked_clients(summary)
     assert cluster.count("RawPut") < 6000  # their own backoffs alone allow about ten attempts each
     assert len(cluster.asked) < 200
+    assert 1000 <= summary.peak_clients <= 1001  # one more may have waited for the next operation
+
+
+@pytest.mark.parametrize("driver", ["native", "python"])
+def test_the_result_gives_the_peak_of_clients_and_not_their_limit(driver, monkeypatch):
+    monkeypatch.setitem(QUIET, "tikv.driver", driver)
+    summary, _ = load_without_leader("workloada", 100, until_waiting=100)
+    assert 100 <= summary.peak_clients <= 101 < summary.clients
+    assert f"({summary.peak_clients} at the peak)" in dict(phase_details(summary))["Operations"]
 
 
 @every_kind_of_client
