@@ -17,7 +17,7 @@ from ycsbpy.measure.impacts import PERIOD_NAMES
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import denotes_successful_operations, operation_name_of
 from ycsbpy.ops import KIND_NAMES, TOTAL
-from ycsbpy.wording import format_latency, format_seconds
+from ycsbpy.wording import format_latency, format_rate, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -288,7 +288,7 @@ class Objective:
         if self.of_target:
             return f"throughput was {self._format_percent(value)} of the target"
         if self.figure == "rate":
-            return f"throughput was {value:,.0f} ops/s"
+            return f"throughput was {format_rate(value)} ops/s"
         return f"{self.name} was {format_latency(value)}"
 
     def _format_percent(self, value: float) -> str:
@@ -333,7 +333,9 @@ class PeriodObjective(Objective):
 
     def _describe_value(self, value: float) -> str:
         if self.figure == "rate":
-            rate = f"{self._format_percent(value)} of the rate before" if self.of_target else f"{value:,.0f} ops/s"
+            rate = (
+                f"{self._format_percent(value)} of the rate before" if self.of_target else f"{format_rate(value)} ops/s"
+            )
             return f"{self.name} was {rate}" + " in its worst 10 s" * (self.period == "during")
         if self.figure in _TIME_FIGURES:
             return f"{self.name} was {format_seconds(value / 1e9)}"

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.impacts import DEFAULT_STEADY_S, Impact
 from ycsbpy.measure.window_index import get_time_series_cache
-from ycsbpy.wording import format_count, format_elapsed_hms, format_seconds
+from ycsbpy.wording import format_count, format_elapsed_hms, format_rate, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -61,7 +61,7 @@ class Recovery:
         when = f"after {_format_seconds(self.first_error_ns)}" if self.first_error_ns else "in the first interval"
         parts = [f"first error {when}"]
         if self.rate_before:
-            worst = f"worst second {self.worst_rate:,.0f} ops/s instead of {self.rate_before:,.0f}"
+            worst = f"worst second {format_rate(self.worst_rate)} ops/s instead of {format_rate(self.rate_before)}"
             worst += "" if self.worst_ns is None else f", at {format_elapsed_hms(self.worst_ns / NS_PER_SECOND)}"
             parts += [f"the throughput {back}", worst]
         if self.failed or self.unknown:
