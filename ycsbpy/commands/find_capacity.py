@@ -48,7 +48,7 @@ from ycsbpy.runner.stop import BINDING_FAILED, StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.actions.record_range import workload_without_deleted_records
 from ycsbpy.tables.records.lookup import first_unused_record
-from ycsbpy.wording import format_count, format_latency
+from ycsbpy.wording import format_count, format_latency, format_rate
 from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
@@ -571,7 +571,7 @@ class RateSearch:
         reason = step.describe_missed_slo(self._slos, displayed_slo)
         result = "met" if self._meets_slos(step) else "missed" + f": {reason}" * bool(reason)
         return (
-            f"{step.rate:>11,.0f} ops/s   {displayed_slo.figure} "
+            f"{format_rate(step.rate):>11} ops/s   {displayed_slo.figure} "
             f"{format_latency(step.latency_at_slo_percentile(displayed_slo)):>6}   {result}"
         )
 
@@ -700,9 +700,8 @@ def _no_capacity_estimate_problem(limit: CapacityLimitReason, last: Summary) -> 
 
 
 def _client_bottleneck_problem(step: Summary) -> Problem:
-    text = (
-        f"it can generate at most {step.throughput:,.0f} operations per second, and the cluster may be able to do more"
-    )
+    rate = format_rate(step.throughput)
+    text = f"it can generate at most {rate} operations per second, and the cluster may be able to do more"
     advice = f"give it {advice_for_cpu_bound_client(step)}"
     if not is_client_bound(step):
         advice = f"all {step.clients:,} clients were busy and no slower than at low load: use more (--threads)"
@@ -724,7 +723,7 @@ def _search_result_problems(
         )
     elif capacity.limit is CapacityLimitReason.TOO_STRICT:
         lowest = capacity.points[0]
-        text = f"{capacity.objective} is missed at {lowest.rate:,.0f} operations per second already"
+        text = f"{capacity.objective} is missed at {format_rate(lowest.rate)} operations per second already"
         p99 = format_latency(lowest.percentiles_ns[99.0])
         yield make_problem(
             ProblemKind.OBJECTIVE_MISSED,

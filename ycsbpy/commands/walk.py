@@ -49,7 +49,7 @@ from ycsbpy.observe.timeline import ClusterStateSample, PdSampler, Timeline
 from ycsbpy.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.runner.plan import AUTOMATIC_READS_PER_BATCH
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_count, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -290,7 +290,7 @@ class _TutorialRunner:
             "batch_size": batch_size,
         }
         batches = f" in batches of {batch_size}" if batch_size > 1 else ""
-        step.saw = f"{phase.records:,} records{batches}, {phase.throughput:,.0f} per second"
+        step.saw = f"{phase.records:,} records{batches}, {format_rate(phase.throughput)} per second"
         _add_connections(step, phase)
 
     def _verify_replication(self, step: Step) -> None:

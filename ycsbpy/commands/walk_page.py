@@ -23,7 +23,7 @@ from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 from ycsbpy.report.document import environment
 from ycsbpy.report.page.impact_section import render_impact
 from ycsbpy.report.page.template import render_standalone_page
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_count, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.commands.walk import Proof, Step
@@ -104,7 +104,7 @@ def _render_step_row(number: int, step: Step) -> str:
 
 def _render_metrics_during_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
     counts = (
-        f"{metrics['ok']:,} operations of workload A succeeded ({metrics['throughput']:,.0f} per second), "
+        f"{metrics['ok']:,} operations of workload A succeeded ({format_rate(metrics['throughput'])} per second), "
         f"{metrics['failed']:,} failed, {metrics['unknown']:,} had an unknown outcome, "
         f"{metrics['not_found']:,} found no "
         "record."

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import format_latency
+from ycsbpy.wording import format_latency, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.phase_metrics import LatencyComponent
@@ -89,6 +89,6 @@ def other_traffic_finding(
     """
     if other_clients_rate < max(_MIN_OTHER_CLIENT_REQUESTS_PER_S, MIN_BOTTLENECK_TIME_FRACTION * total_rate):
         return None
-    evidence = f"at least {other_clients_rate:,.0f} of the {total_rate:,.0f} {rate_label} are not ours"
+    evidence = f"at least {format_rate(other_clients_rate)} of the {format_rate(total_rate)} {rate_label} are not ours"
     advice = "Stop the other clients, or read the result as the capacity that they leave free"
     return Finding("other_traffic", "Other traffic", evidence, advice, affected_ns * other_clients_rate / total_rate)

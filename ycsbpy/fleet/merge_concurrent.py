@@ -15,6 +15,7 @@ from ycsbpy.fleet.merge import align_time_series, with_load_generator_info
 from ycsbpy.measure.overview import in_records
 from ycsbpy.measure.summary import summary_from_counts, to_raw_phase_counts
 from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
+from ycsbpy.wording import format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -107,6 +108,6 @@ def _describe_overlap(parts: Collection[Summary]) -> str:
     begin = datetime.fromtimestamp(begin_ns / NS_PER_SECOND, UTC)
     return (
         f"the reports overlap for {seconds:,.1f} s from {begin:%H:%M:%S} UTC, "
-        f"at {operations / seconds:,.0f} {unit}/s; "
+        f"at {format_rate(operations / seconds)} {unit}/s; "
         "the other metrics cover the time from the first start to the last end"
     )

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.merge_rules import Ratio, WorkCounter, make_counter_field
 from ycsbpy.measure.windows import added
+from ycsbpy.wording import format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -142,7 +143,9 @@ class LoadGenerator:
         where = f" on {self.host}" if self.host else ""
         limit = ", which limited its throughput" if self.load is not None and self.load.is_limit else ""
         busy = f", busiest thread {format_client_load(self.load)}{limit}" if self.load is not None else ""
-        return f"{self.shard}{where}: {self.throughput:,.0f} operations per second with {self.cpu:.2f} CPUs{busy}"
+        return (
+            f"{self.shard}{where}: {format_rate(self.throughput)} operations per second with {self.cpu:.2f} CPUs{busy}"
+        )
 
 
 @dataclass(frozen=True, slots=True)

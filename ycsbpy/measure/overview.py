@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
+from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -122,7 +122,7 @@ class HeadlineMetric(NamedTuple):
 def format_headline_metrics(key_metrics: Glance) -> list[HeadlineMetric]:
     """Format the throughput, p50, p99 and error count, which appear above the result table and in log lines."""
     metrics = [
-        HeadlineMetric("", f"{key_metrics.rate:,.0f}", f" {key_metrics.unit}/s", 9),
+        HeadlineMetric("", format_rate(key_metrics.rate), f" {key_metrics.unit}/s", 9),
         HeadlineMetric("p50 ", key_metrics.time(key_metrics.p50_ns), value_width_chars=6),
         HeadlineMetric("p99 ", key_metrics.time(key_metrics.p99_ns), value_width_chars=6),
         HeadlineMetric(
@@ -146,7 +146,7 @@ class ResultColumn(NamedTuple):
 def result_columns(rows: Sequence[Glance]) -> list[ResultColumn]:
     """Return the metric columns of the result table, for terminals, HTML reports and notebooks."""
     columns = [
-        ResultColumn(f"{rows[0].unit if rows else 'ops'}/s", [f"{row.rate:,.0f}" for row in rows]),
+        ResultColumn(f"{rows[0].unit if rows else 'ops'}/s", [format_rate(row.rate) for row in rows]),
         ResultColumn("mean", [row.time(row.mean_ns) for row in rows]),
         ResultColumn("p50", [row.time(row.p50_ns) for row in rows]),
         ResultColumn("p95", [row.time(row.p95_ns) for row in rows]),

@@ -162,7 +162,7 @@ class ResultPrinter(ABC):
         target = "" if interval.target is None else f"   target {format_rate(interval.target)}"
         qps = ""
         if self._queries is not None and interval.seconds:
-            qps = f"   {(self._queries - self._queries_before_interval) / interval.seconds:,.0f} QPS"
+            qps = f"   {format_rate((self._queries - self._queries_before_interval) / interval.seconds)} QPS"
             self._queries_before_interval = self._queries
         line = glance.line(interval.end_ns / NS_PER_SECOND) + qps + target
         return without_zero_errors(line) if self._job.outputs.as_go_ycsb else line

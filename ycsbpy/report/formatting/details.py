@@ -97,7 +97,7 @@ def _describe_load_generators(summary: Summary) -> list[tuple[str, str]]:
         return [("Shard", one.text) for one in generators]
     hosts, rates = {one.host for one in generators}, [one.throughput for one in generators]
     text = f"{len(generators)} on {generators[0].host if len(hosts) == 1 else format_count(len(hosts), 'host')}"
-    text += f": {min(rates):,.0f} to {max(rates):,.0f} {summary.glance(records=True).unit}/s each"
+    text += f": {format_rate(min(rates))} to {format_rate(max(rates))} {summary.glance(records=True).unit}/s each"
     text += f", {sum(one.cpu for one in generators):.2f} CPUs in all"
     if limited := [one for one in generators if one.load is not None and one.load.is_limit]:
         text += f"; the CPU limited {len(limited)} of them"

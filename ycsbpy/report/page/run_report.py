@@ -39,7 +39,7 @@ from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.report.page.time_charts import IMPORTANT_EVENT_KINDS, impact_chart, time_series_chart
 from ycsbpy.report.sweep.run_info import describe_client_environment
-from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
+from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -110,7 +110,7 @@ def format_headline(summary: Summary) -> str:
     if summary.tps:
         return format_overall_metrics(summary)
     return (
-        f"{glance.rate:,.0f} {glance.unit}/s, p99 {glance.time(glance.p99_ns)}"
+        f"{format_rate(glance.rate)} {glance.unit}/s, p99 {glance.time(glance.p99_ns)}"
         if glance.count
         else "No operation succeeded"
     )

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, TextIO
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.load_steps import batch_count_to_record_count
 from ycsbpy.measure.overview import in_records
-from ycsbpy.wording import format_count, format_elapsed_hms, format_latency
+from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -131,8 +131,8 @@ def format_progress(progress: PhaseProgress) -> str:
     parts = [progress._period or done]  # noqa: SLF001  ours
     if progress.window is not None:
         now = in_records(progress.window.glance(block_sizes=progress.block_sizes), progress.batch)
-        target = f" of {progress.target:,.0f}" if progress.target is not None else ""
-        parts += [f"{now.rate:,.0f}{target} {now.unit}/s", f"p99 {now.time(now.p99_ns)}"]
+        target = f" of {format_rate(progress.target)}" if progress.target is not None else ""
+        parts += [f"{format_rate(now.rate)}{target} {now.unit}/s", f"p99 {now.time(now.p99_ns)}"]
         if now.not_found:
             parts.append(f"{now.not_found:,} not found")
     parts.append(format_count(progress.errors, "error"))
@@ -154,7 +154,7 @@ def format_store_metrics(progress: PhaseProgress) -> str:
     parts = []
     for store_id, part in window.stores.items():
         p99_ns = part.service.value_at_percentile(99)
-        text = f"{part.service.total / window.seconds:,.0f}/s p99 {format_latency(p99_ns) if p99_ns else '-'}"
+        text = f"{format_rate(part.service.total / window.seconds)}/s p99 {format_latency(p99_ns) if p99_ns else '-'}"
         if part.failed:
             text += f" {part.failed:,} retried or failed"
         parts.append(
