@@ -39,9 +39,9 @@ def test_interval_lines_have_qps(server, table, tmp_path, workers):
     properties = [f"-p{name}={value}" for name, value in server.properties.items()]
     flags = f"--table {table} --duration 3.5 --interval 1 --target 100 --workers {workers}".split()
     result = CliRunner().invoke(app, ["run", server.database, "-P", str(script), *properties, *flags])
-    lines = re.findall(r"(\d+) ops/s.* (\d+) QPS", result.stderr.replace(",", ""))
+    lines = re.findall(r"([\d.]+) ops/s.* ([\d.]+) QPS", result.stderr.replace(",", ""))
     assert lines
-    assert sum(int(qps) for _, qps in lines) == pytest.approx(3 * sum(int(tps) for tps, _ in lines), rel=0.25)
+    assert sum(float(qps) for _, qps in lines) == pytest.approx(3 * sum(float(tps) for tps, _ in lines), rel=0.25)
 
 
 class Accents(ycsbpy.Workload):
