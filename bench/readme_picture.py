@@ -1,4 +1,4 @@
-"""Makes the picture at the top of README: the result of a real run, as a terminal shows it.
+"""Makes the picture at the top of the manual: the result of a real run, as a terminal shows it.
 
     python bench/readme_picture.py docs/pictures/result.svg
 
