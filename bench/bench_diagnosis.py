@@ -26,7 +26,7 @@ from status_ports import status_ports
 
 from ycsbpy.config import make_config
 from ycsbpy.diagnosis.key_heatmap import KeySamples
-from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
+from ycsbpy.diagnosis.phases import watch_stores
 from ycsbpy.diagnosis.scraper import Scraper, scrape_interval_s
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
@@ -34,7 +34,6 @@ from ycsbpy.measure.store_info import StoreMetricsSample
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.report.document import write_document
 from ycsbpy.report.page.run_report import write_html_report
-from ycsbpy.runner.phase_runner import run_in_process
 
 STORES, ROUNDS, SECONDS = 100, 3, 4
 BUCKET = b'tikv_grpc_msg_duration_seconds_bucket{priority="low",type="raw_get",le="0.0016"} 0\n'
@@ -65,7 +64,7 @@ def _runs(address: str, title: str, properties: dict[str, Any], figures: dict[st
     """Each run has as many scrapes a second as a long one on 100 stores, and also pays for the start of the scraper."""
     config = make_config({"recordcount": 1000, "operationcount": 0, "maxexecutiontime": SECONDS, **properties})
     job = Job.from_config("run", "tikv", config.with_value("diagnosis", "false", "bench"))
-    jobs = job, replace(job, phase_runner=partial(run_phase_with_diagnosis, run_in_process, [address], None))
+    jobs = job, replace(job, watchers=(partial(watch_stores, [address], None),))
     pairs = [[run_job(each).phases[-1] for each in jobs] for _ in range(ROUNDS)]
     for name, figure in figures.items():
         ratios = sorted(figure(on) / figure(off) for off, on in pairs)

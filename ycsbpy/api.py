@@ -383,9 +383,11 @@ def drop(
 
 def table(summary: Summary) -> str:
     """Format a benchmark's results as a text table, as on the command line but without colours."""
+    from ycsbpy.report.formatting.details import format_report_footer
     from ycsbpy.report.terminal.result_view import ResultView, as_text
 
-    return as_text(ResultView(summary, summary.problems))
+    report = getattr(summary, "_report", None)
+    return as_text(ResultView(summary, summary.problems, notes=format_report_footer(report) if report else ()))
 
 
 @dataclass(frozen=True, slots=True)

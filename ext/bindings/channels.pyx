@@ -53,6 +53,7 @@ cdef class NativeDbConnection:
 
     cdef readonly str server
     cdef readonly bint is_open
+    cdef readonly bint has_timed_out
     cdef public object before_closing
     cdef object wire
     cdef ByteStream* stream  # owned by `wire`; use it only while the channel is open
@@ -214,6 +215,7 @@ cdef class NativeDbConnection:
         if not self.is_open or self.deadline_ns == 0:
             return
         if self.deadline_ns <= now_ns():
+            self.has_timed_out = True
             self.close_with_error("timeout", f"no response within {self.timeout_ns / 1e9:g} s")
         else:
             self.arm_deadline_timer()

@@ -54,7 +54,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         CxxNonTikvLoadGenerator(const DatabaseBenchmarkSettings&, const CxxOperationSource&, QueryCallback) except +
         void add(uint32_t, uint32_t, uint64_t, CxxNonBlockingSocket&, const vector[string]&) except +
         int lost_connection_event_fd()
-        vector[uint64_t] take_lost_connections() except +
+        vector[pair[uint64_t, bool]] take_lost_connections() except +
         vector[pair[uint64_t, int]] take_interrupted_connections() except +
         void set_connect_error(uint32_t, const string&) except +
         void broadcast_cluster_change(const vector[string]&) except +

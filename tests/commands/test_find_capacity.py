@@ -17,6 +17,7 @@ from ycsbpy.commands.find_capacity import (
     max_rate_search_from_config,
     validate_slos,
 )
+from ycsbpy.conclusion.report import conclude
 from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
@@ -235,7 +236,7 @@ def test_without_a_result_no_rate_is_shown() -> None:
     _, summary = search("p99 < 100ms", interrupt_after=4)
 
     async def interrupted(job: Job, **_: object) -> Document:
-        return job.build_report([summary])
+        return conclude(job.build_report([summary]))
 
     document = asyncio.run(make_capacity_search_executor(executor=interrupted)(job))
     assert (document.capacity, document.phases) == (None, ())

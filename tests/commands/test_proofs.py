@@ -6,10 +6,12 @@ from dataclasses import replace
 
 import reportkit
 
-from ycsbpy.commands.chaos import REPLICATION_OK_MESSAGE, run_consistency_checks
+from ycsbpy.commands.chaos import run_consistency_checks
+from ycsbpy.conclusion.report import conclude
+from ycsbpy.config.values import AllowedErrors
 from ycsbpy.errors import ClusterError, DataIntegrityError, UsageError
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.recovery import Recovery
+from ycsbpy.measure.facts import Limits, with_facts
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.details import format_report_footer
 from ycsbpy.report.page.run_report import render_run_report
@@ -40,9 +42,14 @@ def test_what_was_proven_and_what_was_not() -> None:
 
 def test_the_page_begins_with_the_verdict_and_does_not_contradict_it() -> None:
     run = reportkit.document()
-    phase = replace(run.phases[0], problems=(), recovery=Recovery(0, 100, 0, None, 0, 0, replicas_missing=True))
-    run = replace(run, phases=(phase,), events=(ClusterEvent(0, "fault", "chaos: kill store 1"),))
-    page = render_run_report(run_consistency_checks([lambda: REPLICATION_OK_MESSAGE], run))
+    at_ns = run.phases[0].started_wall_ns + 10**9
+    kinds = ("fault", "lost", "replicas")
+    phase = with_facts(run.phases[0], limits=Limits(allowed_errors=AllowedErrors(percent=100)))
+    run = conclude(
+        replace(run, phases=(phase,), events=tuple(ClusterEvent(at_ns, kind, f"chaos: {kind}", 1) for kind in kinds))
+    )
+    assert run.phases[0].recovery.replicas_missing
+    page = render_run_report(run_consistency_checks([lambda: "the replicas are complete"], run))
     assert '<h1 class="good">The cluster survived 1 fault' in page
     assert "still missing" not in page
     page = render_run_report(

@@ -9,7 +9,7 @@ import reportkit
 from phasekit import MS, Numbered, go, taking
 
 from ycsbpy.databases.common.watcher import CounterSample, ServerStatsMonitor, ServerStatsSnapshot
-from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, diagnose_merged_shards
+from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, metrics_of_merged_shards
 from ycsbpy.measure.diagnosis import Diagnosis, get_server_counters
 from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 from ycsbpy.measure.summary import Accounting, ErrorCount
@@ -63,9 +63,10 @@ def test_what_was_recorded_survives_a_report():
 def test_the_requests_of_a_shard_that_is_lost_or_late_are_not_other_clients():
     first = replace(RUN, diagnosis=grown(requests=3 * RUN.accounting.done))
     late = replace(RUN, started_wall_ns=RUN.started_wall_ns + 10**10)
-    assert rules(diagnose_merged_shards(RUN, [first], is_diagnosis_enabled=True)) == {"other_traffic"}
-    assert not rules(diagnose_merged_shards(RUN, [first], is_diagnosis_enabled=True, covers_all_shards=False))
-    assert not rules(diagnose_merged_shards(RUN, [first, late], is_diagnosis_enabled=True))
+    alone, with_late = (metrics_of_merged_shards(RUN, shards, is_expected=True) for shards in ([first], [first, late]))
+    assert rules(diagnose_from_recorded_metrics(RUN, alone)) == {"other_traffic"}
+    assert not rules(diagnose_from_recorded_metrics(RUN, alone, covers_all_shards=False))
+    assert not rules(diagnose_from_recorded_metrics(RUN, with_late))
 
 
 def test_waits_that_are_longer_than_our_operations_are_those_of_others():

@@ -12,7 +12,7 @@ import tidb_recordings
 
 import ycsbpy
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.diagnosis.conclusion import diagnose, diagnose_from_recorded_metrics, diagnose_merged_shards
+from ycsbpy.diagnosis.conclusion import diagnose, diagnose_from_recorded_metrics, metrics_of_merged_shards
 from ycsbpy.measure.store_info import Store, StoreMetricsSample
 from ycsbpy.measure.summary import Accounting, Attempts, Series, Summary
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
@@ -140,7 +140,8 @@ def test_the_writes_of_threads_that_ended_are_added(evidence, unseen_mb):
 def test_only_all_shards_together_have_a_cost(is_whole):
     shard, merged = phase([5000] * 101), phase()
     shard = replace(shard, diagnosis=diagnose(shard, stores(), covers_all_shards=False))
-    found = diagnose_merged_shards(merged, [shard], is_diagnosis_enabled=True, covers_all_shards=is_whole)
+    recorded = metrics_of_merged_shards(merged, [shard], is_expected=True)
+    found = diagnose_from_recorded_metrics(merged, recorded, covers_all_shards=is_whole)
     assert shard.store_cost == {}
     assert replace(merged, diagnosis=found).store_cost == (COST if is_whole else {})
 

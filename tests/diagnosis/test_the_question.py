@@ -9,19 +9,18 @@ from recordings import recorded
 
 import ycsbpy
 from ycsbpy.cli.terminal.printers import MachineReadablePrinter
+from ycsbpy.conclusion.report import conclude
 from ycsbpy.config import make_config
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import CapacityLimitReason, CapacitySearchResult
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem, ProblemCause
-from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import TOTAL, Phase
 from ycsbpy.report.compare_documents import compare_run_reports
 from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
 from ycsbpy.report.named_document import NamedReport
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import target_rate_missed_warning
 from ycsbpy.testing import VirtualClock
 
 
@@ -78,7 +77,7 @@ def test_an_embedded_cluster_lacks_clients_only_for_a_target(cluster, target, ru
     job = Job.from_config("run", "memory", make_config({"recordcount": 1, "operationcount": 1}))
     clock = VirtualClock()
     summary = go(clock, PhasePlan(Phase.RUN, None, target_rate=target, time_limit_s=3), taking(clock, 8 * MS))
-    (phase,) = job.build_report([explained(summary)], cluster=cluster).phases
+    (phase,) = conclude(job.build_report([explained(summary)], cluster=cluster)).phases
     assert [finding.rule for finding in phase.findings] == rules
 
 
@@ -90,37 +89,18 @@ def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
     assert Baseline((NamedReport("old", slower),)).compare(slower)[0].phases == slower.phases
 
 
-@pytest.mark.parametrize(
-    ("cause", "reason", "last"),
-    [
-        (
-            ProblemCause.TOO_FEW_CLIENTS,
-            "the clients are too few: …. Try --threads 9",
-            "see the warning about the clients above",
-        ),
-        (
-            ProblemCause.CLUSTER,
-            "the cluster was the bottleneck",
-            "the cluster was the bottleneck; this replaces the warning about the clients above",
-        ),
-    ],
-)
-def test_the_result_neither_repeats_nor_contradicts_the_early_warning(cause, reason, last, capsys):
+@pytest.mark.parametrize(("cause", "corrections"), [(ProblemCause.TOO_FEW_CLIENTS, 0), (ProblemCause.CLUSTER, 1)])
+def test_the_early_warning_is_shown_once_and_taken_back_if_the_result_has_another_cause(cause, corrections, capsys):
     printer = MachineReadablePrinter(
         Job.from_config("run", "memory", make_config({"recordcount": 1, "operationcount": 1})), None, verbose=False
     )
     printer.problem(Problem("Too few clients", "need 8"))
     printer.problem(Problem("Too few clients", "need 9"))
-    document = recorded("light")
-    phase = replace(document.phases[-1], target=2, accounting=Accounting(ok=1), elapsed_ns=10**9, client_load=None)
-    missed = target_rate_missed_warning(phase, cause, reason)
-    printer.print_warnings(
-        replace(document, phases=(replace(phase, problems=(missed,)),), problems=(), warnings=(str(missed),))
-    )
-    assert capsys.readouterr().err.splitlines() == [
-        "warning: Too few clients: need 8",
-        f"warning: Target missed: 1 of 2 per second; {last}",
-    ]
+    document, missed = recorded("light"), Problem("Target missed", "1 of 2 per second", cause=cause)
+    phase = replace(document.phases[-1], problems=(missed,))
+    printer.print_warnings(replace(document, phases=(phase,), problems=(), warnings=(str(missed),)))
+    early, final, *rest = capsys.readouterr().err.splitlines()
+    assert (early, final, len(rest)) == ("warning: Too few clients: need 8", f"warning: {missed}", corrections)
 
 
 def test_searches_and_comparisons_of_embedded_stores_are_no_benchmarks():

@@ -23,6 +23,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.measure.collector import make_time_series_entry
+from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import ProblemKind
@@ -123,7 +124,7 @@ def test_what_a_dead_worker_may_have_sent_after_its_last_report_is_unknown(plan,
     assert (done.unknown, done.dropped, done.not_started) == (unknown, dropped, not_started)
     live.publish_final_window()
     assert (summary.series[TOTAL].count, summary.throughput, len(live.windows)) == (3, 3.0, 1)
-    assert [problem.kind for problem in summary.problems] == [ProblemKind.WORKER_LOST]
+    assert [problem.kind for problem in facts_of(summary).observed] == [ProblemKind.WORKER_LOST]
 
 
 def test_a_worker_that_died_in_a_load_counts_the_records_that_it_has_written():

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 import reportkit
 
+from ycsbpy.conclusion.report import conclude
 from ycsbpy.config.shard import Shard
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.fleet.merge import merge_shard_reports
@@ -38,11 +39,16 @@ def test_warnings_that_differ_only_in_counts_become_one():
     texts = ["3 to 10.0.0.1:4000 broke", "1,200 to 10.0.0.1:4000 broke", "3 to 10.0.0.1:4001 broke"]
     documents = {
         Shard(number, 3): replace(
-            reportkit.document(3), phases=(), problems=(make_problem(ProblemKind.CONNECTIONS_LOST, text),)
+            reportkit.document(3),
+            phases=(),
+            problems=(make_problem(ProblemKind.CONNECTIONS_LOST, text, subject=text.split()[2]),),
         )
         for number, text in enumerate(texts)
     }
-    assert [problem.text.split()[1] for problem in merge_shard_reports(documents).problems] == ["0/3:", "2/3:"]
+    assert [problem.text.split()[1] for problem in conclude(merge_shard_reports(documents)).problems] == [
+        "0/3:",
+        "2/3:",
+    ]
 
 
 def test_a_worker_keeps_a_constant_number_of_windows():

@@ -21,6 +21,7 @@ from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.fleet.messages import WorkerResult, unpack
 from ycsbpy.fleet.worker_pool import WorkerPool
 from ycsbpy.fleet.worker_state import WorkerLink
+from ycsbpy.jobs import job_phases
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
@@ -207,12 +208,12 @@ def test_workers_stay_for_all_steps_of_a_search(links):
 
 
 def test_a_search_goes_on_if_one_worker_is_refused(monkeypatch):
-    async def run_here(order, run=worker.run_in_process):
-        if order.plan.clients > 4:
+    async def run_here(order, run=job_phases.run_in_process):
+        if order.plan.phase == Phase.RUN and order.plan.clients > 4:
             raise ClusterError("too many clients")
         return await run(order)
 
-    monkeypatch.setattr(worker, "run_in_process", run_here)
+    monkeypatch.setattr(job_phases, "run_in_process", run_here)
     results = []
     run_job(replace(job_of(), capacity_search=steps(9, 4, results=results)), executor=make_worker_executor("2"))
     assert (str(results[0]), results[1].accounting.ok) == ("too many clients", 41)
@@ -428,11 +429,13 @@ def driver_of_pd(address):
 
 
 def test_auto_takes_one_process_if_the_server_refuses_several(monkeypatch):
-    async def refuse(_order):
-        raise ClusterError("too many clients")
+    async def refuse(order, run=job_phases.run_in_process):
+        if not order.plan.shard.is_unsharded:
+            raise ClusterError("too many clients")
+        return await run(order)
 
     monkeypatch.setattr(workers, "_max_useful_workers", lambda *_: 2)
-    monkeypatch.setattr(worker, "run_in_process", refuse)
+    monkeypatch.setattr(job_phases, "run_in_process", refuse)
     summary = run(scenario(), workers="auto")
     assert summary.accounting.ok == 60
     assert any("one process" in problem.text for problem in summary.problems)

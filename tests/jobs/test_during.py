@@ -4,18 +4,20 @@ import asyncio
 from dataclasses import replace
 
 import pytest
+from concluding import concluded
 from simulated_timelines import ORIGIN_S, SECOND, TimeLine, queue
 
 import ycsbpy
 from ycsbpy.config import load_config
 from ycsbpy.config.masking import mask_command_line, mask_shell_command
+from ycsbpy.config.values import AllowedErrors
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.build import build_job
 from ycsbpy.jobs.during import DuringRun
 from ycsbpy.jobs.during_plan import plan_during
 from ycsbpy.jobs.running_job import RunningJob
+from ycsbpy.measure.facts import Limits, with_facts
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
-from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.terminal.live_progress import format_progress
 from ycsbpy.runner.phase_runner import RunPhaseArguments
@@ -51,13 +53,14 @@ def steer(monkeypatch):
                 if not running.stop.reason:
                     seen.add(window, activity)
                     request.observer.progress(PhaseProgress(Phase.RUN, seconds=999, window=window, _activity=activity))
-            return replace(timeline, windows=seen, stopped_by=running.stop.reason or "time limit")
+            summary = replace(timeline, windows=seen, stopped_by=running.stop.reason or "time limit")
+            return with_facts(summary, limits=Limits(allowed_errors=AllowedErrors(percent=100)))
 
         config = load_config(["workloadc"], arguments={"maxexecutiontime": len(timeline.windows), **properties})
         job = build_job("run", "memory", config, during=plan_during(commands, steady_s))
         running = RunningJob(job, NullObserver(), lambda _: None, StopSignal())
         request = RunPhaseArguments(None, None, None, None, observer=Observer())
-        return with_recovery_stats(asyncio.run(DuringRun(job.during, running, None).run(replay, request)), ())
+        return concluded(asyncio.run(DuringRun(job.during, running, None).run(replay, request)))
 
     monkeypatch.setattr("ycsbpy.jobs.during.UserCommand", Command)
     run.shown = shown

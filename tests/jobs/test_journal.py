@@ -44,8 +44,8 @@ def test_the_time_line_moves_to_the_spare_folder(tmp_path, monkeypatch):
     journal, windows = PartialResultsJournal(str(tmp_path / "first/run.json")), reportkit.summary(4).windows
     journal.attach_to_phase(MeasurementSinks(), PhasePlan(Phase.RUN, 5), reportkit.document(3), print)
     counts = PhaseCounts(elapsed_ns=4 * SECOND)
-    assert not journal._save_partial_results(replace(counts, windows=windows[:2]), ())
+    assert not journal._save_partial_results(replace(counts, windows=windows[:2]), (), ())
     shutil.rmtree(tmp_path / "first")
-    assert not journal._save_partial_results(replace(counts, windows=windows[2:]), ())
+    assert not journal._save_partial_results(replace(counts, windows=windows[2:]), (), ())
     [folder] = tmp_path.rglob("*.unfinished-*")
     assert _read_saved_run(folder).phases[0].windows == windows

@@ -10,18 +10,14 @@ import pytest
 import ycsbpy
 from ycsbpy import Outcome, Result
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.workload_checks import with_lost_write_caveats
 from ycsbpy.jobs.write_probes import probed_run, writer
 from ycsbpy.jobs.write_probes import reader as reading
 from ycsbpy.jobs.write_probes.client import ProbeClient, probe_key
 from ycsbpy.jobs.write_probes.reader import ProbeReader
 from ycsbpy.measure.impacts import Impact, Period
 from ycsbpy.measure.probe_times import ProbeTimes
-from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.server_info import WriteCheck
 from ycsbpy.report.document import read_document
-from ycsbpy.runner.stop import TABLE_LOST
 
 OK = Result(Outcome.OK)
 PROBES = 20
@@ -220,14 +216,6 @@ def test_the_probes_are_compared_with_each_failure(
     assert ("did not test" in str(summary.write_check)) == bool(untested_s)
 
 
-def test_a_lost_table_is_reported_without_its_effects(plain_phase):
-    kinds = (ProblemKind.RECORDS_NOT_FOUND, ProblemKind.NOT_SETTLED, ProblemKind.OPERATIONS_FAILED)
-    phase = replace(plain_phase, stopped_by=TABLE_LOST, problems=tuple(make_problem(kind, "", 1) for kind in kinds))
-    job = Job.from_config("run", "memory", ycsbpy.load_config(["workloada"]))
-    document = job.build_report([phase], problems=[make_problem(ProblemKind.TABLE_LOST, "gone", 1)])
-    assert [one.kind for one in with_lost_write_caveats(job, document).headlines] == ["table_lost", "operations_failed"]
-
-
 def test_the_command_does_not_start_if_no_probe_can_be_written():
     class ReadOnly(Store):
         def insert(self, table, key, values):
@@ -268,24 +256,3 @@ def test_a_long_run_is_read_in_batches_and_has_few_spans(monkeypatch):
     assert reader.missing == sum(number % 7 != 0 and number % 10 != 1 for number in range(1000))
     assert (reader.missing_spans_s[0], reader.missing_spans_s[-1][1], len(reader.missing_spans_s)) == ((2, 10), 999, 20)
     assert store.calls < 25
-
-
-@pytest.mark.parametrize(
-    ("seen", "properties", "is_qualified", "is_unchecked"),
-    [
-        (ProblemKind.TARGET_MISSED, {}, False, False),
-        (ProblemKind.CONNECTIONS_LOST, {}, True, True),
-        (ProblemKind.SERVER_RESTARTED, {}, True, True),
-        (ProblemKind.CONNECTIONS_LOST, {"check_writes": True}, False, False),
-        (ProblemKind.CONNECTIONS_LOST, {"dataintegrity": "strict"}, False, False),
-        (ProblemKind.WRITES_LOST, {}, True, False),
-        (ProblemKind.WRITES_UNKNOWN, {"check_writes": True}, True, False),
-    ],
-)
-def test_a_proof_is_qualified_beside_lost_or_unchecked_writes(seen, properties, is_qualified, is_unchecked):
-    phase = replace(ycsbpy.run("workloada", database="memory", recordcount=5, operationcount=50, seed=1), problems=())
-    job = Job.from_config("run", "memory", ycsbpy.load_config(["workloada"], arguments=properties))
-    document = replace(job.build_report([phase], problems=[make_problem(seen, "seen")]), proofs=("sums agree",))
-    document = with_lost_write_caveats(job, document)
-    assert (document.proofs != ("sums agree",)) == is_qualified
-    assert any(problem.kind == "writes_not_checked" for problem in document.headlines) == is_unchecked

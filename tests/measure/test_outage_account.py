@@ -4,15 +4,17 @@ import random
 from dataclasses import replace
 
 import pytest
+from concluding import concluded, with_commands
 from simulated_timelines import ORIGIN_S, SECOND, TimeLine, command, counts_of, queue, record
 
 import ycsbpy
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.impacts import RESTART_NOTE
+from ycsbpy.measure.facts import ConnectionBreak, with_facts
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.period_metrics import judge_period, measure_impacts
+from ycsbpy.measure.period_metrics import judge_period
 from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.server_info import ServerCounters
 from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import ErrorCount
 from ycsbpy.measure.windows import StoreWindow
@@ -24,8 +26,7 @@ BOTH = (OpKind.READ, OpKind.UPDATE)
 
 
 def account(summary, *commands, steady_s=10, events=()):
-    impacts = measure_impacts(summary, [(one, 0) for one in commands], steady_s)
-    return with_recovery_stats(replace(summary, impacts=impacts), events)
+    return concluded(with_commands(summary, *commands, steady_s=steady_s) if commands else summary, events)
 
 
 def judged(text, summary):
@@ -118,10 +119,51 @@ def test_why_names_an_outage_that_does_not_end(target):
     assert "28.0 s" in summary.findings[0].evidence
 
 
-@pytest.mark.parametrize(("stalls", "kept"), [([(12, 4)], 0), ([(12, 4), (30, 3)], 2), ([], 2)])
-def test_only_what_the_command_has_caused_needs_no_warning(stalls, kept):
-    warnings = tuple(make_problem(kind, "") for kind in (ProblemKind.SERVER_RESTARTED, ProblemKind.NO_ANSWERS))
-    assert len(account(replace(queue(50, stalls), problems=warnings), command(11, 5)).problems) == kept
+def with_restart(summary, at_s, servers=("a:1",)):
+    """Attach what a driver and its watcher see of a restart."""
+    at_ns = round((ORIGIN_S + at_s) * SECOND)
+    summary = replace(summary, diagnosis=Diagnosis(0, _counters=ServerCounters(restarted=servers)))
+    lost = make_problem(ProblemKind.CONNECTIONS_LOST, "")
+    return with_facts(summary, observed=(lost,), breaks=(ConnectionBreak("redis at a:1", at_ns, at_ns),))
+
+
+@pytest.mark.parametrize(
+    ("stalls", "restart_s", "kinds", "shown"),
+    [
+        ([(12, 4)], 12, set(), set()),
+        ([(12, 4), (30, 3)], 30, {"no_answers", "connections_lost", "server_restarted"}, set()),
+        ([], 12, {"connections_lost", "server_restarted"}, set()),
+        ([(12, 4)], 45, {"connections_lost", "server_restarted"}, {"connections_lost", "server_restarted"}),
+    ],
+)
+def test_only_what_the_command_has_caused_needs_no_warning(stalls, restart_s, kinds, shown):
+    summary = account(with_restart(queue(50, stalls), restart_s), command(11, 5))
+    assert {one.kind for one in summary.problems} == kinds
+    assert {one.kind for one in summary.problems if one.cause != "outage"} == shown
+    named = [
+        one.during.start_s <= restart_s <= one.during.end_s for one in summary.impacts if "restarted" in one.servers
+    ]
+    assert named == ([] if shown else [True])
+
+
+def test_two_outages_with_broken_connections_leave_open_which_was_the_restart():
+    summary = with_restart(queue(50, [(12, 4), (30, 3)]), 12)
+    later = ConnectionBreak("redis at a:1", *[(ORIGIN_S + 30) * SECOND] * 2)
+    summary = account(with_facts(summary, breaks=(*summary._facts.breaks, later)))
+    assert ["a:1" in one.servers and "restarted" not in one.servers for one in summary.impacts] == [True, True]
+    assert [one.kind for one in summary.problems if one.cause != "outage"] == ["server_restarted"]
+
+
+def test_one_restart_has_one_block():
+    summary = account(with_restart(queue(40, [(12, 3)]), 12))
+    text = ycsbpy.table(summary)
+    assert [text.count(words) for words in ("Outage at", "restarted", "Connections lost", "No responses")] == [
+        1,
+        1,
+        0,
+        0,
+    ]
+    assert text.startswith("! ")
 
 
 def test_the_result_begins_with_the_only_account_of_an_outage():
@@ -166,12 +208,13 @@ def test_a_store_that_served_nothing_is_named(served_by_new_store, warnings):
 @pytest.mark.parametrize("stall", [(12.1, 1.7), (12.9, 1.2), (12.5, 4)])
 def test_a_restart_has_one_figure(stall):
     timeline = queue(40, [stall], fails=lambda _, at: stall[0] - 0.015 < at < stall[0])
-    summary = account(replace(timeline, problems=(stall_warning(timeline),)))
+    summary = account(timeline)
     (impact,) = summary.impacts
     assert impact.during.downtime_s == total_stall_ns(summary) / SECOND == pytest.approx(stall[1], abs=0.1)
     assert summary.recovery.back_ns / SECOND == pytest.approx(impact.recovered_s)
     assert summary.recovery.rate_before == impact.before.rate
-    assert summary.problems == (stall_warning(summary),) != (stall_warning(timeline),)
+    assert [one.text for one in summary.problems if one.kind == "no_answers"] == [stall_warning(summary).text]
+    assert stall_warning(summary) != stall_warning(timeline)
 
 
 def test_a_workload_that_pauses_or_slows_down_has_no_outage():
@@ -181,14 +224,16 @@ def test_a_workload_that_pauses_or_slows_down_has_no_outage():
     assert not account(queue(90, [(40, 0.6)], target=80, service_s=lambda at: 0.01 if at < 20 else 0.03)).impacts
 
 
-@pytest.mark.parametrize(("error", "is_restart"), [("timeout", False), ("connection_lost", True)])
-def test_a_pause_with_a_timeout_is_described_as_it_was(error, is_restart):
+@pytest.mark.parametrize("has_broken", [False, True])
+def test_a_pause_with_a_timeout_is_described_as_it_was(has_broken):
     ended = [(OpKind.READ, Outcome.OK, *[step / 100] * 3) for step in range(1400) if not 500 < step < 900]
     ended += [(OpKind.UPDATE, Outcome.UNKNOWN, 5, 5, 8), (OpKind.READ, Outcome.OK, 8, 8, 9)]
-    lost, errors = make_problem(ProblemKind.CONNECTIONS_LOST, ""), (ErrorCount("UPDATE", "UNKNOWN", error, 1),)
-    errors += (ErrorCount("READ", "FAILED", "connection_lost", 1, "closed, because another call got no response"),)
-    (impact,) = account(replace(record(ended, 14), problems=(lost,), errors=errors), command(5, 0), steady_s=4).impacts
-    assert (RESTART_NOTE in impact.notes, impact.during.max_ns) == (is_restart, 3 * SECOND)
+    errors = (ErrorCount("UPDATE", "UNKNOWN", "timeout", 1), ErrorCount("READ", "FAILED", "connection_lost", 1))
+    breaks = (ConnectionBreak("a:1", *[(ORIGIN_S + 8) * SECOND] * 2),) * has_broken
+    summary = replace(record(ended, 14), errors=errors)
+    summary = with_facts(summary, observed=(make_problem(ProblemKind.CONNECTIONS_LOST, ""),), breaks=breaks)
+    (impact,) = account(summary, command(5, 0), steady_s=4).impacts
+    assert ("a:1" in impact.servers, impact.notes, impact.during.max_ns) == (has_broken, (), 3 * SECOND)
     assert not any("worst" in row[0] for row in build_period_table(impact))
 
 

@@ -6,6 +6,7 @@ import random
 from dataclasses import replace
 
 import pytest
+from concluding import concluded
 from simulated_timelines import ORIGIN_S, SECOND, command, noisy_sleep, queue, shows_a_cost
 
 import ycsbpy
@@ -77,18 +78,19 @@ def test_a_period_that_has_not_ended_meets_no_slo(fault):
         assert not judge_period(slo(text), impact, summary).met
 
 
-def test_a_removal_and_each_outage_get_figures_and_explain_the_latency():
+def test_a_removal_and_each_outage_get_figures_and_explain_the_latency(monkeypatch):
     summary = queue(100, [(50, 4), (57, 6)], target=20)
     removal = replace(command(20, None, settled_s=10), kind="stores")
     blamed = Diagnosis(20, (Finding("full_host", "Stores' CPU", "", ""),))
+    monkeypatch.setattr("ycsbpy.diagnosis.conclusion.diagnose_from_recorded_metrics", lambda *_, **__: blamed)
     times = [(50, "lost", 1), (54, "back", 1), (57, "lost", 2), (63, "back", 2)]
     events = [ClusterEvent((ORIGIN_S + at) * SECOND, kind, "", store) for at, kind, store in times]
-    summary = with_recovery_stats(replace(summary, impacts=(removal,), diagnosis=blamed), events)
+    summary = concluded(replace(summary, impacts=(removal,), diagnosis=blamed), events)
     assert [(one.kind, round(one.low_s)) for one in summary.impacts] == [("stores", 0), ("outage", 4), ("outage", 6)]
     assert all(one.before.p99_ns < SECOND / 50 for one in summary.impacts)
     assert [finding.rule for finding in summary.findings] == ["disruption"]
     assert summary.recovery.first_error_ns == pytest.approx(50 * SECOND, abs=SECOND / 10)
-    assert with_recovery_stats(summary, events) == summary
+    assert concluded(summary, events) == summary
 
 
 def test_a_stall_without_errors_is_an_outage_and_a_healthy_run_has_none():
@@ -109,7 +111,7 @@ def test_every_form_of_the_result_has_the_periods():
     text = ycsbpy.table(summary)
     assert "<b>[red]" in text
     assert "store 1 gave 30" in text
-    assert "<b>" not in render_impacts(summary)
+    assert "<b>[red]" not in render_impacts(summary, summary.impacts)
     assert list(summary.to_pandas(periods=True)["period"]) == ["before", "during", "after"]
 
 
@@ -152,7 +154,7 @@ def test_a_large_difference_that_the_noise_hides_is_not_shown_as_none():
 def test_a_scale_out_is_not_blamed_for_an_outage_that_overlaps_it(settled_s, includes_outage):
     joining = replace(command(20, None, settled_s=settled_s), kind="stores")
     summary = replace(queue(100, [(50, 6)], target=20), impacts=(joining,), diagnosis=Diagnosis(20))
-    summary = with_recovery_stats(summary, [])
+    summary = concluded(summary)
     scaling, outage = summary.impacts
     assert (scaling.low_s > 5, len(scaling.notes), round(outage.low_s)) == (includes_outage, 1, 6)
     assert summary.findings[0].title == "Outage"

@@ -102,5 +102,16 @@ def test_a_later_part_of_a_phase_keeps_its_flags(name, value):
 def test_a_summary_has_only_the_counts_and_what_is_found_in_them():
     """So a new figure cannot be left out when summaries are merged."""
     beside = {field.name for field in fields(Summary)} - {field.name for field in fields(PhaseCounts)}
-    assert beside == {"objectives", "recovery", "diagnosis", "impacts", "region_counts", "write_check"}
-    assert summary_from_counts(to_raw_phase_counts(RUN)) == replace(RUN, objectives=(), recovery=None, diagnosis=None)
+    assert beside == {
+        "_facts",
+        "problems",
+        "objectives",
+        "recovery",
+        "diagnosis",
+        "impacts",
+        "region_counts",
+        "write_check",
+    }
+    assert summary_from_counts(to_raw_phase_counts(RUN)) == replace(
+        RUN, problems=(), objectives=(), recovery=None, diagnosis=None
+    )

@@ -4,7 +4,7 @@ import asyncio
 import threading
 from types import SimpleNamespace
 
-from ycsbpy.jobs.watchers import with_impact_measurement
+from ycsbpy.jobs.watchers import list_watchers
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.observe.events import record_cluster_events
 from ycsbpy.observe.pd_http import PdHttp
@@ -37,11 +37,12 @@ def test_one_thread_lists_the_stores_for_events_and_settling(monkeypatch):
         config=SimpleNamespace(boolean=lambda _name: True),
         capacity_search=None,
         during=None,
+        command="load",
     )
     with record_cluster_events(NullObserver(), cluster.pd) as log:
         running = SimpleNamespace(job=job, is_worker=False, store_poller=log.store_poller)
-        watched = with_impact_measurement(run_phase, running, SimpleNamespace(tikv_cluster_to_watch=lambda _: cluster))
-        asyncio.run(watched(SimpleNamespace(with_observer=lambda _: None)))
+        [watcher] = list_watchers(running, SimpleNamespace(tikv_cluster_to_watch=lambda _: cluster), None)
+        asyncio.run(watcher(run_phase, SimpleNamespace(with_observer=lambda _: None)))
     [thread] = askers
     thread.join(60)
     assert not thread.is_alive()

@@ -33,7 +33,8 @@ def heading(html: str) -> str:
 
 def test_the_heading_has_rate_and_latency(document: Document) -> None:
     """Those of all operations, as on a terminal."""
-    assert re.fullmatch(r"1\d,\d{3} ops/s, p99 \d+ ms", heading(render_run_report(document)))
+    healthy = replace(document, phases=(replace(document.phases[0], problems=(), impacts=()),))
+    assert re.fullmatch(r"Run finished in .*: 1\d,\d{3} ops/s, p99 \d+ ms", heading(render_run_report(healthy)))
 
 
 def test_the_heading_of_a_failed_run_is_its_worst_problem(document: Document) -> None:
@@ -64,9 +65,9 @@ def test_loads_and_traces_are_not_named_after_the_properties(document: Document)
 
 def test_warnings_and_objectives_follow(document: Document) -> None:
     lines = re.findall(r'<li class="(\w+)">(.*?)</li>', render_run_report(document))
-    assert [kind for kind, _ in lines] == ["warn", "good", "good"]
-    assert lines[0][1].startswith("Store unreachable: store 3")
-    assert lines[1][1].startswith("READ.p99 was")
+    assert [kind for kind, _ in lines] == ["good", "good"]
+    assert '<h1 class="warn">Store unreachable: store 3' in render_run_report(document)
+    assert lines[0][1].startswith("READ.p99 was")
 
 
 def test_dropped_operations_were_not_answered(document: Document) -> None:

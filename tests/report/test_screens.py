@@ -95,7 +95,7 @@ def summary(*, troubled: bool) -> Summary:
         ErrorCount("READ", "FAILED", "timeout", 214, "store 4 at 10.0.1.7:20160 did not respond within 2 s"),
         ErrorCount("UPDATE", "UNKNOWN", "connection_lost", 2),
     )
-    failed = failed_operations_problem(PhasePlan(Phase.RUN, 57000), reads + updates, errors)
+    failed = failed_operations_problem(PhasePlan(Phase.RUN, 57000).limits, reads + updates, errors)
     assert failed is not None or not troubled
     return Summary(
         phase="run",

@@ -5,6 +5,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
+from concluding import run_phase
 
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
@@ -15,7 +16,6 @@ from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.summary import Accounting, Attempts, ErrorCount
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.stop import NO_PROGRESS, StopSignal

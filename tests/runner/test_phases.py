@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from concluding import run_phase
 from phasekit import MS, OK, SECOND, Numbered, Scripted, go, taking
 
 from ycsbpy.config.stages import parse_stages
@@ -17,7 +18,6 @@ from ycsbpy.measure.summary import TOTAL, Interval, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.report.export.go_ycsb_styles import build_stats_rows
 from ycsbpy.runner.pacing import make_send_schedule
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock

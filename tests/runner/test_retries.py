@@ -7,11 +7,12 @@ import threading
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
+from concluding import run_phase
+
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.measure.summary import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 from ycsbpy.runner.retries import InsertRetrier
 from ycsbpy.runner.stop import StopSignal

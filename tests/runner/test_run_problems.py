@@ -175,7 +175,7 @@ def test_the_target_of_a_load_is_judged_by_the_real_sizes_of_its_blocks(block_ms
     blocks = go(clock, plan, taking(clock, block_ms * MS))
     steps = {"customers": 500 * 10, "purchases": 500 * 190}
     load = replace(blocks, target=10_000, batch=190, short_batch=500 * 180, records_by_kind=steps, problems=())
-    problems = find_problems(plan, load)
+    problems = find_problems(load)
     assert [problem.cause for problem in problems] == causes
     assert all("per batch of 100 can reach 6,667" in problem.text for problem in problems)
 
@@ -192,7 +192,7 @@ def test_dropped_blocks_of_a_small_step_do_not_count_as_large_ones(block_us, sha
     loaded = with_loaded_records(replace(blocks, target=1000, batch=1000, problems=()), {"READ": 10 * blocks.records})
     assert loaded.accounting.dropped
     assert loaded.target_share == pytest.approx(share, abs=0.002)
-    assert has_problem(find_problems(plan, loaded), ProblemKind.TARGET_MISSED) is is_missed
+    assert has_problem(find_problems(loaded), ProblemKind.TARGET_MISSED) is is_missed
 
 
 @pytest.mark.parametrize("count", [500, 5000], ids=["to its end", "until the time limit"])
@@ -206,7 +206,7 @@ def test_records_that_were_there_already_do_not_make_a_load_late(count, block_us
     loaded = with_loaded_records(continued, {"READ": 3 * blocks.records})
     assert loaded.throughput == pytest.approx(300 * share, rel=0.01)
     assert loaded.target_share == pytest.approx(share, abs=0.005)
-    assert has_problem(find_problems(plan, loaded), ProblemKind.TARGET_MISSED) is is_missed
+    assert has_problem(find_problems(loaded), ProblemKind.TARGET_MISSED) is is_missed
 
 
 def test_a_slower_step_of_a_load_does_not_show_that_the_cluster_has_become_slower():

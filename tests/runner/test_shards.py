@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from concluding import run_phase
 from phasekit import MS, OK, SECOND, Scripted, go, taking
 
 from ycsbpy.config import RunSettings, make_config
@@ -19,7 +20,6 @@ from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase, Result
 from ycsbpy.runner.common_start import PAUSE_AFTER_WARMUP_NS, PhaseStartBarrier
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock

@@ -4,9 +4,11 @@ import platform
 from dataclasses import replace
 
 import pytest
+from concluding import concluded
 from phasekit import MS, OK, SECOND, go, taking
 from simulated_timelines import queue
 
+import ycsbpy
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis
@@ -14,16 +16,20 @@ from ycsbpy.measure.server_info import LivenessProbe, ServerCounters
 from ycsbpy.measure.stalls import find_stalls, stall_warning
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
+from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import (
     advice_for_cpu_bound_client,
     find_problems,
-    with_diagnosis,
 )
 from ycsbpy.testing import VirtualClock
 
 PLAN = PhasePlan(Phase.RUN, None, clients=4, target_rate=50, time_limit_s=8)
+
+
+def with_diagnosis(summary, recorded):
+    return concluded(replace(summary, diagnosis=recorded))
 
 
 def frozen(begin_s, end_s, limit_s=10, plan=PLAN):
@@ -54,16 +60,17 @@ def test_a_silence_is_named_and_no_clients_are_advised(times, start_s, end_s):
     (stall,) = find_stalls(summary)
     assert stall.start_ns / SECOND == pytest.approx(start_s, abs=0.1)
     assert (stall.end_ns / SECOND if stall.has_ended else None) == pytest.approx(end_s, abs=0.1)
-    assert sum(problem.text.endswith(stall_warning(summary).text) for problem in summary.problems) == 1
+    assert sum("no_answers" in (one.kind, one.cause) for one in summary.problems) == 1
+    assert format_diagnosis(with_diagnosis(summary, Diagnosis(0)))[0][1].startswith("Outage: ")
     assert not any(advice in str(summary.problems) for advice in ("queue", "--threads"))
     assert diagnose_too_few_clients(summary) is None
 
 
 def test_each_silence_is_counted_without_a_target_too():
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, time_limit_s=8))
-    assert list(map(str, summary.problems)) == [
-        "No responses: operations got no response about 2.9 s after the start, for about 3.2 s"
-    ]
+    assert list(map(str, summary.problems)) == ["No responses: operations got no response about 2.9 s after the start"]
+    assert summary.impacts[0].during.downtime_s == pytest.approx(3.2, abs=0.1)
+    assert stall_warning(replace(summary, impacts=())).text.endswith("for about 3.2 s")
     assert stall_warning(queue(12, [(2, 2), (7.3, 1.5)])).text.endswith("1 more time, last after about 7.3 s")
 
 
@@ -92,8 +99,8 @@ def test_only_a_probe_within_the_silence_tells_whether_the_server_had_stopped(pr
         LivenessProbe(start_ns + round(a * SECOND), start_ns + round(b * SECOND), answered) for a, b, answered in probes
     ]
     diagnosed = with_diagnosis(summary, Diagnosis(1.0, _counters=ServerCounters(probes=tuple(sent))))
-    text = str(diagnosed.problems)
-    assert text.count("after the start") == 1
+    text = " ".join(ycsbpy.table(diagnosed).split())
+    assert text.count(verdict) == 1 or not verdict
     assert [each for each in (STOPPED, ALIVE) if each in text] == ([verdict] if verdict else [])
 
 
@@ -101,8 +108,10 @@ def test_no_lock_is_suspected_if_another_server_has_taken_over():
     summary = frozen(2.9, 99)
     asked_ns = summary.started_wall_ns + 4 * SECOND
     counters = ServerCounters(probes=(LivenessProbe(asked_ns, asked_ns + MS, is_answered=True),), replaced=("a:1",))
-    text = str(with_diagnosis(summary, Diagnosis(1.0, _counters=counters)).problems)
-    assert ("Target missed" in text, "waited for an election" in text, "lock" in text) == (True, True, False)
+    summary = with_diagnosis(summary, Diagnosis(1.0, _counters=counters))
+    text = ycsbpy.table(summary)
+    assert ("Target missed" in text, "took over a:1" in text, "lock" in text) == (True, True, False)
+    assert "waited for an election" in stall_warning(summary).text
 
 
 @pytest.mark.parametrize(
@@ -149,7 +158,7 @@ def test_a_busy_machine_is_shown_instead_of_too_few_clients():
     summary = go(clock, plan, taking(clock, 40 * MS))
     for waiting, is_shown in ((0.4, True), (0.05, False)):
         summary = replace(summary, client_load=ClientLoad(1, 0.1, waiting))
-        (missed,) = find_problems(plan, summary)
+        (missed,) = find_problems(summary)
         assert (missed.kind, missed.cause) == ("target_missed", "unknown" if is_shown else "few_clients")
         assert ("busy machine" in missed.text) == is_shown
         assert ("--threads" in missed.text) != is_shown

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, ClassVar, Self
 
 import pytest
+from concluding import run_phase
 
 from ycsbpy._native.recording import LatencySampleQueue
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
@@ -19,7 +20,6 @@ from ycsbpy.errors import RunError
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner import python_delays, threads
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock

@@ -8,6 +8,7 @@ from collections import Counter
 
 import pytest
 from click.testing import CliRunner
+from concluding import run_phase
 
 import ycsbpy
 from ycsbpy import Outcome, Phase, Result, Scenario
@@ -15,7 +16,6 @@ from ycsbpy.cli.app import app
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
 from ycsbpy.errors import DataIntegrityError, RunError, UsageError
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.testing import VirtualClock

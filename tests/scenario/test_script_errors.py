@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from concluding import run_phase
 
 import ycsbpy
 from ycsbpy.cli.app import app
@@ -16,7 +17,6 @@ from ycsbpy.measure.count_types import merge_errors
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import Phase
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.stop import MISTAKE, StopSignal

@@ -2,15 +2,18 @@
 
 from dataclasses import replace
 
-from ycsbpy.diagnosis.conclusion import diagnose
+from concluding import concluded
+
+from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.measure.facts import facts_of, with_facts
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
-from ycsbpy.runner.run_problems import with_diagnosis
 
 
 def explained(summary, *objectives):
-    summary = replace(summary, objectives=tuple(Objective.parse(text).judge(summary) for text in objectives))
-    return with_diagnosis(summary, diagnose(summary, summary.diagnosis.stores if summary.diagnosis else ()))
+    limits = replace(facts_of(summary).limits, slos=tuple(map(Objective.parse, objectives)))
+    recorded = Diagnosis(0, stores=summary.diagnosis.stores if summary.diagnosis else ())
+    return concluded(with_facts(replace(summary, diagnosis=recorded), limits=limits))
 
 
 def why(summary):

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Self
 from unittest.mock import patch
 
+from concluding import run_phase
 from native.programs import compiled
 from pdhelp import pd_get
 from processes import until
@@ -29,7 +30,6 @@ from ycsbpy.measure.progress import NullObserver
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.ops import Phase
 from ycsbpy.processes import connections
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.workload.core import CoreWorkload

@@ -6,9 +6,10 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, ClassVar, Self
 
+from concluding import run_phase
+
 from ycsbpy.drivers.base import Driver
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:

@@ -116,7 +116,7 @@ def test_the_way_of_saving_changes_nothing(read, text):
 
 def test_the_operations_of_a_second_are_spread_over_it(job_of):
     with job_of(TWITTER) as job:
-        times = job.phase_runner.args[0]
+        times = job.watchers[0].args[0]
         assert [times.due_ns(number) / 1e9 for number in range(6)] == [0, 0.5, 1, 1.25, 1.5, 1.75]
 
 
@@ -294,7 +294,7 @@ def test_blocks_of_the_store_change_nothing(job_of):
         for number, size in enumerate(sizes)
     ]
     with job_of("\n".join(map(json.dumps, lines)), preload=True) as job:
-        times = job.phase_runner.args[0]
+        times = job.watchers[0].args[0]
         for place in (*range(700), 0, 699, 256, 255):
             operation = job.workload.draw(Phase.RUN, place)
             assert (operation.key, len(operation.values["a"])) == (b"%d" % (699 - place), sizes[699 - place])

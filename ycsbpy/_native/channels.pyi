@@ -41,6 +41,10 @@ class NativeDbConnection:
 
     @property
     def is_open(self) -> bool: ...
+    @property
+    def has_timed_out(self) -> bool:
+        """Whether the connection has closed itself, because a call got no response in time."""
+
     def close(self) -> None:
         """Close the connection immediately, and fail its pending calls."""
 

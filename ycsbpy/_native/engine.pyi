@@ -388,7 +388,9 @@ class NonTikvLoadGenerator(LoadGeneratorBase):
     def lost_connection_event_fd(self) -> int:
         """Return a file descriptor that becomes readable when a connection is lost."""
 
-    def take_lost_connections(self) -> list[int]: ...
+    def take_lost_connections(self) -> list[tuple[int, bool]]:
+        """Return the ``slot_id`` of each lost connection, and whether the engine has closed it after a timeout."""
+
     def take_interrupted_connections(self) -> list[tuple[int, int]]:
         """Return the connections that the engine abandoned mid-request, so that the caller can cancel those requests.
 

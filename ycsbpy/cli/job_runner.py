@@ -12,6 +12,7 @@ import click
 from ycsbpy.cli.terminal.printers import make_result_printer
 from ycsbpy.cli.terminal.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.cli.terminal.streams import tolerate_output_errors
+from ycsbpy.conclusion.report import with_later_problems
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.build import LoadAlreadyComplete, build_job, build_resume_job
@@ -214,7 +215,7 @@ def run_and_report(
     has_unprinted_problem = is_long and has_problem(document.problems, ProblemKind.FILE_NOT_WRITTEN)
     if printer.prints_failure_reason and not (problems or has_unprinted_problem):
         raise click.exceptions.Exit(document.exit_code)
-    document = replace(document, problems=(*document.problems, *problems))
+    document = with_later_problems(document, *problems)
     printer.print_warnings(document)
     problem = most_severe_error(document)
     if problem is not None:

@@ -17,16 +17,16 @@ from dataclasses import replace
 from itertools import cycle
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ycsbpy.conclusion.report import conclude
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT
-from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.connections import cut_connections
-from ycsbpy.report.document import replace_document_fields
+from ycsbpy.report.document import job_facts_of
 from ycsbpy.runner.stop import INTERRUPT
 from ycsbpy.wording import format_count
 
@@ -42,7 +42,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
 
 __all__ = [
-    "REPLICATION_OK_MESSAGE",
     "Fault",
     "generate_fault_schedule",
     "inject_faults",
@@ -50,7 +49,6 @@ __all__ = [
     "run_jobs_under_faults",
 ]
 
-REPLICATION_OK_MESSAGE = "every Region has its replicas and a leader"
 """The message that a successful replication check returns."""
 
 _FAULT_KINDS = ("pause", "kill", "cut connections", "move leaders", "split")
@@ -129,22 +127,20 @@ async def run_jobs_under_faults(
             run_job_async(job, **job_options), *(run_job_async(other, stop=job_options["stop"]) for other in other_jobs)
         )
     events = sorted((*document.events, *injector.faults), key=lambda event: event.wall_ns)
-    phases = tuple(with_recovery_stats(phase, events) for phase in document.phases)  # names each outage's fault
-    return replace(
-        document, phases=phases, events=tuple(events), warnings=(*document.warnings, *dict.fromkeys(injector.failures))
-    )
+    warnings = (*document.warnings, *dict.fromkeys(injector.failures))
+    return conclude(replace(document, events=tuple(events), warnings=warnings))  # names each outage's fault
 
 
 def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Document) -> Document:
     """Run the consistency checks after a chaos run, and add their results to its report.
 
-    An interrupted run is not checked.
+    The first check must be the wait for complete replicas. An interrupted run is not checked.
     """
     if not document.phases or document.phases[-1].stopped_by == INTERRUPT:
         return document
     faults = format_count(sum(event.kind == "fault" for event in document.events), "fault")
-    proofs, problems = [], []
-    for check in checks:
+    proofs, problems, replicated_wall_ns = [], [], 0
+    for number, check in enumerate(checks):
         try:
             proof = check()
         except YcsbpyError as error:
@@ -153,20 +149,22 @@ def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Docume
             problems.append(make_problem(ProblemKind.NOT_PROVEN, str(error), code))
         else:
             proofs.append(f"after {faults}, {proof}")
-            document = _mark_replicas_recovered(document) if proof == REPLICATION_OK_MESSAGE else document
-    earlier = [problem for problem in document.problems if problem.kind != ProblemKind.WRITES_NOT_CHECKED]
-    return replace_document_fields(document, proofs=tuple(proofs), problems=(*earlier, *problems))
+            if number == 0:
+                replicated_wall_ns = time.time_ns()
+    observed = (*job_facts_of(document).observed, *problems)
+    document = conclude(document, observed=observed, passed_checks=tuple(proofs), leaves_writes_unchecked=False)
+    return _mark_replicas_recovered(document, replicated_wall_ns) if replicated_wall_ns else document
 
 
-def _mark_replicas_recovered(document: Document) -> Document:
-    """Return a copy of a chaos test's report which records that all Regions are fully replicated again as of now.
+def _mark_replicas_recovered(document: Document, wall_ns: int) -> Document:
+    """Return a copy of a chaos test's report which records that all Regions are fully replicated again at ``wall_ns``.
 
     If no replicas were missing when the workload ended, the report is returned unchanged.
     """
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:
         return document
-    event = ClusterEvent(time.time_ns(), "replicas", REPLICAS_RESTORED_TEXT)
+    event = ClusterEvent(wall_ns, "replicas", REPLICAS_RESTORED_TEXT)
     after_ns = event.wall_ns - phase.started_wall_ns - phase.recovery.first_error_ns
     phase = replace(phase, recovery=replace(phase.recovery, replicas_missing=False, replicas_ns=after_ns))
     return replace(document, phases=(*earlier, phase), events=(*document.events, event))

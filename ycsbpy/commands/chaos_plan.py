@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.commands.chaos import (
-    REPLICATION_OK_MESSAGE,
     generate_fault_schedule,
     inject_faults,
     run_consistency_checks,
@@ -159,4 +158,4 @@ def _await_and_describe_replication(playground: Playground) -> str:
     result = verify_replication(PdHttp(playground.endpoints), timeout_s=_REPLICATION_TIMEOUT_S)
     if not result.good:
         raise ClusterError(f"the cluster has not recovered: {result.why}")
-    return REPLICATION_OK_MESSAGE
+    return "every Region has its replicas and a leader"

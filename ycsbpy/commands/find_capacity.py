@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.conclusion.report import with_later_problems, without_measurements
 from ycsbpy.config.config import Rank
 from ycsbpy.config.property_class import AUTO_CLIENTS
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.go_bindings import BindingName
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
@@ -27,21 +27,21 @@ from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS, CapacityLimitReason, CapacityPoint, CapacitySearchResult
 from ycsbpy.measure.diagnosis import get_server_counters
+from ycsbpy.measure.facts import facts_of, with_facts
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.objectives import SloMissCount
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import TOTAL, summary_from_counts, to_raw_phase_counts
 from ycsbpy.measure.windows import added
 from ycsbpy.runner.client_estimate import clients_needed
 from ycsbpy.runner.run_problems import (
-    PROBLEM_KINDS_FROM_FINAL_RESULTS,
     advice_for_cpu_bound_client,
     describe_top_error,
-    find_problems,
     find_script_errors,
+    has_failed,
     is_client_bound,
 )
 from ycsbpy.runner.stop import BINDING_FAILED, StopSignal
@@ -57,7 +57,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import JobExecutor, Notify
-    from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.measure.summary import Series, Summary
@@ -75,6 +74,7 @@ __all__ = [
     "validate_slos",
 ]
 
+_ENOUGH_DATA = "the search"
 _FULL_SPEED_RUN_DURATION_S = 2
 _CLIENT_HEADROOM_FACTOR = 4
 """The safety factor for the number of clients in a capacity search.
@@ -165,7 +165,7 @@ def make_capacity_search_executor(
         measurement = RateSearch(validate_slos(job.slos), minutes * 60, notify, max_rate)
         job = replace(job, slos=(), capacity_search=measurement)
         document = await (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop)
-        document = replace(document, command="capacity", problems=(*document.problems, *measurement.problems))
+        document = with_later_problems(replace(document, command="capacity"), *measurement.problems)
         if measurement.capacity is None:
             return _report_for_aborted_search(document)
         return replace(document, capacity=measurement.capacity)
@@ -181,7 +181,7 @@ def _report_for_aborted_search(document: Document) -> Document:
     problems = document.headlines
     if document.exit_code == Interrupted.exit_code:
         problems = (_NO_RATE_TESTED_PROBLEM,)
-    return replace(document, phases=(), problems=problems)
+    return without_measurements(document, problems)
 
 
 def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
@@ -322,7 +322,7 @@ class _SloViolationCounter(NullObserver):
             return
         is_over = self._search.add_one_second_sample([(part.operation_count, part.violation_count) for part in late])
         if is_over and not self.stop.reason:  # a second request would interrupt the operations in flight
-            self.stop.request("the search")
+            self.stop.request(_ENOUGH_DATA)
 
     def progress(self, progress: PhaseProgress) -> None:
         """Save the operation counts while a trial run is warming up. Called once a second.
@@ -386,7 +386,10 @@ class _RateTrialRunner:
             clients=self.clients,
             arrival_seed=None,
         )
-        return await self._run_phase(replace(self._order, plan=plan))
+        summary = await self._run_phase(replace(self._order, plan=plan))
+        # A search allows any errors, because it overloads the database on purpose. A broken script must still fail it.
+        strict = with_facts(summary, limits=self._order.plan.limits)
+        return strict if find_script_errors(strict) else summary
 
     async def run(self, step: SearchStep, counter: _SloViolationCounter) -> Summary:
         """Run the workload at one target rate. The run ends early on Ctrl-C, or once ``counter`` has collected enough
@@ -417,7 +420,8 @@ class _RateTrialRunner:
                 sinks=MeasurementSinks(histogram_sinks=(counter,)),
             )
             summary = await self._run_phase(order.with_observer(counter))
-        return summary if self.stop.reason else replace(summary, stopped_by="")  # stopping early is normal
+        is_as_planned = not self.stop.reason and summary.stopped_by in (_ENOUGH_DATA, "time limit")
+        return replace(summary, stopped_by="") if is_as_planned else summary
 
     def is_limited_by_client_count(self, summary: Summary) -> bool:
         """Return whether too few clients, rather than the database, limited the throughput.
@@ -490,8 +494,8 @@ class RateSearch:
     async def __call__(self, run: PhaseRunner, order: RunPhaseArguments) -> Summary:
         plan, stop = order.plan, order.stop
         steps = _RateTrialRunner(run, order, self._notify)
-        summary = _mark_failed_if_script_errors(await steps.probe_peak_rate(self._max_rate), plan)
-        if _has_fatal_problem(summary) or stop.reason == BINDING_FAILED:
+        summary = await steps.probe_peak_rate(self._max_rate)
+        if has_failed(summary) or stop.reason == BINDING_FAILED:
             return summary
         if not summary.accounting.ok:
             self.problems = (_all_operations_failed_problem(summary),)
@@ -508,7 +512,7 @@ class RateSearch:
             summary = await steps.run(step, counter)
             if stop.reason not in ("", BINDING_FAILED):
                 limit = CapacityLimitReason.INTERRUPT
-            elif stop.reason or _has_fatal_problem(summary):
+            elif stop.reason or has_failed(summary):
                 return summary
             elif not self._meets_slos(counter.measurements) and (
                 is_client_bound(summary) or steps.is_limited_by_client_count(summary)
@@ -538,20 +542,8 @@ class RateSearch:
             if limit is CapacityLimitReason.CLIENT
             else self._nearest_failed_trial_above(estimate.max_rate_meeting_slos)
         )
-        result = self._summarize_rate_trial(nearest, whole_step, plan)
-        return result if limiting is None else replace(result, diagnosis=self._diagnose_slo_violation(limiting))
-
-    def _diagnose_slo_violation(self, step: Summary) -> Diagnosis | None:
-        """Find the bottleneck that made a trial run miss its SLOs. ``step`` is the trial's summary.
-
-        The summary already has a diagnosis, but that was made without knowledge of the SLOs. This method repeats the
-        diagnosis with the SLO results added.
-        """
-        known = step.diagnosis
-        if known is None or not known.breakdowns:
-            return known
-        judged = replace(step, objectives=tuple(slo.judge(step) for slo in self._slos))
-        return diagnose_from_recorded_metrics(judged, known)
+        limiting = limiting and replace(limiting, objectives=tuple(slo.judge(limiting) for slo in self._slos))
+        return with_facts(self._summarize_rate_trial(nearest, whole_step, plan), limiting_step=limiting)
 
     def _nearest_failed_trial_above(self, rate: float) -> Summary | None:
         """Return the summary of the trial run that best shows which bottleneck limits the capacity, or None.
@@ -638,7 +630,7 @@ class RateSearch:
         """Return the summary of one trial run of the capacity search, with the warm-up subtracted from
         ``full_summary``.
 
-        The summary reports a problem if the failed operations exceed the error limit in ``plan``. If the user has set
+        The summary is judged by the error limit in ``plan``. If the user has set
         an error-rate SLO, that limit does not apply.
         """
         summary = summary_from_counts(
@@ -646,20 +638,16 @@ class RateSearch:
                 step.warmup_counts, step.metrics_by_operation, step.read_modify_write_series
             )
         )
-        if (known := full_summary.diagnosis) is not None:
-            if (counters := get_server_counters(known)) is not None:
-                # The server's counters include the warm-up. Drop its wait samples, which would be attributed to the
-                # measured seconds.
-                lag_s = counters.lag_s + step.warmup_counts.elapsed_ns / NS_PER_SECOND
-                known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
-            # The stores' cost would also include the warm-up.
-            summary = replace(
-                summary, diagnosis=replace(diagnose_from_recorded_metrics(summary, known), _store_cost={})
-            )
+        recorded = full_summary.diagnosis
+        if recorded is not None and (counters := get_server_counters(recorded)) is not None:
+            # The server's counters include the warm-up. Drop its wait samples, which would be attributed to the
+            # measured seconds.
+            lag_s = counters.lag_s + step.warmup_counts.elapsed_ns / NS_PER_SECOND
+            recorded = replace(recorded, _counters=replace(counters, lag_s=lag_s, waits=None))
         if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
-        seen = [problem for problem in full_summary.problems if problem.kind not in PROBLEM_KINDS_FROM_FINAL_RESULTS]
-        return replace(summary, problems=find_problems(plan, summary, seen))
+        facts = replace(facts_of(full_summary), limits=plan.limits, do_metrics_include_warmup=True)
+        return replace(summary, diagnosis=recorded, _facts=facts)
 
 
 def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -> Objective:
@@ -669,22 +657,6 @@ def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -
     latency, the first latency SLO is chosen. Keep this rule in sync with ``CapacitySearchResult.shown_objective``.
     """
     return next(each for each in (slos[limiting_index], *slos) if each.figure != "errors")
-
-
-def _mark_failed_if_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
-    """Return a run's summary, marked as failed if the user's script raised more errors than ``plan`` allows.
-
-    A capacity search turns off the usual error check, because it overloads the database on purpose. This function still
-    catches a broken script. A failed summary lists only the script errors and other fatal problems.
-    """
-    if script_errors := find_script_errors(plan, probe):
-        return replace(probe, problems=worst_first((*script_errors, *(one for one in probe.problems if one.exit_code))))
-    return probe
-
-
-def _has_fatal_problem(summary: Summary) -> bool:
-    """Return whether the phase has a fatal problem, such as an interruption, an empty table or wrong data."""
-    return bool(summary.problems and summary.problems[0].exit_code)
 
 
 def _all_operations_failed_problem(summary: Summary) -> Problem:

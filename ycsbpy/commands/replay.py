@@ -16,13 +16,11 @@ from ycsbpy.config.stages import MAX_RATE, mean_rate
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem, worst_first
-from ycsbpy.measure.stalls import total_stall_ns
+from ycsbpy.measure.facts import with_facts, with_observed
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, memory_shortage_message
 from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths
-from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process
-from ycsbpy.runner.run_problems import is_client_bound, target_rate_missed_warning
 from ycsbpy.runner.trace_schedule import TraceSchedule
 from ycsbpy.wording import format_count, format_seconds
 from ycsbpy.workload.trace import ReplayWorkload
@@ -37,6 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.data_limits import DataLimits
     from ycsbpy.jobs.job import Notify
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.workload.trace_formats.request import TraceRequest
 
 __all__ = ["prepare_trace_replay"]
@@ -52,7 +51,6 @@ _READ_AHEAD_OPERATIONS = 10_000
 """How many trace operations to read beyond the replay's expected end, because timestamps may be out of order."""
 _MAX_OPERATIONS_VALIDATED_AHEAD = 50_000
 """The number of operations validated up front when a trace is streamed during the run."""
-_MIN_KEY_CONFLICTS_TO_WARN, _KEY_CONFLICT_WARNING_FRACTION = 100, 0.1
 _PROGRESS_INTERVAL_S = 2.0
 
 
@@ -132,11 +130,11 @@ def prepare_trace_replay(
         if job.uses_go_binding:
             store.share_with_worker()
         truncated_at = None if streams or reader.is_at_end else store.operation_count
-        runner = partial(_run_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))
+        watcher = partial(_watch_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))
         yield replace(
             job,
             preload_record_count=records,
-            phase_runner=runner,
+            watchers=(watcher,),
             extra_input_files=tuple(attach_description_to_paths("the trace", *files)),
         )
 
@@ -273,14 +271,15 @@ def _explain_missing_records(store: DiskBackedTrace, *, preload: bool) -> str:
     return f"{recorded}--preload first writes the records that the trace expects, and --table selects another table"
 
 
-async def _run_replay(
+async def _watch_replay(
     schedule: TraceSchedule | None,
     stream: TraceStream,
     truncated_at: int | None,
     not_found_explanation: str,
+    run: PhaseRunner,
     phase_request: RunPhaseArguments,
 ) -> Summary:
-    """Replay a trace, and return the run's summary with replay-specific warnings added.
+    """Replay a trace, and return the run's summary with the facts about the trace.
 
     - ``truncated_at``: the number of operations read, if only the start of the trace was read; else None.
     - ``not_found_explanation``: the explanation to include in a warning about records that were not found.
@@ -289,19 +288,8 @@ async def _run_replay(
     plan, workload = phase_request.plan, phase_request.workload
     assert isinstance(workload, ReplayWorkload)
     workload.key_order.waits = 0
-    summary = await run_in_process(replace(phase_request, plan=replace(plan, trace_schedule=schedule)))
-    ended, problems = summary.accounting, list(summary.problems)
-    waits = min(workload.key_order.waits, ended.done)
-    if waits > _KEY_CONFLICT_WARNING_FRACTION * ended.done:
-        waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
-        missed = next((problem for problem in problems if problem.kind == ProblemKind.TARGET_MISSED), None)
-        has_cause = is_client_bound(summary) or total_stall_ns(summary)
-        if missed is not None and not has_cause:  # the generic reason mistakes waiting clients for slow ones
-            problems[problems.index(missed)] = target_rate_missed_warning(summary, ProblemCause.POPULAR_KEYS, waited)
-        elif waits >= _MIN_KEY_CONFLICTS_TO_WARN:
-            problems.append(
-                make_problem(ProblemKind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")
-            )
+    summary = await run(replace(phase_request, plan=replace(plan, trace_schedule=schedule)))
+    ended, problems = summary.accounting, []
     reached = plan.shard.to_global_operation_numbers(0, ended.done + ended.dropped)
     last = reached[-1] if reached else 0
     if stream.error and last >= stream.operations_before_error:
@@ -319,4 +307,4 @@ async def _run_replay(
                 f"{ended.not_found:,} of {ended.done:,} operations; {not_found_explanation}",
             )
         )
-    return replace(summary, problems=worst_first(problems))
+    return with_observed(with_facts(summary, key_waits=workload.key_order.waits), *problems)

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
-from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.facts import has_observed
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.runner.run_problems import is_client_bound
 
@@ -68,9 +69,7 @@ def thread_time_fraction_in_scenario_code(summary: Summary) -> float:
     )
     is_awaited = share > 1.1 and load.cpu + load.waiting > 0.5  # code that keeps the thread cannot overlap
     return (
-        min(1.0, share)
-        if has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON) and is_long and not is_awaited
-        else 0.0
+        min(1.0, share) if has_observed(summary, ProblemKind.DELAYED_BY_PYTHON) and is_long and not is_awaited else 0.0
     )
 
 

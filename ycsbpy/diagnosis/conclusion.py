@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["diagnose", "diagnose_from_recorded_metrics", "diagnose_merged_shards"]
+__all__ = ["diagnose", "diagnose_from_recorded_metrics", "metrics_of_merged_shards"]
 
 _MIN_OPERATIONS_TO_DIAGNOSE = 30
 _MIN_SLOW_CALLS_TO_DIAGNOSE, _MIN_TOTAL_WAIT_TO_DIAGNOSE_S = 3, 2.0
@@ -96,8 +96,10 @@ def diagnose_from_recorded_metrics(
     """
     counters = get_server_counters(recorded)
     if counters is None:
-        found = diagnose(summary, recorded.stores, recorded.keys, covers_all_shards=covers_all_shards)
-        return replace(found, gap=recorded.gap, setup=recorded.setup)
+        found = diagnose(
+            summary, recorded.stores, recorded.keys, covers_all_shards=covers_all_shards, problem=recorded.gap
+        )
+        return replace(found, setup=recorded.setup)
     undivided = PhaseMetrics(
         summary,
         compute_latency_breakdowns(replace(summary, times={}), ()),
@@ -163,33 +165,22 @@ def _find_most_time_consuming_call(
     return choose_most_time_consuming_call(run.statement_profiles, blame, explained or [operation.operation])
 
 
-def diagnose_merged_shards(
-    merged: Summary, shards: Collection[Summary], *, is_diagnosis_enabled: bool, covers_all_shards: bool = True
-) -> Diagnosis | None:
-    """Find the bottlenecks of a run that was split over several workers.
-
-    Latencies come from the ``merged`` results. Server metrics come from the one worker in ``shards`` that recorded
-    them. ``covers_all_shards`` is false if a worker's results are missing.
-    """
+def metrics_of_merged_shards(merged: Summary, shards: Collection[Summary], *, is_expected: bool) -> Diagnosis | None:
+    """Return the server's metrics that one of the ``shards`` has recorded, on the time line of the ``merged`` phase."""
     first = next((shard for shard in shards if shard.diagnosis), None)
     if first is None or first.diagnosis is None:
-        return (
-            diagnose(merged, problem="the shard that reads the stores has no result") if is_diagnosis_enabled else None
-        )
+        return Diagnosis(0.0, gap="the shard that reads the stores has no result") if is_expected else None
     late_s = (first.started_wall_ns - merged.started_wall_ns) / 1e9
     stores = tuple(shift_timestamps(store, late_s) for store in first.diagnosis.stores)
     if (counters := get_server_counters(first.diagnosis)) is not None:
         # A shard that began later may have been warming up until then.
         apart_s = (max(shard.started_wall_ns for shard in shards) - first.started_wall_ns) / 1e9
-        recorded = replace(first.diagnosis, stores=stores, _counters=replace(counters, lag_s=counters.lag_s + apart_s))
-        return diagnose_from_recorded_metrics(merged, recorded, covers_all_shards=covers_all_shards)
+        return replace(first.diagnosis, stores=stores, _counters=replace(counters, lag_s=counters.lag_s + apart_s))
     keys = first.diagnosis.keys
     if keys is not None:
         factor = merged.accounting.done / max(1, first.accounting.done)
         keys = replace(keys, rates=tuple(tuple(round(rate * factor, 1) for rate in column) for column in keys.rates))
-    problem = "" if stores else first.diagnosis.gap
-    diagnosis = diagnose(merged, stores, keys, covers_all_shards=covers_all_shards, problem=problem)
-    return replace(diagnosis, setup=first.diagnosis.setup)
+    return replace(first.diagnosis, stores=stores, keys=keys, gap="" if stores else first.diagnosis.gap)
 
 
 def _is_too_short_to_diagnose(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:

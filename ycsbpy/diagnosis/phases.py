@@ -1,4 +1,4 @@
-"""Runs a benchmark phase while scraping the TiKV stores' metrics, and adds a diagnosis to the phase's summary."""
+"""Runs a benchmark phase while scraping the TiKV stores' metrics, and attaches them to the phase's summary."""
 
 from __future__ import annotations
 
@@ -15,14 +15,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import MASK, masked
 from ycsbpy.diagnosis import scraper
-from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.diagnosis.store_setup import summarize_store_settings
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.store_info import stores_from_json
 from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
-from ycsbpy.runner.run_problems import with_diagnosis
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -34,26 +32,23 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
-__all__ = ["ScrapeResult", "StoreWatcher", "run_phase_with_diagnosis"]
+__all__ = ["ScrapeResult", "StoreWatcher", "watch_stores"]
 
 _SCRAPER_START_DELAY_S = 0.5
 """How long a phase must run before the scraper is started. If the phase ends sooner, the stores are read only once."""
 _SCRAPER_TIMEOUT_S = 5.0
 
 
-async def run_phase_with_diagnosis(
-    run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, request: RunPhaseArguments
+async def watch_stores(
+    pd: Sequence[str], tls: TlsFiles | None, run: PhaseRunner, request: RunPhaseArguments
 ) -> Summary:
-    """Run a phase while scraping the TiKV stores, and return its summary with a diagnosis."""
+    """Run a phase while scraping the TiKV stores. Their metrics become a diagnosis that has no findings yet."""
     watcher = StoreWatcher(pd, tls, in_subprocess=_needs_gil(request))
     try:
         summary = await run(request.with_observer(watcher))
-        diagnosis = await asyncio.to_thread(
-            watcher.build_diagnosis, summary, covers_all_shards=request.plan.shard.is_unsharded
-        )
+        return replace(summary, diagnosis=await asyncio.to_thread(watcher.record_metrics, summary))
     finally:
         watcher.close()
-    return with_diagnosis(summary, diagnosis)
 
 
 def _needs_gil(request: RunPhaseArguments) -> bool:
@@ -115,18 +110,13 @@ class StoreWatcher(NullObserver):
             stores = _without_secrets(stores_from_json(data))
             return ScrapeResult(stores, summarize_store_settings(stores, data["replicas"]), data["problem"])
         except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
-            return ScrapeResult(error_message=_format_diagnosis_error(error))
+            return ScrapeResult(error_message=f"the diagnosis failed: {type(error).__name__}: {error}")
 
-    def build_diagnosis(self, summary: Summary, *, covers_all_shards: bool) -> Diagnosis:
-        """Find the finished phase's bottlenecks from the TiKV stores' metrics."""
+    def record_metrics(self, summary: Summary) -> Diagnosis:
+        """Return all that the diagnosis of the finished phase needs from the stores."""
         stores, setup, problem = self.finish_scraping(summary.started_wall_ns / NS_PER_SECOND)
-        try:
-            found = diagnose(
-                summary, stores, self._keys.build_heatmap(), covers_all_shards=covers_all_shards, problem=problem
-            )
-        except Exception as error:  # noqa: BLE001  the same
-            return Diagnosis(summary.throughput, gap=_format_diagnosis_error(error))
-        return replace(found, setup=setup)
+        keys = self._keys.build_heatmap()
+        return Diagnosis(summary.throughput, stores=tuple(stores), keys=keys, gap=problem, setup=setup)
 
     def _scrape_in_threads(self) -> None:
         if self._ended.wait(_SCRAPER_START_DELAY_S):
@@ -161,10 +151,6 @@ class StoreWatcher(NullObserver):
                     self._scraper_output = process.communicate(f"{self._origin_s}\n".encode(), _SCRAPER_TIMEOUT_S)[0]
             finally:
                 process.kill()
-
-
-def _format_diagnosis_error(error: Exception) -> str:
-    return f"the diagnosis failed: {type(error).__name__}: {error}"
 
 
 def _without_secrets(stores: Sequence[Store]) -> list[Store]:

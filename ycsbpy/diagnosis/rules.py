@@ -31,12 +31,13 @@ from ycsbpy.diagnosis.common_findings import (
 from ycsbpy.diagnosis.phase_metrics import thread_pool_size
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_FSYNC_THRESHOLD_S, THREAD_POOLS
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE_ID, Finding
-from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
+from ycsbpy.measure.facts import has_observed
+from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind
 from ycsbpy.measure.stalls import has_outage
 from ycsbpy.observe.health import ACCEPTED_LEADER_DIFFERENCE
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.contention import count_conflict_failures, count_conflicts, time_lost_to_conflicts
-from ycsbpy.runner.run_problems import advice_for_cpu_bound_client, is_client_bound
+from ycsbpy.runner.run_problems import advice_for_cpu_bound_client, has_missed_target, is_client_bound
 from ycsbpy.wording import format_count, format_latency, format_seconds
 
 if TYPE_CHECKING:
@@ -161,7 +162,7 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
         return None
     if not summary.target and run.machine_cpu_fraction >= _SATURATED_MACHINE_FRACTION:
         return None
-    is_behind = waited.mean_ns >= run.mean_service_ns or has_problem(summary.problems, ProblemKind.TARGET_MISSED)
+    is_behind = waited.mean_ns >= run.mean_service_ns or has_missed_target(summary)
     if (summary.target and not is_behind) or any(
         host.used_cores >= CPU_SATURATION_THRESHOLD * host.total_cores for host in run.host_loads
     ):
@@ -198,7 +199,7 @@ def detect_client_cpu_bottleneck(run: PhaseMetrics) -> Finding | None:
         advice += "" if summary.load_generators else " (--workers)"
     elif load.waiting >= load.cpu:
         title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
-    elif has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON):
+    elif has_observed(summary, ProblemKind.DELAYED_BY_PYTHON):
         evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
     return Finding("client_cpu", title, evidence, advice, run.time_spent_on(*CLIENT_LATENCY_COMPONENTS).mean_ns)
 
@@ -447,7 +448,8 @@ def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
     ):
         return None
     finding = slow_disk_finding("Raft log", sync_ns, where, time, "raft-engine.dir")
-    return replace(finding, title=finding.title if len(slow) == 1 else "Slow disks", stores=tuple(stores))
+    title = finding.title if len(slow) == 1 else "Slow disks"
+    return Finding(finding.rule, title, finding.evidence, finding.advice, finding.explains_ns, tuple(stores))
 
 
 def detect_cache_misses(run: PhaseMetrics) -> Finding | None:

@@ -23,9 +23,10 @@ from ycsbpy.measure.diagnosis import (
     UNEXPLAINED_LATENCY_COMPONENTS,
     Finding,
 )
-from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind, has_problem
+from ycsbpy.measure.problems import BUSY_MACHINE_TITLE
 from ycsbpy.measure.stalls import has_outage
 from ycsbpy.measure.waits import WAIT_CATEGORY_BY_ACTIVITY
+from ycsbpy.runner.run_problems import has_missed_target
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
@@ -298,7 +299,7 @@ def detect_non_benchmark_traffic(server: ServerMetrics) -> Finding | None:
 def detect_busy_machine(server: ServerMetrics) -> Finding | None:
     """Detect that the server and client share a saturated machine, so that more clients would not help."""
     run = server.phase_metrics
-    meets_target = run.summary.target and not has_problem(run.summary.problems, ProblemKind.TARGET_MISSED)
+    meets_target = run.summary.target and not has_missed_target(run.summary)
     if meets_target or not server.counters.servers or has_outage(run.summary):
         return None
     # A server thread that the client preempts is sampled as sending its result, which is among the other waits.

@@ -3,17 +3,22 @@ their pools."""
 
 from __future__ import annotations
 
+import time
 from collections import Counter
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.facts import ConnectionBreak
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 __all__ = ["ConnectionLog", "current_connection_log", "use_connection_log"]
+
+_SAME_BREAK_NS = 2 * NS_PER_SECOND
 
 
 class ConnectionLog:
@@ -47,6 +52,9 @@ class ConnectionLog:
         self._reconnect_rounds: Counter[str] = Counter()
         self._failover_messages: dict[str, str] = {}
         self._evicted_statements: Counter[tuple[str, str]] = Counter()
+        self._timed_out: dict[int, object] = {}
+        """The connections that are being closed after a timeout, by their ``id``."""
+        self._breaks: dict[tuple[str, bool], list[ConnectionBreak]] = {}
 
     def notify_failover(self) -> None:
         """Notify the listeners of a possible failover. Drivers call this on their event loop when a server changes its
@@ -54,9 +62,39 @@ class ConnectionLog:
         for listener in self.listeners:
             listener()
 
-    def record_lost_connection(self, server: str) -> None:
+    def record_timeout(self, connection: object) -> None:
+        """Record that a call on this connection has timed out, so that its loss will be no sign of a restart."""
+        self._timed_out[id(connection)] = connection
+
+    def pop_timeout(self, connection: object) -> bool:
+        """Return whether a lost connection was closed after a timeout. Native connections know that themselves."""
+        return self._timed_out.pop(id(connection), None) is not None or getattr(connection, "has_timed_out", False)
+
+    def record_lost_connection(self, server: str, *, has_timed_out: bool = False) -> None:
         self._lost[server] += 1
+        if not has_timed_out:
+            self._record_break(server, is_failover=False)
         self.notify_failover()
+
+    def record_failed_connect(self, server: str, error: BaseException) -> None:
+        """Record a refused connection. If timeouts have closed all others, it is the only sign of a restart."""
+        cause: BaseException | None = error
+        while cause is not None and not isinstance(cause, ConnectionRefusedError):
+            cause = cause.__cause__
+        if cause is not None:
+            self._record_break(server, is_failover=False)
+
+    def _record_break(self, server: str, *, is_failover: bool) -> None:
+        now_ns = first_ns = time.time_ns()
+        breaks = self._breaks.setdefault((server, is_failover), [])
+        if breaks and now_ns - breaks[-1].last_wall_ns < _SAME_BREAK_NS:
+            first_ns = breaks.pop().first_wall_ns
+        breaks.append(ConnectionBreak(server, first_ns, now_ns, is_failover))
+
+    @property
+    def breaks(self) -> tuple[ConnectionBreak, ...]:
+        """The times at which a server has ended or refused connections, or has asked for new ones."""
+        return tuple(one for breaks in self._breaks.values() for one in breaks)
 
     def record_connect(self, server: str) -> None:
         if self._reopened[server] < self._lost[server]:
@@ -66,6 +104,8 @@ class ConnectionLog:
         """Record that all connections to a server are being reopened after an error such as "read only"."""
         self._failover_messages.setdefault(server, message)
         self._reconnect_rounds[server] += 1
+        if not self.no_reconnect_reason:
+            self._record_break(server, is_failover=True)
         self.notify_failover()
 
     @property
@@ -88,9 +128,8 @@ class ConnectionLog:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._reopened.total()
             made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
-            yield make_problem(
-                ProblemKind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} reopened"
-            )
+            text = f"{count:,} to {places} broke or timed out, and {made} reopened"
+            yield make_problem(ProblemKind.CONNECTIONS_LOST, text, subject=places)
         for server, rounds in self._reconnect_rounds.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
             text = (
@@ -99,9 +138,10 @@ class ConnectionLog:
             )
             if self.no_reconnect_reason:
                 text += f"; but {self.no_reconnect_reason}"
-            yield make_problem(ProblemKind.CONNECTIONS_RENEWED, text)
+            yield make_problem(ProblemKind.CONNECTIONS_RENEWED, text, subject=server)
         for server, reason in self._excluded_servers.items():
-            yield make_problem(ProblemKind.SERVER_LEFT_OUT, f"{server}: {reason}; the other servers got its load")
+            text = f"{server}: {reason}; the other servers got its load"
+            yield make_problem(ProblemKind.SERVER_LEFT_OUT, text, subject=server)
         for (server, advice), count in self._evicted_statements.items():
             text = f"{count:,} evicted on {server}, and preparing is part of the latency; {advice}"
             yield make_problem(ProblemKind.STATEMENTS_NOT_KEPT, text)

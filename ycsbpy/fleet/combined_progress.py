@@ -9,11 +9,11 @@ from functools import reduce
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.fleet.merge import problem_group_key
 from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, add_total_across_operations
 from ycsbpy.measure.collector import make_time_series_entry
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
+from ycsbpy.measure.problems import problem_group_key
 from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.success_gaps import WindowActivity
 from ycsbpy.measure.summary import Interval
@@ -55,7 +55,7 @@ class CombinedProgress:
         self._same_window_ns = round(request.plan.measurement_window_s * NS_PER_SECOND / 2)
         """Workers' windows that are less than this apart are merged."""
         self._target_rate: float | None = None
-        self._reported_problems: set[str] = set()
+        self._reported_problems: set[object] = set()
         self._unmeasured_progress: dict[WorkerState, PhaseProgress] = {}
         self._unpublished = {worker: deque[_WorkerWindow]() for worker in workers}
         self._published_progress: dict[WorkerState, PhaseProgress] = {}
@@ -65,8 +65,8 @@ class CombinedProgress:
 
     def problem(self, problem: Problem) -> None:
         """Report a worker's problem, unless a similar problem was already reported."""
-        if (pattern := problem_group_key(problem)) not in self._reported_problems:
-            self._reported_problems.add(pattern)
+        if (key := problem_group_key(problem)) not in self._reported_problems:
+            self._reported_problems.add(key)
             self._request.observer.problem(problem)
 
     def add_worker_measurements(self, worker: WorkerState, tick: ProgressUpdate) -> None:

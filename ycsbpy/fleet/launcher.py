@@ -236,7 +236,7 @@ def _fields_for_isolated_worker(job: Job) -> dict[str, Any]:
         history=wanted.history,
         time_series_ms=wanted.time_series_ms,
     )
-    return {"outputs": outputs, "phase_runner": job.phase_runner, "preload_record_count": job.preload_record_count}
+    return {"outputs": outputs, "watchers": job.watchers, "preload_record_count": job.preload_record_count}
 
 
 def _pack_job(job: Job) -> bytes:

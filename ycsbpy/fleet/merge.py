@@ -1,39 +1,36 @@
 """Merges the reports of all shards of a load or run, as if one load generator had done it all.
 
-Histograms and counts are added, so the percentiles are exact. Problems are detected again from the merged metrics.
+Histograms and counts are added, so the percentiles are exact. The verdict is derived from the merged facts.
 Reports that do not belong together are rejected.
 """
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 from datetime import UTC, datetime
 from itertools import chain, pairwise
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.conclusion.report import conclude
 from ycsbpy.config.properties import find_property
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.diagnosis.conclusion import diagnose_merged_shards
+from ycsbpy.diagnosis.conclusion import metrics_of_merged_shards
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.collector import truncated_time_series_warnings
+from ycsbpy.measure.facts import JobFacts, Limits, PhaseFacts, facts_of, with_facts
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.problems import Problem, ProblemKind, has_problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, has_problem, make_problem, problem_group_key, quote_problem
 from ycsbpy.measure.summary import LoadGenerator, summary_from_counts, to_raw_phase_counts
 from ycsbpy.measure.windows import Window, WindowLog
-from ycsbpy.observe.events import with_recovery_stats
-from ycsbpy.ops import Phase
-from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
-from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import PROBLEM_KINDS_FROM_FINAL_RESULTS, find_problems
+from ycsbpy.report.document import deduplicated_warnings, job_facts_of
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
@@ -41,7 +38,6 @@ if TYPE_CHECKING:
 __all__ = [
     "align_time_series",
     "merge_shard_reports",
-    "problem_group_key",
     "validate_and_merge_reports",
     "with_load_generator_info",
 ]
@@ -51,10 +47,6 @@ MAX_START_SKEW_NS = NS_PER_SECOND
 
 _PER_SHARD_PROPERTIES = {"shard", "startat", "label"}
 """Properties that may differ between shards, in addition to output and connection properties."""
-
-_NUMBER_PATTERN = re.compile(r"(?<![\w.:-])\d[\d,.]*(?=[ %])")
-"""Matches counts and durations in a warning, so that warnings that differ only in these numbers can be grouped. IP
-addresses and ports do not match."""
 
 
 def validate_and_merge_reports(documents: Mapping[str, Document]) -> Document:
@@ -80,11 +72,12 @@ def validate_and_merge_reports(documents: Mapping[str, Document]) -> Document:
     merged = merge_shard_reports(
         {shard: documents[by_shard[shard]] for shard in sorted(by_shard, key=lambda one: one.index)}
     )
-    return replace(merged, phases=tuple(with_recovery_stats(phase, merged.events) for phase in merged.phases))
+    phases = (with_facts(phase, limits=_limits_in_reports(phase.phase, documents.values())) for phase in merged.phases)
+    return conclude(replace(merged, phases=tuple(phases)))
 
 
 def merge_shard_reports(documents: Mapping[Shard, Document], timeline: WindowLog | None = None) -> Document:
-    """Merge the reports of several load generator processes into one, without checking that they are from the same run.
+    """Merge the facts in the reports of several load generators, without checking that they are from the same run.
 
     Pass ``timeline`` if their per-second metrics were already merged during the run.
     """
@@ -94,14 +87,17 @@ def merge_shard_reports(documents: Mapping[Shard, Document], timeline: WindowLog
         {event for document in documents.values() for event in document.events}, key=lambda event: event.wall_ns
     )
     phases = tuple(_merge_phase(title, documents, timeline if title == first.command else None) for title in titles)
-    return replace_document_fields(
+    facts = {shard: job_facts_of(document) for shard, document in documents.items()}
+    observed = _merge_problems({shard: one.observed for shard, one in facts.items()})
+    passed_checks = (check for one in facts.values() for check in one.passed_checks)
+    return replace(
         first,
         config={name: value for name, value in first.config.items() if name != "shard"},
         everything={**first.everything, "shard": ""},
         phases=phases,
         events=tuple(events),
         warnings=tuple(line for document in documents.values() for line in deduplicated_warnings(document)),
-        problems=tuple(_merge_problems({shard: document.problems for shard, document in documents.items()})),
+        _facts=JobFacts(tuple(observed), tuple(dict.fromkeys(passed_checks))),
         written_at=datetime.now(UTC).isoformat(timespec="seconds"),
     )
 
@@ -136,28 +132,23 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     if watching := next((part for part in parts.values() if part.region_counts), None):  # only one shard asks PD
         late_s = (watching.started_wall_ns - merged.started_wall_ns) / NS_PER_SECOND
         counts = tuple(replace(one, second=one.second + late_s) for one in watching.region_counts)
-        changes = tuple(impact for impact in watching.impacts if impact.kind == "stores")  # measured again for all
-        merged = replace(merged, impacts=changes, region_counts=counts)
-    for part in parts.values():
-        if (check := part.write_check) is not None:  # only one shard writes probes
-            merged = replace(merged, write_check=check)
+        merged = replace(merged, region_counts=counts)
     merged = replace(merged, write_check=next((part.write_check for part in parts.values() if part.write_check), None))
     reasons = {part.stopped_by for part in parts.values()}
     if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS, MISTAKE) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit
     ended_ns = max(part.started_wall_ns + part.elapsed_ns for part in parts.values())
-    seen = [*_merge_problems({shard: _problems_for_merged_report(part.problems) for shard, part in parts.items()})]
+    seen = [*_merge_problems({shard: facts_of(part).observed for shard, part in parts.items()})]
     if timeline:
         merged = replace(merged, windows=timeline)
         seen += truncated_time_series_warnings(timeline)
     if max(begun) - min(begun) > MAX_START_SKEW_NS:
         # Otherwise the rate would look higher than it was at any time.
         merged = replace(merged, elapsed_ns=ended_ns - min(begun))
-        if not has_problem(seen, ProblemKind.STARTED_LATE):  # that problem already covers this case
-            apart = (max(begun) - min(begun)) / NS_PER_SECOND
-            seen.append(
-                make_problem(ProblemKind.NOT_TOGETHER, f"the shards began up to {apart:,.1f} s apart; use --start-at")
-            )
+        apart = (max(begun) - min(begun)) / NS_PER_SECOND
+        seen.append(
+            make_problem(ProblemKind.NOT_TOGETHER, f"the shards began up to {apart:,.1f} s apart; use --start-at")
+        )
     early = [str(shard) for shard, part in parts.items() if worst and part.stopped_by == worst]
     if 0 < len(early) < len(parts):
         seen.append(make_problem(ProblemKind.ENDED_EARLY, f"shard {', '.join(early)}; the load was lower from then on"))
@@ -171,22 +162,19 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
         merged = replace(merged, targets=tuple((at, rate * len(documents)) for at, rate in points))
     if target := float(document.everything["target"]):
         merged = replace(merged, target=target)  # the sum of the parts has rounding errors
-    merged = replace(merged, objectives=tuple(one.judge(merged) for one in _parse_slos(document)))
     is_wanted = document.everything.get("diagnosis") == "true" and any(
         "pd" in one.cluster for one in documents.values()
     )
-    is_whole = not without and not has_problem(seen, ProblemKind.WORKER_LOST)
-    merged = replace(
-        merged,
-        diagnosis=diagnose_merged_shards(
-            merged, parts.values(), is_diagnosis_enabled=is_wanted, covers_all_shards=is_whole
-        ),
+    all_facts = [facts_of(part) for part in parts.values()]
+    facts = PhaseFacts(
+        all_facts[0].limits,
+        tuple(seen),
+        breaks=tuple(each for one in all_facts for each in one.breaks),
+        covers_all_shards=not without and not has_problem(seen, ProblemKind.WORKER_LOST),
+        store_changes=tuple(change for one in all_facts for change in one.store_changes),
     )
-    plan = _phase_plan_from_report(document, merged)
-    merged = replace(merged, problems=tuple(seen))  # otherwise each shard's delay would be reported again
-    # Keep the shard's message: only it has the time after which the shard gave up.
-    gave_up = {one.kind: one for part in parts.values() for one in part.problems if one.kind == ProblemKind.GAVE_UP}
-    return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in find_problems(plan, merged, seen)))
+    recorded = metrics_of_merged_shards(merged, parts.values(), is_expected=is_wanted)
+    return replace(merged, diagnosis=recorded, _facts=facts)
 
 
 def align_time_series(summary: Summary, origin_ns: int) -> Sequence[Window]:
@@ -208,10 +196,6 @@ def align_time_series(summary: Summary, origin_ns: int) -> Sequence[Window]:
     )
 
 
-def _parse_slos(document: Document) -> Iterable[Objective]:
-    return map(Objective.parse, filter(None, document.everything.get("slo", "").split(",")))
-
-
 def with_load_generator_info(shard: Shard | str, document: Document, summary: Summary) -> Summary:
     """Add the load generator's host, throughput and CPU use to a shard's summary, if they are missing."""
     if summary.load_generators:
@@ -222,11 +206,9 @@ def with_load_generator_info(shard: Shard | str, document: Document, summary: Su
     return replace(summary, load_generators=(generator,))
 
 
-def _phase_plan_from_report(document: Document, merged: Summary) -> PhasePlan:
-    """Rebuild a ``PhasePlan`` from the settings saved in a report.
-
-    The plan supplies the error limits against which ``merged``, the combined result of all load generators, is checked.
-    """
+def _limits_in_reports(title: str, documents: Collection[Document]) -> Limits:
+    """Return the limits for the merged phase ``title``, from the settings that the shards' reports have stored."""
+    document = next(iter(documents))
 
     def value(name: str) -> object:
         entry = find_property(name)
@@ -238,32 +220,17 @@ def _phase_plan_from_report(document: Document, merged: Summary) -> PhasePlan:
     assert isinstance(give_up, float)
     # The report does not state whether all records must exist. But if too many are missing in total, at least one shard
     # has reported that problem.
-    finds_all = has_problem(merged.problems, ProblemKind.RECORDS_NOT_FOUND)
+    finds_all = any(facts_of(phase).limits.allowed_misses for one in documents for phase in one.phases)
     misses = value("allowmisses") if "allowmisses" in document.everything else AllowedErrors(percent=1)
     assert isinstance(misses, AllowedErrors)
-    return PhasePlan(
-        Phase[merged.phase.upper()],
-        None,
-        batch_size=merged.batch,
-        no_progress_timeout_s=give_up,
+    slos = filter(None, document.everything.get("slo", "").split(",")) if title == document.command else ()
+    return Limits(
+        is_load=title == "load",
         allowed_errors=allowed,
-        missing_records_are_errors=finds_all,
-        allowed_not_found_results=misses,
+        allowed_misses=misses if finds_all else None,
+        no_progress_timeout_s=give_up,
+        slos=tuple(map(Objective.parse, slos)),
     )
-
-
-def _problems_for_merged_report(problems: Sequence[Problem]) -> list[Problem]:
-    """Return the errors and warnings of one load generator that also belong in the combined report, such as a late
-    start.
-
-    Those that are based on metrics are excluded, because they are recomputed from the combined metrics.
-    """
-    return [problem for problem in problems if problem.kind not in PROBLEM_KINDS_FROM_FINAL_RESULTS]
-
-
-def problem_group_key(problem: Problem) -> str:
-    """Return a key for grouping problems that differ only in their numbers."""
-    return problem.kind if problem.kind == ProblemKind.DELAYED_BY_PYTHON else _NUMBER_PATTERN.sub("", str(problem))
 
 
 def _merge_problems(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Problem]:
@@ -272,15 +239,14 @@ def _merge_problems(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Pro
     groups: dict[object, dict[Shard, Problem]] = {}
     for shard, having in problems.items():
         for problem in having:
-            key: object = problem if problem.exit_code else problem_group_key(problem)
+            is_listed_for_each = problem.exit_code and problem.kind != ProblemKind.GAVE_UP
+            key: object = problem if is_listed_for_each else problem_group_key(problem)
             groups.setdefault(problem if shard in groups.get(key, ()) else key, {})[shard] = problem
     for group in groups.values():
         (shard, problem), *others = group.items()
         if len(set(group.values())) > 1 and problem.kind != ProblemKind.DELAYED_BY_PYTHON:
-            yield replace(
-                problem, text=f"shard {shard}: {problem.text}; similar in {format_count(len(others), 'other shard')}"
-            )
+            yield quote_problem(problem, f"shard {shard}", f"; similar in {format_count(len(others), 'other shard')}")
         elif len(group) < len(problems):
-            yield replace(problem, text=f"shard {', '.join(map(str, group))}: {problem.text}")
+            yield quote_problem(problem, f"shard {', '.join(map(str, group))}")
         else:
             yield problem

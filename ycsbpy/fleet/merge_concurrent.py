@@ -13,6 +13,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import align_time_series, with_load_generator_info
 from ycsbpy.measure.overview import in_records
+from ycsbpy.measure.problems import quote_problem
 from ycsbpy.measure.summary import summary_from_counts, to_raw_phase_counts
 from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 from ycsbpy.wording import format_rate
@@ -44,7 +45,6 @@ def merge_concurrent_reports(documents: Mapping[str, Document]) -> Document:
         scheduled_ns=0,
         target=sum(mean_targets) if len(mean_targets) == len(parts) else None,
         targets=(),
-        problems=(),
     )
     if 0 < len(mean_targets) < len(parts):
         notes.append("only some reports have a target rate, so merged latencies omit the wait before sending")
@@ -54,7 +54,7 @@ def merge_concurrent_reports(documents: Mapping[str, Document]) -> Document:
     problems = []
     for name, document in documents.items():
         notes += [f"{name}: {line}" for line in deduplicated_warnings(document)]
-        problems += [replace(one, text=f"{name}: {one.text}") for one in document.headlines]
+        problems += [quote_problem(one, name) for one in document.headlines]
     clients = {"threadcount": str(merged.clients)}
     first = replace(first, config={**first.config, **clients}, everything={**first.everything, **clients})
     first = replace(first, environment={**first.environment, "merged_seeds": _list_seeds(documents)})

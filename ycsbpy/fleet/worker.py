@@ -27,7 +27,6 @@ from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.summary import Accounting, to_raw_phase_counts
 from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import PhaseStartBarrier
-from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal, clear_stop_after_measurement
 from ycsbpy.tables.actions.record_range import workload_without_deleted_records
 from ycsbpy.tables.records.lookup import first_unused_record
@@ -123,11 +122,11 @@ class Worker:
         job = Job.from_config(
             spec.command, spec.database, config, workload=spec.workload, paced=spec.is_capacity_search
         )
-        job = replace(job, **{"phase_runner": run_in_process, **spec.job_fields})
+        job = replace(job, **spec.job_fields)
         job = replace(
             job,
             settings=replace(job.settings, interval_seconds=0.0),
-            phase_runner=partial(self._reporter.run_phase_and_send_metrics, job.phase_runner),
+            watchers=(self._reporter.run_phase_and_send_metrics, *job.watchers),
             needs_existing_data=spec.needs_existing_data,
             skipped_records=spec.skipped_records,
             reads_per_batch=spec.reads_per_batch,
@@ -300,7 +299,7 @@ class _ProgressSender(NullObserver):
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)
         window = summary.windows[-1] if summary.windows else None
         ended = sum(summary.by_kind.values(), Accounting())
-        counts = replace(to_raw_phase_counts(summary), accounting=ended, series={}, inner={}, windows=(), problems=())
+        counts = replace(to_raw_phase_counts(summary), accounting=ended, series={}, inner={}, windows=())
         last = PhaseProgress(
             plan.phase, done, plan.shard_operation_count, summary.elapsed_ns, plan.time_limit_s, failed, window, counts
         )

@@ -19,6 +19,7 @@ from ycsbpy.fleet import messages
 from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.merge import merge_shard_reports
 from ycsbpy.fleet.worker_state import WorkerMetrics, WorkerState
+from ycsbpy.measure.facts import JobFacts, facts_of, with_facts
 from ycsbpy.ops import Phase
 from ycsbpy.processes.shared_limits import MAX_CONCURRENT_LOGINS_PER_JOB
 from ycsbpy.report.document import replace_document_fields
@@ -106,7 +107,10 @@ class WorkerPool:
             raise Interrupted("interrupted before the first operation")
         if (missed := self._progress.slos.problem) is not None:
             self._running.problems.append(missed)
-        return document.phases[-1]
+        summary = document.phases[-1]
+        if not self._is_measuring:
+            return summary
+        return with_facts(summary, limits=replace(facts_of(summary).limits, slos=request.plan.slos))
 
     async def finish(self) -> Document:
         """Wait for the workers to finish the job, and return their merged report.
@@ -355,11 +359,9 @@ class WorkerPool:
 
     def _merge_results(self, plan: PhasePlan) -> Document:
         job = self._running.job
-        all_settings = job.config.everything()  # the merged metrics are checked against these settings
+        all_settings = job.config.everything()
         if job.capacity_search is not None:
-            all_settings |= {"target": str(plan.target_rate or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
-        elif job.during is not None:  # without the SLOs on periods
-            all_settings["slo"] = ",".join(map(str, plan.slos))
+            all_settings["target"] = str(plan.target_rate or 0)
         documents = {worker.shard: self._worker_report(worker, plan, all_settings) for worker in self._workers}
         return merge_shard_reports(documents, None if self._progress is None else self._progress.windows)
 
@@ -373,8 +375,8 @@ class WorkerPool:
         document = worker.result_report
         if document is None:
             recovered = self._recover_lost_worker_results(worker, plan)
-            problems = [worker.lost_worker_problem()] if worker.lost_contact_reason and not recovered else []
-            return replace(self._running.job.build_report(recovered, problems=problems), everything=all_settings)
+            lost = (worker.lost_worker_problem(),) if worker.lost_contact_reason and not recovered else ()
+            return replace(self._running.job.build_report(recovered, facts=JobFacts(lost)), everything=all_settings)
         phases = document.phases
         if self._started_wall_ns:
             phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)

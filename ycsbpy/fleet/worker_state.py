@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, add_total_across_operations
+from ycsbpy.measure.facts import with_observed
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator
@@ -138,7 +139,7 @@ class WorkerState:
 
     def lost_worker_problem(self, details: str = "") -> Problem:
         text = f"{self.link.name}: {self.error or self.lost_contact_reason}{details}"
-        return make_problem(ProblemKind.WORKER_LOST, text, RunError.exit_code)
+        return make_problem(ProblemKind.WORKER_LOST, text, RunError.exit_code, subject=self.link.name)
 
     def estimate_summary_after_crash(
         self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_elapsed_ns: int
@@ -179,7 +180,7 @@ class WorkerState:
             details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:
             details += f"; {dropped:,} that were due later count as dropped"
-        summary = plan.build_summary(replace(counts, problems=(self.lost_worker_problem(details),)))
+        summary = with_observed(plan.build_summary(counts), self.lost_worker_problem(details))
         cpus = summary.cpu_ns / max(1, summary.elapsed_ns)
         generator = LoadGenerator(f"{self.shard} (lost)", self.link.host, summary.throughput, cpus)
         return replace(summary, load_generators=(generator,))

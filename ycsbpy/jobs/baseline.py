@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ycsbpy.conclusion.report import conclude, with_later_problems
 from ycsbpy.errors import ObjectiveMissed, UsageError
-from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.diagnosis import FEW_CLIENTS
+from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
 from ycsbpy.report.compare_documents import (
     NamedReport,
     RegressionThreshold,
@@ -19,11 +21,9 @@ from ycsbpy.report.comparison.run_selection import (
     report_path_for_failed_run,
     select_baseline_runs,
 )
-from ycsbpy.report.document import replace_document_fields
 from ycsbpy.report.export.comparison_formats import format_comparison_text
 from ycsbpy.report.storage.overwrite_checks import PathWithDescription, attach_description_to_paths, is_same_file
 from ycsbpy.report.storage.report_sources import read_reports, select_folder_paths
-from ycsbpy.runner.run_problems import without_advice_to_add_clients
 from ycsbpy.statistics.comparison import PerformanceVerdict
 
 if TYPE_CHECKING:
@@ -78,8 +78,9 @@ class Baseline:
                 check_regression_thresholds(comparison, self.fail_conditions),
                 format_comparison_text(comparison),
             )
-            document = self._remove_advice_to_add_clients(document, comparison)
-        return replace(document, problems=(*document.problems, *problems)), lines
+            if _advises_more_clients(document) and self._was_faster_without_more_clients(document, comparison):
+                document = conclude(document, was_baseline_faster=True)
+        return with_later_problems(document, *problems), lines
 
     def keep_failed_run_out_of_baseline(self, document: Document, json_file: str) -> tuple[Document, str]:
         """Keep a failed run's report out of the reference reports that later runs are compared with.
@@ -93,22 +94,24 @@ class Baseline:
         kept = make_problem(
             ProblemKind.BASELINE_KEPT, f"this run has failed, so it is saved as {beside} instead of {json_file}"
         )
-        return replace(document, problems=(*document.problems, kept)), beside
+        return with_later_problems(document, kept), beside
 
-    def _remove_advice_to_add_clients(self, document: Document, comparison: Comparison) -> Document:
-        """Remove the advice "use more clients" from a run's report if the baseline contradicts it.
-
-        That is the case if the baseline was faster with the same number of clients or fewer.
-        """
-        is_slower = comparison.behind or any(row.change.speed is PerformanceVerdict.SLOWER for row in comparison.rows)
-        if not is_slower or any(each.measured_phase.clients > document.phases[-1].clients for each in self.runs):
-            return document
-        *earlier, run = document.phases
-        run = without_advice_to_add_clients(run, "the baseline was faster without more clients")
-        return replace_document_fields(document, phases=(*earlier, run))
+    def _was_faster_without_more_clients(self, document: Document, comparison: Comparison) -> bool:
+        """Whether the baseline contradicts the advice to use more clients."""
+        is_slower = bool(comparison.behind) or any(
+            row.change.speed is PerformanceVerdict.SLOWER for row in comparison.rows
+        )
+        return is_slower and all(each.measured_phase.clients <= document.phases[-1].clients for each in self.runs)
 
     def _is_baseline_path(self, path: str) -> bool:
         if any(is_same_file(file.path, path) for file in self.report_files):
             return True
         written = os.path.realpath(os.path.expanduser(path))  # noqa: PTH111  it raises nothing
         return os.path.dirname(written) in map(os.path.realpath, self.report_folders)  # noqa: PTH120
+
+
+def _advises_more_clients(document: Document) -> bool:
+    run = document.phases[-1]
+    return any(one.rule == FEW_CLIENTS for one in run.findings) or any(
+        one.cause == ProblemCause.TOO_FEW_CLIENTS for one in run.problems
+    )

@@ -6,21 +6,19 @@ that.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import WRITE_CONFLICT
-from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
-from ycsbpy.report.document import replace_document_fields
+from ycsbpy.measure.problems import ProblemKind, make_problem
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
-    from ycsbpy.report.document import Document
+    from ycsbpy.measure.problems import Problem
+    from ycsbpy.measure.summary import Summary
 
-__all__ = ["with_txn_conflicts_as_warning"]
+__all__ = ["allowed_conflicts_warning"]
 
 _CONFLICT_ERRORS = (WRITE_CONFLICT, "deadlock")
-_FAILURES = (ProblemKind.OPERATIONS_FAILED, ProblemKind.OUTCOME_UNKNOWN)
 
 
 def _is_conflict(error: str, job: Job) -> bool:
@@ -29,23 +27,20 @@ def _is_conflict(error: str, job: Job) -> bool:
     return error in _CONFLICT_ERRORS
 
 
-def with_txn_conflicts_as_warning(job: Job, document: Document) -> Document:
-    """In go-ycsb mode, downgrade a run's failure to a warning if all its errors are transaction conflicts.
+def allowed_conflicts_warning(job: Job, run: Summary) -> Problem | None:
+    """In go-ycsb mode, return the warning that supersedes a run's failure if all its errors are transaction conflicts.
 
-    The report is unchanged if the user has set an error limit with ``allowerrors``. It is also unchanged for a load,
+    There is none if the user has set an error limit with ``allowerrors``. Neither is there one for a load,
     where a conflict leaves records missing.
     """
-    if not job.config.as_go_ycsb or job.command != "run" or job.config.was_set("allowerrors") or not document.phases:
-        return document
-    *earlier, run = document.phases
+    if not job.config.as_go_ycsb or job.command != "run" or job.config.was_set("allowerrors"):
+        return None
     ended = run.accounting
     conflicts = sum(count.count for count in run.errors if _is_conflict(count.error, job))
     unknown = 0 if job.uses_go_binding else ended.unknown  # every failed write of a binding has an unknown outcome
     if not conflicts or conflicts != ended.failed + ended.unknown or unknown or not ended.ok:
-        return document
+        return None
     advice = "--allow-errors 0 makes them fail the run"
     if not job.uses_go_binding:
         advice = f"on TiKV, txn.retries sets how often such transactions are retried; {advice}"
-    warning = make_problem(ProblemKind.WRITE_CONFLICTS, f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
-    problems = worst_first((warning, *(problem for problem in run.problems if problem.kind not in _FAILURES)))
-    return replace_document_fields(document, phases=(*earlier, replace(run, problems=problems)))
+    return make_problem(ProblemKind.WRITE_CONFLICTS, f"{conflicts:,} of {ended.done:,} operations failed; {advice}")

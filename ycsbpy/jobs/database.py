@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import ProgressObserver
+    from ycsbpy.runner.phase_runner import PhaseWatcher
 
 __all__ = ["DatabaseUnderTest", "make_database"]
 
@@ -210,6 +211,10 @@ class DatabaseUnderTest:
     def tikv_cluster_to_watch(self, job: Job) -> TikvSettings | None:
         """Return the settings of the underlying TiKV cluster, if any. This also works in the parent of workers."""
         return self._tikv_cluster_settings()
+
+    def list_store_watchers(self, job: Job) -> list[PhaseWatcher]:
+        """Return the watchers that record the metrics of a cluster's stores, if the driver has no watcher for them."""
+        return []
 
     def add_storage_monitoring(self, watcher: ServerStatsWatcher, job: Job) -> ServerStatsWatcher:
         """Extend a collector of server statistics to the database's storage layer, such as TiKV below TiDB. By default,

@@ -7,7 +7,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.jobs.user_command import UserCommand, describe_action
 from ycsbpy.measure.disturbance import (
@@ -18,15 +17,15 @@ from ycsbpy.measure.disturbance import (
     steady_windows_before,
 )
 from ycsbpy.measure.downtime import Downtime
+from ycsbpy.measure.facts import CommandFacts, with_facts, with_observed
 from ycsbpy.measure.impacts import Impact
-from ycsbpy.measure.objectives import PeriodObjective
-from ycsbpy.measure.period_metrics import judge_period, measure_impacts, windows_of_operation
-from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
+from ycsbpy.measure.period_metrics import windows_of_operation
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.script_errors import select_user_script_errors
 from ycsbpy.measure.window_index import TimeSeriesCache
 from ycsbpy.ops import TOTAL
-from ycsbpy.runner.stop import MEASURED, clear_stop_after_measurement
+from ycsbpy.runner.run_problems import find_script_errors
+from ycsbpy.runner.stop import MEASURED, TABLE_LOST, clear_stop_after_measurement
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
@@ -34,7 +33,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.during_plan import Action, DuringPlan
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.measure.summary import Interval, Summary
@@ -49,7 +47,7 @@ _END_WITHOUT_PD = "so the command's return and the clients' recovery mark the en
 
 
 class DuringRun:
-    """Runs the user's commands during a phase, stops the phase after the last one, and adds their figures.
+    """Runs the user's commands during a phase, stops the phase after the last one, and attaches their times.
 
     The steps are a generator, which advances with each second's measurements and yields what it waits for.
     """
@@ -68,25 +66,22 @@ class DuringRun:
         self._steps, self._awaited, self._shown_s = self._run_steps(), "the first steady period was not over", 0.0
 
     async def run(self, run_phase: PhaseRunner, request: RunPhaseArguments) -> Summary:
-        """Run the phase, and return its summary with the impact of each command."""
+        """Run the phase, and return its summary with what became of each command."""
         sinks = replace(request.sinks, histogram_sinks=(*request.sinks.histogram_sinks, self))
         self._observer = request.observer
         summary = await run_phase(replace(request, observer=self, sinks=sinks))
         clear_stop_after_measurement(self._running.stop)
-        if not self._commands and select_user_script_errors(summary.problems):
+        if not self._commands and find_script_errors(summary):
             return summary
         for command in self._commands:
             command.mask_log()
-        impacts = measure_impacts(summary, [(impact, 0.0) for impact in self._impacts], self._plan.steady_s)
-        verdicts = tuple(self._judge(summary, impacts[: len(self._impacts)]))
-        missed = filter(None, (verdict.problem for verdict in verdicts))
-        return replace(
-            summary,
-            impacts=impacts,
-            stopped_by="" if summary.stopped_by == MEASURED else summary.stopped_by,
-            objectives=(*summary.objectives, *verdicts),
-            problems=worst_first((*self._problems, *self._unfinished_work(summary), *summary.problems, *missed)),
+        titles = tuple(map(describe_action, self._plan.actions))
+        slos = self._running.job.slos
+        commands = CommandFacts(titles, tuple(self._impacts), self._plan.steady_s, slos, bool(self._awaited))
+        summary = with_observed(
+            with_facts(summary, commands=commands), *self._problems, *self._unfinished_work(summary)
         )
+        return replace(summary, stopped_by="") if summary.stopped_by == MEASURED else summary
 
     def on_phase_start(self, started_wall_ns: int) -> None:
         """Take the start of the time line. With workers, this is the only source of it on this machine's clock."""
@@ -266,16 +261,7 @@ class DuringRun:
                 text = f'"{command.title}" {command.failure}'
                 yield make_problem(ProblemKind.COMMAND_FAILED, text, RunError.exit_code)
         parts += [f'"{describe_action(one)}" was not started' for one in self._plan.actions[len(self._commands) :]]
-        if parts:
+        if parts and summary.stopped_by != TABLE_LOST:
             yield make_problem(ProblemKind.NOT_SETTLED, "; ".join(parts), RunError.exit_code)
-
-    def _judge(self, summary: Summary, impacts: tuple[Impact, ...]) -> Iterator[Verdict]:
-        for number, action in enumerate(self._plan.actions):
-            impact = impacts[number] if number < len(impacts) else None
-            if impact and self._awaited and number == len(impacts) - 1:
-                impact = replace(impact, after=None)  # it was cut short
-            name = f'command {number + 1} ("{printable(describe_action(action), 30)}"): ' * bool(self._plan.actions[1:])
-            for slo in self._running.job.slos:
-                if isinstance(slo, PeriodObjective):
-                    verdict = judge_period(slo, impact, summary)
-                    yield replace(verdict, text=name + verdict.text)
+        elif any(command.returned_s is None for command in self._commands):  # the user may have to stop it
+            yield make_problem(ProblemKind.NOT_SETTLED, "; ".join(parts))

@@ -10,13 +10,14 @@ So nothing is written until every check has passed. Each worker takes these step
 from __future__ import annotations
 
 import time
-from contextlib import AsyncExitStack, contextmanager, nullcontext
+from contextlib import AsyncExitStack, contextmanager, nullcontext, suppress
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
+from ycsbpy.conclusion.report import conclude
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
+from ycsbpy.errors import DriverError
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.jobs.fresh_values import set_seed_for_field_values
 from ycsbpy.jobs.job_phases import run_phases
@@ -31,21 +32,17 @@ from ycsbpy.jobs.server_checks import (
     validate_columns,
     validate_job_against_server,
 )
-from ycsbpy.jobs.watchers import (
-    serve_live_metrics_over_http,
-    with_impact_measurement,
-    with_server_monitoring,
-    with_write_probes,
-)
+from ycsbpy.jobs.watchers import list_watchers, serve_live_metrics_over_http
 from ycsbpy.jobs.worker_parent import (
     WorkerLauncher,
     run_on_workers,
     set_up_database_for_workers,
     try_connect_to_database,
 )
-from ycsbpy.jobs.workload_checks import with_lost_write_caveats
+from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
 from ycsbpy.processes.memory_limit import translate_memory_errors
+from ycsbpy.report.document import ADDRESS_AT_END
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
 from ycsbpy.runner.common_start import PhaseStartBarrier, format_start_time
 from ycsbpy.runner.stop import StopSignal
@@ -54,6 +51,7 @@ from ycsbpy.workload.user_errors import locate_workload_errors
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
@@ -114,7 +112,7 @@ async def run_job_async(
         async with AsyncExitStack() as stack:
             await _validate_and_run_job(running, workers, stack)
     document = running.build_report()
-    return document if running.is_worker else with_lost_write_caveats(running.job, document)
+    return document if running.is_worker else conclude(document)  # a worker's parent concludes for all
 
 
 async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | None, stack: AsyncExitStack) -> None:
@@ -123,7 +121,6 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     database = validate_job_without_connecting(
         job, running.warn_once, is_local=not is_remote, is_worker=running.is_worker
     )
-    running.get_timeouts = database.timeouts
     running.observer = await stack.enter_async_context(
         serve_live_metrics_over_http(running.observer, job, running.notify)
     )
@@ -149,6 +146,8 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
             await stop.unless_requested(set_up_database_for_workers(running, database, resources, connection))
     if stop.reason:
         return
+    with suppress(DriverError):  # only remote workers may have the database's library
+        running.timeouts = database.timeouts()
     if started is not None:
         await connection.aclose()
         with _open_output_files(running, database) as files:
@@ -173,12 +172,9 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
     set_seed_for_field_values(running.job, resources.workload)
     if running.columns is not None:
         await running.stop.unless_requested(validate_columns(running, running.columns, database, resources))
-    running.job = with_server_monitoring(running.job, database, resources.driver)
     with _open_output_files(running, database) as files:
         async with database.record_cluster_events(running), create_table_and_mark_in_use(running, database, resources):
-            phase_runner = with_impact_measurement(running.job.phase_runner, running, database)
-            phase_runner = with_write_probes(phase_runner, running, database)
-            running.job = replace(running.job, phase_runner=partial(running.run_phase, phase_runner))
+            running.watchers = list_watchers(running, database, resources.driver)
             await run_phases(
                 running,
                 resources.workload,
@@ -187,6 +183,15 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
                 files,
                 is_new=resources.database_starts_empty,
             )
+            _note_address_at_end(running, resources.driver)
+
+
+def _note_address_at_end(running: RunningJob, driver: DriverBase) -> None:
+    """Record where the clients have ended up, if a failover has led them to another server."""
+    if any(facts_of(phase).observed for phase in running.phase_summaries) and "address" in running.driver_info:
+        address = str(driver.describe().get("address", ""))
+        if address != running.driver_info["address"]:
+            running.driver_info[ADDRESS_AT_END] = address
 
 
 @contextmanager

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.conclusion.report import with_later_problems
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.jobs.conflicts import with_txn_conflicts_as_warning
 from ycsbpy.jobs.job_files import input_files, measurement_output_files
 from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.jobs.running_job import file_write_problem
@@ -100,7 +100,7 @@ def finalize_report(
 
     A caller that sets ``is_printed_later`` must delete the journal after printing the report.
     """
-    document = with_txn_conflicts_as_warning(job, with_resume_advice(job, with_consistency_check_hint(job, document)))
+    document = with_resume_advice(job, with_consistency_check_hint(job, document))
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)
@@ -163,6 +163,7 @@ def _save_with_fallback(document: Document, path: str, write: Callable[[Document
     try:
         write_or_save_elsewhere(path, lambda place: write(document, place))
     except RunError as error:
-        problems = (*document.problems, file_write_problem(str(error)))
-        return replace(document, problems=problems), isinstance(error, OutputPathUnwritableError)
+        return with_later_problems(document, file_write_problem(str(error))), isinstance(
+            error, OutputPathUnwritableError
+        )
     return document, True

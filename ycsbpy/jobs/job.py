@@ -21,8 +21,6 @@ from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.measure.objectives import Objective, PeriodObjective, parse_slos, resolve_slo_operations
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
-from ycsbpy.runner.phase_runner import CapacitySearchFunction, PhaseRunner, RunPhaseArguments, run_in_process
-from ycsbpy.runner.run_problems import without_advice_to_add_clients
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
@@ -37,9 +35,10 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.measure.events import ClusterEvent
-    from ycsbpy.measure.problems import Problem
+    from ycsbpy.measure.facts import JobFacts
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.storage.overwrite_checks import PathWithDescription
+    from ycsbpy.runner.phase_runner import CapacitySearchFunction, PhaseWatcher
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -100,8 +99,8 @@ class Job:
     warnings: tuple[str, ...] = ()
     slos: tuple[Objective, ...] = ()
     needs_existing_data: bool = False
-    phase_runner: PhaseRunner = run_in_process
-    """The function that runs each measured phase, in this process or on workers."""
+    watchers: tuple[PhaseWatcher, ...] = ()
+    """The command's own watchers, which run closest to the clients. ``jobs/watchers.py`` lists all."""
     capacity_search: CapacitySearchFunction | None = None
     """A search for the highest throughput that meets the SLOs. If set, its trials replace the single measured phase."""
     during: DuringPlan | None = None
@@ -186,12 +185,6 @@ class Job:
             slos=slos,
             is_workload_user_supplied=is_object,
         )
-
-    async def run_measured_phase(self, request: RunPhaseArguments) -> Summary:
-        """Run the measured phase, or the capacity search if the job has one."""
-        if self.capacity_search is None:
-            return await self.phase_runner(request)
-        return await self.capacity_search(self.phase_runner, request)
 
     def with_resolved_config(self, config: Config) -> Job:
         """Rebuild the job with a ``config`` that has been completed from the table's stored metadata.
@@ -293,10 +286,10 @@ class Job:
         cluster: Mapping[str, str] | None = None,
         driver: Mapping[str, str] | None = None,
         warnings: Iterable[str] = (),
-        problems: Iterable[Problem] = (),
+        facts: JobFacts | None = None,
         events: Iterable[ClusterEvent] = (),
     ) -> Document:
-        """Build the job's report from the summaries of its phases."""
+        """Build the job's report from the summaries of its phases. It has only facts, until ``conclude`` reads it."""
         context = environment(self.config.secret_names())
         if self.is_workload_user_supplied:  # then the properties do not say what was measured
             context["workload_class"] = type(self.workload).__name__
@@ -304,7 +297,6 @@ class Job:
             context |= self.config.list_load_and_unused_params()
         elif own := workload_property_names(self.config):
             context["load_parameters"] = own
-        phases = tuple(phases)
         warnings = tuple(warnings)
         for warning in (*self.warnings, *warnings):
             if isinstance(warning, NoEffectWarning):
@@ -312,7 +304,7 @@ class Job:
         added = (entry for name, entry in self.config.properties.items() if name not in PROPERTY_TABLE)
         if names := [entry.name for entry in added if not entry.affects_result]:  # a reader may lack the driver
             context["not_affecting"] = " ".join(names)
-        document = Document(
+        return Document(
             command=self.command,
             database=str(self.database),
             profile=self.config.text("profile"),
@@ -321,18 +313,13 @@ class Job:
             everything=self.config.everything(),
             cluster=cluster or {},
             driver=driver or {},
-            phases=phases,
+            phases=tuple(phases),
             warnings=warnings,
-            problems=tuple(problems),
             events=tuple(events),
             environment=context,
             written_at=datetime.now(UTC).isoformat(timespec="seconds"),
+            _facts=facts,
         )
-        if not document.is_embedded:
-            return document
-        # The throughput of embedded stores is not worth raising, but a missed target rate still needs its true reason.
-        phases = tuple(one if one.target else without_advice_to_add_clients(one, reason="") for one in phases)
-        return replace(document, phases=phases)
 
 
 def _ensure_thread_for_each_shard(config: Config, shards: int) -> Config:

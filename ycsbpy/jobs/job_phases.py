@@ -20,12 +20,13 @@ from ycsbpy.jobs.ordered_load import confirm_load_step, enforce_load_step_order,
 from ycsbpy.jobs.plans import phase_plans, with_load_steps
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.strict_checks import save_write_log
-from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
+from ycsbpy.measure.facts import has_observed
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.progress import CompositeProgressObserver
-from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
+from ycsbpy.measure.script_errors import ScriptError
 from ycsbpy.ops import Phase
-from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process
-from ycsbpy.runner.run_problems import commonest_error
+from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process, run_watched
+from ycsbpy.runner.run_problems import commonest_error, find_script_errors
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.progress.repair import can_detect_lost_records, plan_repair
@@ -97,7 +98,8 @@ async def run_phases(
             )
             sinks = job.recovery_journal.attach_to_phase(files.sinks, measured, running.build_report(), running.notify)
             async with enforce_load_step_order(running, workload):
-                summary = await job.run_measured_phase(
+                summary = await running.run_measured_phase(
+                    run_in_process,
                     RunPhaseArguments(
                         measured,
                         workload,
@@ -108,10 +110,8 @@ async def run_phases(
                         sinks,
                         running.start_barrier,
                         running.notify,
-                    )
+                    ),
                 )
-            running.phase_summaries.append(summary)
-            running.has_run_measured_phase = True
             if job.command == "load":
                 await _store_final_checkpoint(running, summary, idempotency_guard)
             await finish_output_files(running, files, summary)
@@ -147,7 +147,7 @@ async def _store_final_checkpoint(
             running.problems.append(make_problem(ProblemKind.LOAD_UNFINISHED, str(error), RunError.exit_code))
         if summary.accounting.ok == summary.accounting.planned:
             await running.stop.unless_requested(checkpointer.ensure_checkpoint_stored(running.notify, running.warn))
-    elif has_problem(summary.problems, ProblemKind.CONNECTIONS_LOST):
+    elif has_observed(summary, ProblemKind.CONNECTIONS_LOST):
         text = "connections broke, so acknowledged records may be gone, and this workload cannot look them up"
         running.problems.append(make_problem(ProblemKind.LOAD_NOT_CHECKED, text))
 
@@ -175,8 +175,9 @@ async def _run_unmeasured_phase(
     request = RunPhaseArguments(
         plan, workload, driver, clock, running.stop, running.observer, start_barrier=start, notify=running.notify
     )
-    summary = await running.run_phase(run_in_process, request)
-    if script_errors := select_user_script_errors(summary.problems):
+    watchers = [] if running.columns is None else [running.columns.run_phase]
+    summary = await run_watched(watchers, run_in_process, request)
+    if script_errors := find_script_errors(summary):
         if is_load:
             raise ScriptError(script_errors, running.job.config.files)
         if not running.stop.reason:

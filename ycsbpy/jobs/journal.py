@@ -8,14 +8,16 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.conclusion.report import conclude
 from ycsbpy.errors import RunError
-from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
+from ycsbpy.measure.facts import observations_among, with_observed
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_pipe_or_device
 from ycsbpy.report.storage.journal_folder import ReportAutosaveFolder, report_autosave_path_prefixes
 from ycsbpy.runner.pacing import make_send_schedule
-from ycsbpy.runner.run_problems import PROBLEM_KINDS_FROM_FINAL_RESULTS, find_problems
+from ycsbpy.runner.stop import KILLED
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
@@ -121,11 +123,9 @@ class PartialResultsJournal(NullObserver):
             series=self._total_series,
             inner=self._inner_series,
             windows=windows,
-            problems=tuple(
-                problem for problem in self._problems if problem.kind not in PROBLEM_KINDS_FROM_FINAL_RESULTS
-            ),
         )
-        self._pending_save = self._thread.submit(self._save_partial_results, counts, tuple(self._events))
+        observed = observations_among(self._problems)
+        self._pending_save = self._thread.submit(self._save_partial_results, counts, observed, tuple(self._events))
 
     def remove(self) -> None:
         """Delete the journal. Call this once the final report has been saved or shown."""
@@ -145,13 +145,17 @@ class PartialResultsJournal(NullObserver):
             with suppress(RunError):
                 self._folders[-1].save_report(document)
 
-    def _save_partial_results(self, counts: PhaseCounts, events: tuple[ClusterEvent, ...]) -> str:
+    def _save_partial_results(
+        self, counts: PhaseCounts, observed: tuple[Problem, ...], events: tuple[ClusterEvent, ...]
+    ) -> str:
         """Write the results so far to disk, for crash recovery.
 
         If the write fails, try the remaining fallback folders. Return an error message if all fail, and otherwise an
         empty string.
         """
-        document = replace(self._document, phases=(_summarize_partial_results(self._plan, counts),), events=events)
+        phase = with_observed(_summarize_partial_results(self._plan, counts), *observed)
+        document = conclude(replace(self._document, phases=(phase,), events=events))
+        document = replace(document, phases=(replace(document.phases[0], windows=()),))
         reason = ""
         while self._is_open or self._candidate_paths:
             try:
@@ -182,5 +186,4 @@ def _summarize_partial_results(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     if plan.slos:
         text += ", and SLOs are not evaluated"
     incomplete = make_problem(ProblemKind.INCOMPLETE, text, RunError.exit_code)
-    problems = worst_first((incomplete, *find_problems(plan, phase, phase.problems)))
-    return replace(phase, stopped_by="kill", problems=problems, windows=())
+    return with_observed(replace(phase, stopped_by=KILLED), incomplete)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.outages import retry_delays_for_load
 from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.runner.run_problems import has_failed
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.progress.outage import retry_after_outage
@@ -99,8 +100,8 @@ async def check_end_of_load(running: RunningJob, table: BenchmarkTable) -> None:
     """Report a scenario's load that ``--resume`` cannot complete, or whose last writes were lost after its checks."""
     if not isinstance(checkpointer := running.checkpointer, ScenarioCheckpointer) or not table.uses_metadata:
         return
-    has_failed = any(problem.exit_code for problem in (*running.problems, *running.phase_summaries[-1].problems))
-    if not has_failed and not running.stop.reason:
+    is_failure = any(problem.exit_code for problem in running.problems) or has_failed(running.phase_summaries[-1])
+    if not is_failure and not running.stop.reason:
         if await running.stop.unless_requested(checkpointer.has_lost_last_writes()):
             running.problems.append(
                 _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; {checkpointer.advice()}")
@@ -119,11 +120,11 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: BenchmarkT
     load = make_data_lifecycle(job.workload).multi_step_loader
     if load is None:
         return
-    has_failed = any(problem.exit_code for problem in running.problems)
-    is_written = summary.accounting.ok == summary.accounting.planned and not has_failed
+    is_failure = any(problem.exit_code for problem in running.problems)
+    is_written = summary.accounting.ok == summary.accounting.planned and not is_failure
     is_first = job.settings.shard.index == 0
     if running.stop.reason or not await running.wait_and_check_all_workers_ok(is_written):
-        is_reported = has_failed or any(problem.exit_code for problem in summary.problems)
+        is_reported = is_failure or has_failed(summary)
         if is_first and not is_reported and load.config.has_after_load_hooks:
             running.problems.append(
                 _incomplete_load_problem(running, "after_load was not called, because the load has ended early")

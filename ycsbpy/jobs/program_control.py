@@ -13,8 +13,7 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.errors import Interrupted, RunError
-from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
+from ycsbpy.conclusion.report import conclude
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.wording import format_count
@@ -149,24 +148,7 @@ def with_stop_signal(executor: JobExecutor, program_stop: StopSignal) -> JobExec
             document = await executor(job, stop=job_stop, **options)
         if job_stop.reason and not program_stop.reason:
             program_stop.request(job_stop.reason)
-        return _without_interruption(document) if is_planned else document
+        has_measured = bool(document.phases) and document.phases[-1].phase == document.command
+        return conclude(document, is_stop_planned=True) if is_planned and has_measured else document
 
     return run_job
-
-
-def _without_interruption(document: Document) -> Document:
-    """Remove the problem "Interrupted" from a measured phase. An incomplete load or a skipped check still fails."""
-    if not document.phases or document.phases[-1].phase != document.command:
-        return document
-    *earlier, phase = document.phases
-    kept = [problem for problem in phase.problems if problem.kind != ProblemKind.INTERRUPTED]
-    if phase.phase == "load" and len(kept) < len(phase.problems):
-        text = f"{phase.records:,} records were loaded before the load was stopped"
-        kept.append(make_problem(ProblemKind.LOAD_INCOMPLETE, text, RunError.exit_code))
-    others = (
-        replace(one, exit_code=RunError.exit_code)
-        if one.kind == ProblemKind.NOT_PROVEN or one.exit_code == Interrupted.exit_code
-        else one
-        for one in document.problems
-    )
-    return replace(document, phases=(*earlier, replace(phase, problems=worst_first(kept))), problems=tuple(others))

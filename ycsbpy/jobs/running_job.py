@@ -2,30 +2,32 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.errors import Interrupted, RunError
+from ycsbpy.jobs.conflicts import allowed_conflicts_warning
+from ycsbpy.measure.facts import JobFacts, with_observed
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.observe.events import with_ddl_job_events, with_recovery_stats
-from ycsbpy.report.document import replace_document_fields
+from ycsbpy.observe.events import with_ddl_job_events
+from ycsbpy.runner.phase_runner import run_watched
 from ycsbpy.runner.stop import BINDING_FAILED, LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.workload_columns import JobColumns
     from ycsbpy.measure.events import ClusterEvent
-    from ycsbpy.measure.probe_times import ProbeTimes
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.store_poller import StorePoller
     from ycsbpy.report.document import Document
     from ycsbpy.runner.common_start import PhaseStartBarrier
-    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
+    from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher, RunPhaseArguments
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.tables.progress.checkpoints import Checkpointer
 
@@ -68,18 +70,20 @@ class RunningJob:
     events: list[ClusterEvent] = field(default_factory=list)
     store_poller: StorePoller | None = None
     """Lists PD's stores, if this process records the cluster's events."""
-    get_timeouts: Callable[[], Mapping[str, float]] = dict
-    """Returns the driver's timeouts, to explain a downtime."""
+    timeouts: Mapping[str, float] = field(default_factory=dict)
+    """The driver's timeouts, to explain a downtime."""
     columns: JobColumns | None = None
     """Prepares the table's columns, if the workload is a user's class and the database has columns."""
-    probe_times: ProbeTimes | None = None
-    """When the probes of ``--check-writes`` were sent and acknowledged."""
+    watchers: list[PhaseWatcher] = field(default_factory=list)
+    """The watchers of the measured phase, from ``list_watchers``."""
 
-    async def run_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
-        """Run a phase with ``run``, once the table has the columns for it."""
-        if self.columns is None:
-            return await run(request)
-        return await self.columns.run_phase(run, request)
+    async def run_measured_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        """Run the measured phase within the watchers, or each step of the capacity search if the job has one."""
+        watched, search = partial(run_watched, self.watchers, run), self.job.capacity_search
+        summary = await (watched(request) if search is None else search(watched, request))
+        self.phase_summaries.append(summary)
+        self.has_run_measured_phase = True
+        return summary
 
     @property
     def pre_splits_table(self) -> bool:
@@ -111,23 +115,24 @@ class RunningJob:
         self.observer.problem(problem)
 
     def build_report(self) -> Document:
-        """Build the report from the results so far."""
-        # These supersede samples.
-        measured = {problem.kind for phase in self.phase_summaries for problem in phase.problems}
-        problems = [problem for problem in dict.fromkeys(self.problems) if problem.kind not in measured]
+        """Build the report from the facts so far. ``conclude`` derives its verdict."""
+        job, phases = self.job, self.phase_summaries
+        problems = list(self.problems)
         if (
             self.stop.reason not in ("", LOW_DISK, TABLE_LOST, BINDING_FAILED)
             and not self.has_run_measured_phase
             and not any(phase.stopped_by for phase in self.phase_summaries)
         ):
             problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
-        phases = [with_recovery_stats(phase, self.events) for phase in self.phase_summaries]
-        if self.probe_times is not None:
-            phases = [self.probe_times.compare_with_impacts(phase) for phase in phases]
-        if any(phase.impacts for phase in phases):
-            from ycsbpy.measure.client_limits import with_client_limits
-
-            phases = [with_client_limits(phase, self.get_timeouts()) for phase in phases]
+        if phases and not self.is_worker and (conflicts := allowed_conflicts_warning(job, phases[-1])):
+            phases = [*phases[:-1], with_observed(phases[-1], conflicts)]
+        is_checked = job.config.boolean("check.writes") or job.workload.strict_data is not None
+        facts = JobFacts(
+            observed=tuple(problems),
+            passed_checks=tuple(self.passed_checks),
+            timeouts=self.timeouts,
+            leaves_writes_unchecked=job.command == "run" and not (job.needs_existing_data or is_checked),
+        )
         driver = dict(self.driver_info)
         if "server" in driver and any(phase.engine == "native" for phase in phases):
             driver["client"] = f"ycsbpy {__version__}, native engine"
@@ -136,9 +141,9 @@ class RunningJob:
             cluster=self.cluster_info,
             driver=driver,
             warnings=(*self.job.warnings, *self.warnings),
-            problems=problems,
+            facts=facts,
             events=with_ddl_job_events(self.events, phases),
         )
         left = self.records_left or getattr(self.job.workload, "_ycsbpy_records_left", ())
         environment = {**document.environment, "records_left": list(left)} if left else document.environment
-        return replace_document_fields(document, proofs=tuple(self.passed_checks), environment=environment)
+        return replace(document, environment=environment)

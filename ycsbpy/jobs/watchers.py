@@ -1,10 +1,10 @@
-"""Attaches monitoring to a job: the metrics endpoint, and the watchers of server statistics and cluster changes."""
+"""Attaches monitoring to a job: the metrics endpoint, and the ordered list of its watchers."""
 
 from __future__ import annotations
 
 import asyncio
 import time
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -14,23 +14,21 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.probes import LivenessProber
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
-from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import ServerStatsWatcher
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.measure.diagnosis import Diagnosis
-    from ycsbpy.measure.server_info import LivenessProbe
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
+    from ycsbpy.observe.settling import SettlingWatcher
+    from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher, RunPhaseArguments
 
-__all__ = ["serve_live_metrics_over_http", "with_impact_measurement", "with_server_monitoring", "with_write_probes"]
+__all__ = ["list_watchers", "serve_live_metrics_over_http"]
 
 _MONITORING_TIME_BEFORE_RUN_S = 3.0
 
@@ -52,76 +50,90 @@ async def serve_live_metrics_over_http(
         yield CompositeProgressObserver(observer, metrics)
 
 
-def with_impact_measurement(run_phase: PhaseRunner, running: RunningJob, database: DatabaseUnderTest) -> PhaseRunner:
-    """Wrap a phase runner, so that it runs the commands of ``--during`` and follows TiKV's stores as they change.
+def list_watchers(running: RunningJob, database: DatabaseUnderTest, driver: DriverBase | None) -> list[PhaseWatcher]:
+    """Return the watchers of a job's measured phase, in the order in which they begin. They end in reverse order.
 
-    This happens once for a job: in the parent of its workers, or in its first shard.
+    ``driver`` is ``None`` in the parent of workers, which runs no clients. What must happen once for a job is done by
+    that parent, or else by the first shard.
     """
-    job, watcher = running.job, None
-    if running.is_worker or job.settings.shard.index or job.capacity_search is not None:
-        return run_phase
-    asks_pd = job.config.boolean("events") and (job.during is None or job.during.waits_for_pd)
-    if asks_pd and (cluster := database.tikv_cluster_to_watch(job)) is not None:
-        from ycsbpy.observe.pd_http import PdHttp
-        from ycsbpy.observe.settling import SettlingWatcher
+    job, watchers = running.job, list["PhaseWatcher"]()
+    if driver is not None and running.columns is not None:
+        watchers.append(running.columns.run_phase)
+    if not (running.is_worker or job.settings.shard.index or job.capacity_search is not None):
+        if job.command == "run" and job.config.boolean("check.writes"):
+            from ycsbpy.jobs.write_probes.probed_run import ProbedRun
 
-        with suppress(ClusterError):  # the certificates may exist only on the workers' machines
-            pd = PdHttp(cluster.pd, tls=cluster.tls_files)
-            watcher = SettlingWatcher(pd, finds_changes=job.during is None, poller=running.store_poller)
-    if job.during is not None:
-        from ycsbpy.jobs.during import DuringRun
+            watchers.append(ProbedRun(running, database).run)
+        if (settling := _make_settling_watcher(running, database)) is not None:
+            watchers.append(settling.watch_phase)
+        if job.during is not None:
+            from ycsbpy.jobs.during import DuringRun
 
-        run_phase = partial(DuringRun(job.during, running, watcher).run, run_phase)
-    return run_phase if watcher is None else partial(watcher.watch_phase, run_phase)
+            watchers.append(DuringRun(job.during, running, settling).run)
+    if driver is None:
+        return watchers
+    if not job.settings.shard.index:
+        watchers += database.list_store_watchers(job)
+        if (new_watcher := database.capabilities.create_server_watcher) is not None:
+            watchers.append(partial(_watch_server, job, database, partial(new_watcher, driver)))
+    return [*watchers, *job.watchers]
 
 
-def with_write_probes(run_phase: PhaseRunner, running: RunningJob, database: DatabaseUnderTest) -> PhaseRunner:
-    """Wrap a phase runner, so that it writes the probes of ``--check-writes``. This too happens once for a job."""
+def _make_settling_watcher(running: RunningJob, database: DatabaseUnderTest) -> SettlingWatcher | None:
+    """Return the watcher that follows TiKV's stores as they change, if the job has a PD to ask."""
     job = running.job
-    if running.is_worker or job.settings.shard.index or job.command != "run" or not job.config.boolean("check.writes"):
-        return run_phase
-    from ycsbpy.jobs.write_probes.probed_run import ProbedRun
+    asks_pd = job.config.boolean("events") and (job.during is None or job.during.waits_for_pd)
+    if not asks_pd or (cluster := database.tikv_cluster_to_watch(job)) is None:
+        return None
+    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.observe.settling import SettlingWatcher
 
-    return partial(ProbedRun(running, database).run, run_phase)
-
-
-def with_server_monitoring(job: Job, database: DatabaseUnderTest, driver: DriverBase) -> Job:
-    """Return a copy of the job that collects server statistics while the benchmark runs.
-
-    If there are several load generators, only the first collects them.
-    """
-    new_watcher = database.capabilities.create_server_watcher
-    if new_watcher is None or job.settings.shard.index:
-        return job
-
-    async def run_watched(request: RunPhaseArguments) -> Summary:
-        watcher = database.add_storage_monitoring(new_watcher(driver), job)
-        prober = LivenessProber(watcher, database.create_additional_driver if database.user_driver is None else None)
-        if job.config.boolean("diagnosis"):
-            request = request.with_observer(
-                CompositeProgressObserver(prober, watcher) if isinstance(watcher, NullObserver) else prober
-            )
-        try:
-            summary = await _start_watcher_and_run(watcher, job, request)
-        finally:
-            await watcher.stop()
-            probes = await prober.finish()
-        summary = await watcher.add_stats_to_summary(summary)
-        if summary.diagnosis is None:
-            return summary
-        return _with_diagnosis(summary, summary.diagnosis, job, probes)
-
-    return replace(job, phase_runner=run_watched)
+    try:
+        pd = PdHttp(cluster.pd, tls=cluster.tls_files)
+    except ClusterError:  # the certificates may exist only on the workers' machines
+        return None
+    return SettlingWatcher(pd, finds_changes=job.during is None, poller=running.store_poller)
 
 
-async def _start_watcher_and_run(watcher: ServerStatsWatcher, job: Job, request: RunPhaseArguments) -> Summary:
+async def _watch_server(
+    job: Job,
+    database: DatabaseUnderTest,
+    new_watcher: Callable[[], ServerStatsWatcher],
+    run: PhaseRunner,
+    request: RunPhaseArguments,
+) -> Summary:
+    """Run a phase, and attach the server's statistics and the results of liveness probes to its summary."""
+    watcher = database.add_storage_monitoring(new_watcher(), job)
+    prober = LivenessProber(watcher, database.create_additional_driver if database.user_driver is None else None)
+    if job.config.boolean("diagnosis"):
+        request = request.with_observer(
+            CompositeProgressObserver(prober, watcher) if isinstance(watcher, NullObserver) else prober
+        )
+    try:
+        summary = await _start_watcher_and_run(watcher, job, run, request)
+    finally:
+        await watcher.stop()
+        probes = await prober.finish()
+    summary = await watcher.add_stats_to_summary(summary)
+    if summary.diagnosis is None or (counters := get_server_counters(summary.diagnosis)) is None:
+        return summary
+    if type(job.workload).own_calls is not Workload.own_calls:
+        counters = replace(counters, requests_per_record={})  # unknown for custom operations
+    elif job.config.text("fieldlengthdistribution") == "constant":
+        counters = replace(counters, record_bytes=job.config.integer("fieldcount") * job.config.integer("fieldlength"))
+    return replace(summary, diagnosis=replace(summary.diagnosis, _counters=replace(counters, probes=probes)))
+
+
+async def _start_watcher_and_run(
+    watcher: ServerStatsWatcher, job: Job, run: PhaseRunner, request: RunPhaseArguments
+) -> Summary:
     """Start the server monitoring and run the phase. If ``--start-at`` delays the phase, monitoring starts shortly
     before that time."""
     begin = partial(watcher.read_baseline_stats, reads=job.config.boolean("diagnosis"))
     pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _MONITORING_TIME_BEFORE_RUN_S
     if pause_s <= 0:
         await begin()
-        return await job.phase_runner(request)
+        return await run(request)
 
     async def begin_later() -> None:
         await asyncio.sleep(pause_s)
@@ -129,22 +141,7 @@ async def _start_watcher_and_run(watcher: ServerStatsWatcher, job: Job, request:
 
     later = asyncio.create_task(begin_later())
     try:
-        return await job.phase_runner(request)
+        return await run(request)
     finally:
         later.cancel()
         await asyncio.wait([later])
-
-
-def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tuple[LivenessProbe, ...]) -> Summary:
-    from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
-
-    counters = get_server_counters(recorded)
-    if counters is not None:
-        if type(job.workload).own_calls is not Workload.own_calls:
-            counters = replace(counters, requests_per_record={})  # unknown for custom operations
-        elif job.config.text("fieldlengthdistribution") == "constant":
-            size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
-            counters = replace(counters, record_bytes=size)
-        recorded = replace(recorded, _counters=replace(counters, probes=probes))
-    diagnosis = diagnose_from_recorded_metrics(summary, recorded, covers_all_shards=job.settings.shard.is_unsharded)
-    return with_diagnosis(replace(summary, diagnosis=None), diagnosis)

@@ -17,8 +17,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import connect_job_to_database, validate_job_against_server
 from ycsbpy.jobs.table_queries import add_unreadable_manifest_warning
-from ycsbpy.jobs.watchers import with_impact_measurement, with_write_probes
-from ycsbpy.report.document import deduplicated_warnings
+from ycsbpy.jobs.watchers import list_watchers
+from ycsbpy.report.document import deduplicated_warnings, job_facts_of
 from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.phases import check_clients_connect
 
@@ -116,22 +116,21 @@ async def run_on_workers(
     running: RunningJob, database: DatabaseUnderTest, workers: WorkerPoolProtocol, files: MeasurementWriters
 ) -> None:
     """Run the job's phases on the workers, and collect their results in ``running``."""
-    phase_runner = with_impact_measurement(workers.run_phase, running, database)
-    job = replace(running.job, phase_runner=with_write_probes(phase_runner, running, database))
+    job = running.job
+    running.watchers = list_watchers(running, database, None)
     plan = phase_plans(job, load_first=False)[-1]
     sinks = job.recovery_journal.attach_to_phase(
         files.sinks, plan, replace(running.build_report(), driver={}), running.notify
     )
     with closing(SystemClock()) as clock, suppress(Interrupted):
         request = RunPhaseArguments(plan, job.workload, None, clock, running.stop, running.observer, sinks)
-        running.phase_summaries.append(await job.run_measured_phase(request))
-        running.has_run_measured_phase = True
+        await running.run_measured_phase(workers.run_phase, request)
     shards = await workers.finish()
     running.cluster_info = {**shards.cluster, **running.cluster_info}
     running.driver_info = dict(shards.driver or running.driver_info)
     running.warnings += deduplicated_warnings(shards)
-    running.problems += shards.problems
-    running.passed_checks += shards.proofs
+    running.problems += job_facts_of(shards).observed
+    running.passed_checks += job_facts_of(shards).passed_checks
     running.records_left = shards.environment.get("records_left", ())
     running.events += shards.events
     if running.has_run_measured_phase:

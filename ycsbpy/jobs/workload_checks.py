@@ -15,21 +15,14 @@ from ycsbpy.config.property_class import Section
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
-from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
-from ycsbpy.measure.impacts import RESTART_NOTE
-from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem, worst_first
-from ycsbpy.measure.stalls import has_only_paused
-from ycsbpy.ops import READING_KINDS
-from ycsbpy.report.document import replace_document_fields
-from ycsbpy.runner.stop import TABLE_LOST
+from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.tables.checks.before_run import check_workload_data
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
 __all__ = [
@@ -37,20 +30,10 @@ __all__ = [
     "ensure_writes_can_be_checked",
     "run_workload_checks",
     "with_consistency_check_hint",
-    "with_lost_write_caveats",
 ]
 
 _POST_RUN_CHECK_PROPERTY = "check.after"
 _WRITE_CHECK_PROPERTY = "check.writes"
-_FAILOVER_PROBLEMS = (
-    ProblemKind.CONNECTIONS_LOST,
-    ProblemKind.CONNECTIONS_RENEWED,
-    ProblemKind.SERVER_RESTARTED,
-    ProblemKind.SERVER_LEFT_OUT,
-    ProblemKind.MEMBER_LEFT_OUT,
-    ProblemKind.STORE_UNREACHABLE,
-)
-_FAILOVER_ERRORS = READ_ONLY_ERRORS | {"connection_lost", "no_connection"}
 _RUN_ONLY_PROPERTY_SECTIONS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
 
 
@@ -86,63 +69,6 @@ def ensure_writes_can_be_checked(job: Job, warn: Notify, *, keeps_data: bool) ->
         raise job.config.error(name, "the probes would expire with this driver's tikv.ttl; pass database= instead")
     elif job.settings.shard.index:
         warn(str(job.config.error(name, "only the first shard writes probes")))
-
-
-def with_lost_write_caveats(job: Job, document: Document) -> Document:
-    """Say if a failover may have lost writes unnoticed, and that consistent data do not rule out such a loss."""
-    if job.command != "run" or job.needs_existing_data or not document.phases:
-        return document
-    if has_problem(document.problems, ProblemKind.TABLE_LOST):
-        phases = tuple(map(_without_effects_of_lost_table, document.phases))
-        document = replace_document_fields(document, phases=phases)
-    problems = document.problems
-    is_checked = job.config.boolean(_WRITE_CHECK_PROPERTY) or job.workload.strict_data is not None
-    if has_problem(document.headlines, ProblemKind.SPLIT_BRAIN):
-        caveat = "but two servers accept writes"
-        problems = tuple(one for one in problems if one.kind != ProblemKind.WRITES_LOST)  # the other may have them
-    elif has_problem(document.headlines, ProblemKind.WRITES_LOST):
-        caveat = "but acknowledged writes were lost"
-    elif has_problem(document.headlines, ProblemKind.WRITES_UNKNOWN):
-        caveat = "but it is unknown whether acknowledged writes were lost"
-    elif not is_checked and _has_signs_of_failover(document) and _may_have_written(document):
-        caveat = "but lost writes were not checked"
-        text = "the server may have restarted or failed over, and lost writes were not checked; add --check-writes"
-        problems += (make_problem(ProblemKind.WRITES_NOT_CHECKED, text),)
-    else:
-        return document
-    proofs = tuple(f"only that the remaining data are consistent ({proof}), {caveat}" for proof in document.proofs)
-    return replace_document_fields(document, problems=problems, proofs=proofs)
-
-
-def _without_effects_of_lost_table(phase: Summary) -> Summary:
-    """Remove the problems that only follow from the loss of the table, and would suggest other causes."""
-    if phase.stopped_by != TABLE_LOST:
-        return phase
-    effects = (ProblemKind.RECORDS_NOT_FOUND, ProblemKind.SLOWER_UPDATES, ProblemKind.NOT_SETTLED)
-    problems = [one for one in phase.problems if one.kind not in effects]
-    if any(one.kind == "command" and one.returned_s is None for one in phase.impacts):  # the user may have to stop it
-        problems += [replace(one, exit_code=0) for one in phase.problems if one.kind == ProblemKind.NOT_SETTLED]
-    return replace(phase, problems=worst_first(problems))
-
-
-def _may_have_written(document: Document) -> bool:
-    """Return whether a write, or an operation of a scenario, has succeeded."""
-    kinds = (kind for phase in document.phases for kind, ended in phase.by_kind.items() if ended.ok)
-    return any(kind not in READING_KINDS for kind in kinds)
-
-
-def _has_signs_of_failover(document: Document) -> bool:
-    kinds = {problem.kind for problem in document.headlines}
-    errors = {error.error for phase in document.phases for error in phase.errors}
-    if errors and all(has_only_paused(phase) for phase in document.phases if phase.errors):
-        kinds.discard(ProblemKind.CONNECTIONS_LOST)
-        errors &= READ_ONLY_ERRORS
-    return (
-        not kinds.isdisjoint(_FAILOVER_PROBLEMS)
-        or not errors.isdisjoint(_FAILOVER_ERRORS)
-        or any(RESTART_NOTE in impact.notes for phase in document.phases for impact in phase.impacts)
-        or any(event.kind == "lost" for event in document.events)
-    )
 
 
 async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:

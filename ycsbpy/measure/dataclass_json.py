@@ -75,10 +75,12 @@ def to_json_value(value: Any) -> Any:
 
 
 def dataclass_to_json(value: Any, **overrides: Any) -> dict[str, Any]:
-    """Convert a dataclass to a JSON object. Keyword arguments supply fields that are already converted."""
-    return {
-        one.name: None if one.name in overrides else to_json_value(getattr(value, one.name)) for one in fields(value)
-    } | overrides
+    """Convert a dataclass to a JSON object. Keyword arguments supply fields that are already converted.
+
+    Private fields are not stored.
+    """
+    names = (one.name for one in fields(value) if not one.name.startswith("_"))
+    return {name: None if name in overrides else to_json_value(getattr(value, name)) for name in names} | overrides
 
 
 def dataclass_from_json(cls: type[_DataclassT], data: Mapping[str, Any], /, **overrides: Any) -> _DataclassT:
@@ -115,7 +117,7 @@ def _inspect_constructor_fields(cls: Any) -> list[tuple[str, Any, bool]]:
     return [
         (one.name, target_types[one.name], one.default is one.default_factory is MISSING)
         for one in fields(cls)
-        if one.init
+        if one.init and not one.name.startswith("_")
     ]
 
 

@@ -24,6 +24,9 @@ SERVER_RESTARTED_RULE_ID, KEYS_EVICTED_RULE_ID = "restart", "evictions"
 Their results are shown at the top of a report.
 """
 
+DISRUPTION_RULE_ID = "disruption"
+"""The identifier of the finding that an outage or an operation has shaped the phase's figures."""
+
 SLOW_NETWORK_RULE_ID, UNEXPLAINED_TIME_RULE_ID, SLOW_STORES_RULE_ID = "slow_network", "unexplained_time", "slow_stores"
 
 SINGLE_STATEMENT_BOTTLENECKS = (

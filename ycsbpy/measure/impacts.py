@@ -26,7 +26,7 @@ __all__ = [
 PERIOD_NAMES = ("before", "during", "after")
 DEFAULT_STEADY_S = 60.0
 RESTART_NOTE = "there were signs of a restart or failover"
-"""It replaces the warnings about that, if a command of ``--during`` was the cause."""
+"""It replaces the warnings about that, if a command of ``--during`` was the cause, and the server is not known."""
 LOW_SHARE = 0.9
 """The throughput is low if it is below this fraction of normal."""
 MIN_DELAY_NS = 500_000_000
@@ -90,6 +90,7 @@ class Impact:
     - ``probes_succeeded``: whether probes of ``check_writes`` succeeded during its downtime; ``None`` without probes
       or downtime.
     - ``client_limit``: how the number or the timeout of the clients has shaped the downtime, if it has.
+    - ``servers``: which servers were affected and what they did, as far as that is known.
     """
 
     kind: str
@@ -110,6 +111,7 @@ class Impact:
     requests: Mapping[int, tuple[float, float]] = field(default_factory=dict)
     probes_succeeded: bool | None = None
     client_limit: str = ""
+    servers: str = ""
 
     @property
     def periods(self) -> dict[str, Period]:

@@ -23,7 +23,6 @@ from ycsbpy.measure.merge_rules import (
     make_summed_field,
     merge_fields,
 )
-from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.windows import added, merged_windows
 
@@ -32,7 +31,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.count_types import Attempts, ErrorCount, LoadGenerator, Series
-    from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.windows import Window
 
     _RatePoints = tuple[tuple[float, float], ...]
@@ -118,9 +116,6 @@ class PhaseCounts:
     is_store_size_assumed: bool = make_mergeable_field(operator.or_, default=False, work=False)
     peak_clients: int = make_summed_field(default=0, work=False)
     load_generators: tuple[LoadGenerator, ...] = make_summed_field(default=(), work=False)
-    problems: tuple[Problem, ...] = make_mergeable_field(
-        lambda left, right: worst_first((*left, *right)), default=(), work=False
-    )
 
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
         """Merge the counts of two load generators that ran at the same time."""

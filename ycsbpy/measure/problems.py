@@ -6,11 +6,12 @@ determines the exit code.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from enum import StrEnum, auto
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, ObjectiveMissed, RunError, YcsbpyError
 from ycsbpy.measure.diagnosis import KEYS_EVICTED_RULE_ID, SERVER_RESTARTED_RULE_ID
 
@@ -149,8 +150,9 @@ class ProblemKind(StrEnum):
 class ProblemCause(StrEnum):
     """The values of ``Problem.cause``, as stored in reports.
 
-    ``SCRIPT_ERROR`` means that operations failed because of a bug in the user's scenario. The others are reasons why
-    a run missed its target rate.
+    ``SCRIPT_ERROR`` means that operations failed because of a bug in the user's scenario. ``OUTAGE`` marks a warning
+    that the account of an outage also gives, so results do not show it again. The others are reasons why a run missed
+    its target rate.
     """
 
     LOAD_GENERATOR = auto()
@@ -164,6 +166,7 @@ class ProblemCause(StrEnum):
     CLUSTER = auto()
     UNKNOWN = auto()
     SCRIPT_ERROR = "mistake"
+    OUTAGE = auto()
 
 
 PROBLEM_KIND_BY_DIAGNOSIS = {
@@ -193,8 +196,8 @@ class Problem:
     - ``text``: one line with the likely reason and what to do.
     - ``exit_code``: the exit code that the problem causes; 0 for a warning.
     - ``kind``: a stable identifier, such as ``target_missed``. By default, it is derived from the title.
-    - ``cause``: the reason, for some kinds. Examples are ``few_clients`` for a missed target rate, and ``mistake`` for
-      failures caused by a bug in the scenario.
+    - ``cause``: the reason, for some kinds. Examples are ``few_clients`` for a missed target rate, ``mistake`` for
+      failures caused by a bug in the scenario, and ``outage`` for a warning that one of the ``impacts`` explains.
 
     Programs should test ``kind``, because titles and texts can be reworded.
     """
@@ -204,6 +207,8 @@ class Problem:
     exit_code: int = 0
     kind: str = ""
     cause: str = ""
+    _subject: str = field(default="", repr=False, compare=False)
+    """The server, store or worker, if there can be one problem of this kind for each."""
 
     def __post_init__(self) -> None:
         for name in ("title", "text"):  # they can quote drivers, servers and files
@@ -221,12 +226,24 @@ class Problem:
         return next((kind for kind in _ERRORS_BY_SEVERITY if kind.exit_code == self.exit_code), RunError)(str(self))
 
 
-def make_problem(kind: ProblemKind, text: str, exit_code: int = 0, *, cause: ProblemCause | None = None) -> Problem:
+def make_problem(
+    kind: ProblemKind, text: str, exit_code: int = 0, *, cause: ProblemCause | None = None, subject: str = ""
+) -> Problem:
     """Create a problem with the standard title for its kind."""
-    return Problem(kind.heading, text, exit_code, kind, cause or "")
+    return Problem(kind.heading, text, exit_code, kind, cause or "", subject)
 
 
-def has_problem(problems: Iterable[Problem], kind: ProblemKind) -> bool:
+def problem_group_key(problem: Problem) -> tuple[str, str, str]:
+    """Return a key that is the same for the problems with which several load generators report one event."""
+    return problem.kind, problem.cause, problem._subject  # noqa: SLF001  this module
+
+
+def quote_problem(problem: Problem, source: str, remark: str = "") -> Problem:
+    """Return a problem of one load generator or report, for a result that merges several."""
+    return replace(problem, text=f"{source}: {problem.text}{remark}")
+
+
+def has_problem(problems: Iterable[Problem], kind: str) -> bool:
     """Whether one of the problems is of this kind."""
     return any(problem.kind == kind for problem in problems)
 
@@ -236,3 +253,6 @@ def worst_first(problems: Iterable[Problem]) -> tuple[Problem, ...]:
     ranks = {kind.exit_code: rank for rank, kind in enumerate(_ERRORS_BY_SEVERITY)} | {0: len(_ERRORS_BY_SEVERITY)}
     failed = ranks[RunError.exit_code]
     return tuple(sorted(dict.fromkeys(problems), key=lambda problem: ranks.get(problem.exit_code, failed)))
+
+
+install_deprecated_aliases(__name__)

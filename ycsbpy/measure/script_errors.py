@@ -33,6 +33,7 @@ __all__ = [
     "describe_script_errors",
     "format_rejected_statements",
     "select_user_script_errors",
+    "source_location",
 ]
 
 SCRIPT_ERROR_RATE_TO_ABORT_RUN = 0.1
@@ -171,13 +172,13 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
     """
     if error.kind not in calls or is_error_from_python_exception(error.error):
         return []
-    statements, location = calls[error.kind].statements, _source_location(error.example)
+    statements, location = calls[error.kind].statements, source_location(error.example)
     failed = {text: counts for text, counts in statements.items() if counts.failed and text != OTHER_STATEMENTS}
     at_location = [text for text, counts in failed.items() if {location, f"./{location}"} & set(counts.places)]
     return sorted(at_location or failed, key=lambda text: -failed[text].failed)
 
 
-def _source_location(message: str) -> str:
+def source_location(message: str) -> str:
     """Extract ``file:line`` from an error message of the form ``file:line: text``. The form is not validated.
 
     Reports have no separate field for the location, so it must be parsed from the message. Parse it only here.
@@ -192,7 +193,7 @@ def _format_with_source_line(bug: _ScriptErrorDetails, files: Sequence[str]) -> 
     ``db.sql(query)``, the statement's text is used instead.
     """
     message, statement = bug
-    file, _, line = _source_location(message).rpartition(":")
+    file, _, line = source_location(message).rpartition(":")
     source = ""
     if line.isdecimal():
         paths = (path for path in files if Path(path).name == file)

@@ -23,7 +23,14 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import LivenessProbe
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["find_stalls", "has_only_paused", "has_outage", "has_slow_scenario_code", "stall_warning", "total_stall_ns"]
+__all__ = [
+    "describe_servers_in_stalls",
+    "find_stalls",
+    "has_outage",
+    "has_slow_scenario_code",
+    "stall_warning",
+    "total_stall_ns",
+]
 
 
 _MIN_STALL_NS = 0.9 * NS_PER_SECOND
@@ -34,8 +41,6 @@ This keeps slow operations from being mistaken for stalls. For example, if every
 must last 20 s.
 """
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
-_CLOSED_BY_US = "because another call"
-"""Marks the errors of calls that shared a connection with one that timed out, in Python and in the engine."""
 _LIVENESS_PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
 """How long a liveness probe must have gone without a response for the server to count as unresponsive."""
 _RESUMPTION_NS = 0.5 * NS_PER_SECOND
@@ -67,15 +72,19 @@ def stall_warning(summary: Summary) -> Problem | None:
     stalls = find_stalls(summary)
     if not stalls:
         return None
-    states = {_infer_server_liveness(summary, stall) for stall in stalls} - {_ServerLiveness.UNKNOWN}
     when = _format_stall_times(summary, stalls)
+    if servers := describe_servers_in_stalls(summary, stalls):
+        return make_problem(ProblemKind.NO_ANSWERS, f"operations got no response {when}; {servers}")
+    return make_problem(ProblemKind.NO_ANSWERS, f"operations got no response {when}")
+
+
+def describe_servers_in_stalls(summary: Summary, stalls: Sequence[_Stall], server: str = "the server") -> str:
+    """Say what the liveness probes have found during these stalls; empty if nothing, or if they disagree."""
+    states = {_infer_server_liveness(summary, stall) for stall in stalls} - {_ServerLiveness.UNKNOWN}
     if states == {_ServerLiveness.STOPPED}:
         probes = [probe for stall in stalls for probe in _liveness_probes_during(summary, stall)]
-        return make_problem(ProblemKind.NO_ANSWERS, _describe_unresponsive_servers(probes, when))
-    text = f"operations got no response {when}"
-    if states == {_ServerLiveness.ALIVE}:
-        text += f"; {_describe_stall_cause(summary)}"
-    return make_problem(ProblemKind.NO_ANSWERS, text)
+        return _describe_unresponsive_servers(probes, server)
+    return _describe_stall_cause(summary) if states == {_ServerLiveness.ALIVE} else ""
 
 
 def _describe_stall_cause(summary: Summary) -> str:
@@ -85,14 +94,14 @@ def _describe_stall_cause(summary: Summary) -> str:
     """
     counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     if counters is not None and counters.replaced:
-        return "another server has taken over, so they probably waited for an election or a failover"
+        return "another server has taken over, so operations probably waited for an election or a failover"
     return (
-        "the server responded to other requests meanwhile, so they waited for something like a lock, a replica, an "
-        "election or a pooler's connection"
+        "the server responded to other requests meanwhile, so operations waited for something like a lock, a replica, "
+        "an election or a pooler's connection"
     )
 
 
-def _describe_unresponsive_servers(probes: Sequence[LivenessProbe], when: str) -> str:
+def _describe_unresponsive_servers(probes: Sequence[LivenessProbe], server: str) -> str:
     """Describe which servers stopped responding.
 
     One dead server of several can block all clients, because each client soon needs a key on that server.
@@ -100,11 +109,11 @@ def _describe_unresponsive_servers(probes: Sequence[LivenessProbe], when: str) -
     servers = max(probe.servers for probe in probes)
     silent = sorted({address for probe in probes for address in probe.silent})
     if len(silent) >= servers or servers == 1:
-        return f"the server stopped responding {when}"
+        return f"{server} stopped responding"
     if not silent:
-        return f"at least one of the {servers} servers stopped responding {when}"
+        return f"at least one of the {servers} servers stopped responding"
     others = format_count(servers - len(silent), "other server")
-    return f"operations got no response {when}; {', '.join(silent)} stopped responding, while {others} responded"
+    return f"{', '.join(silent)} stopped responding, while {others} responded"
 
 
 def _format_stall_times(summary: Summary, stalls: Sequence[_Stall]) -> str:
@@ -151,13 +160,6 @@ def has_outage(summary: Summary) -> bool:
         any(error.error in (*_NO_RESPONSE_ERRORS, "connection_lost") for error in summary.errors)
         or total_stall_ns(summary) > 0
     )
-
-
-def has_only_paused(summary: Summary) -> bool:
-    """Whether our own timeouts explain a phase's lost connections, which are then no sign of a restart or failover."""
-    errors = {error.error for error in summary.errors if _CLOSED_BY_US not in error.example}
-    is_refused = any(one.error == "no_connection" and " within " not in one.example for one in summary.errors)
-    return "timeout" in errors and "connection_lost" not in errors and not is_refused
 
 
 def total_stall_ns(summary: Summary) -> int:

@@ -22,17 +22,19 @@ from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator, Series, merge_errors
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
+from ycsbpy.measure.facts import PhaseFacts  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.impacts import Impact, period_rows
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.overview import Glance, downsample_max, in_records
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
+from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.server_info import RegionCounts, WriteCheck  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.sql_throughput import count_queries
 from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage
+from ycsbpy.measure.verdict_lines import list_verdict_lines
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
@@ -315,6 +317,7 @@ class Summary(_WithReport):
     count as successful."""
     peak_clients: int = 0
     """With ``has_auto_clients``, how many clients have started, in all processes; otherwise, or if unknown, 0."""
+    _facts: PhaseFacts | None = field(default=None, repr=False, compare=False, kw_only=True)
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -551,7 +554,13 @@ class Summary(_WithReport):
         notebook.save_report(report, str(path))
 
     def __repr__(self) -> str:
-        return f"<{self.phase} of {self.seconds:.1f} s: {self.glance(records=True).text()}>"
+        verdict = list_verdict_lines(self, self.problems)[0]
+        prefix = "" if verdict.level == "good" else f"{verdict.sign} {verdict.title}; "
+        return f"<{prefix}{self.phase} of {self.seconds:.1f} s: {self.glance(records=True).text()}>"
+
+    def __str__(self) -> str:
+        lines = (f"{line.sign} {line}" for line in list_verdict_lines(self, self.problems))
+        return "\n".join([*lines, self.glance(records=True).text()])
 
     def _repr_html_(self) -> str:
         return notebook.render_summary_html(self)
@@ -590,7 +599,8 @@ class Summary(_WithReport):
 
         Counts and histograms are added. The elapsed time is the longer of the two.
         """
-        return summary_from_counts(to_raw_phase_counts(self) + to_raw_phase_counts(other))
+        merged = summary_from_counts(to_raw_phase_counts(self) + to_raw_phase_counts(other))
+        return replace(merged, problems=worst_first((*self.problems, *other.problems)))
 
 
 del Summary.__getstate__, Summary.__setstate__  # those that dataclass generates would hide the inherited ones
@@ -599,7 +609,7 @@ _FIELDS_FROM_PHASE_COUNTS = tuple(one.name for one in fields(PhaseCounts) if one
 
 
 def summary_from_counts(counts: PhaseCounts) -> Summary:
-    """Build a phase's summary from its counters. Analyses, such as SLO checks and the diagnosis, are added later."""
+    """Build a phase's summary from its counters. ``conclusion`` adds its problems, SLO verdicts and diagnosis."""
     values = {name: getattr(counts, name) for name in _FIELDS_FROM_PHASE_COUNTS}
     if counts.records_by_kind:  # each load step has its own batch size and a short last batch
         values["short_batch"] = counts.accounting.ok * counts.batch - sum(counts.records_by_kind.values())

@@ -23,7 +23,6 @@ from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.impacts import MIN_DELAY_NS
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_RESTORED_TEXT, measure_recovery
-from ycsbpy.measure.script_errors import select_user_script_errors
 from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.wording import format_count
 
@@ -54,8 +53,6 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
 
     Transaction conflicts and exceptions in a scenario's code do not count as failures here.
     """
-    if select_user_script_errors(summary.problems):
-        return summary
     harmless = sum(
         count.count
         for count in summary.errors

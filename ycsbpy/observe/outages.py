@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.disturbance import CALM_S, find_outages
-from ycsbpy.measure.impact_consequences import with_consequences
+from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.impacts import MIN_DELAY_NS, Impact
 from ycsbpy.measure.period_metrics import has_one_rate, measure_impacts
-from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.stalls import find_stalls, has_slow_scenario_code
 from ycsbpy.measure.window_index import get_time_series_cache
 
@@ -35,7 +35,7 @@ class _Outage:
 
 
 def with_impacts(summary: Summary, events: Sequence[ClusterEvent], *, has_conflicts: bool) -> Summary:
-    """Return the summary with figures for its outages and its changes of stores, and with what follows from them.
+    """Return the summary with figures for its outages and its changes of stores.
 
     A run with commands already has their figures, which include the outages that the commands have caused.
     """
@@ -54,7 +54,7 @@ def with_impacts(summary: Summary, events: Sequence[ClusterEvent], *, has_confli
         impacts = (*summary.impacts, *(one for one in measured if one.started_wall_ns in starts))
     else:
         impacts = summary.impacts
-    return with_consequences(replace(summary, impacts=impacts), events) if impacts else summary
+    return replace(summary, impacts=impacts)
 
 
 def _is_accounted_for(outage: _Outage, impacts: Sequence[Impact]) -> bool:
@@ -100,7 +100,7 @@ def _signs_of_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_c
             back_ns[event.store_id] = at_ns
         elif event.kind == "lost":
             lost.append(_Outage(at_ns, back_ns.get(event.store_id, at_ns), "", {event.store_id}))
-    is_client_slow = has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON) or any(
+    is_client_slow = has_observed(summary, ProblemKind.DELAYED_BY_PYTHON) or any(
         has_slow_scenario_code(summary, name) for name in summary.calls
     )
     index = get_time_series_cache(summary.windows)

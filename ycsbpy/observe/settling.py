@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ClusterError
+from ycsbpy.measure.facts import with_facts
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.server_info import RegionCounts
@@ -176,8 +177,9 @@ class SettlingWatcher(NullObserver):
         if not any(change.active_s > origin_s for change in self._changes):
             return summary
         counts = (replace(one, second=max(0.0, round(one.second - origin_s, 1))) for one in tuple(self._samples))
-        impacts = tuple(self.found_impacts(origin_s)) if self._finds_changes else summary.impacts
-        return replace(summary, impacts=impacts, region_counts=tuple(counts))
+        if self._finds_changes:
+            summary = with_facts(summary, store_changes=tuple(self.found_impacts(origin_s)))
+        return replace(summary, region_counts=tuple(counts))
 
     def progress(self, progress: PhaseProgress) -> None:
         self._has_lost_store = bool(progress.lost_stores)

@@ -27,6 +27,7 @@ from ycsbpy.config.masking import (
     sanitize_for_output,
 )
 from ycsbpy.config.values import printable
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.capacity import CapacitySearchResult
@@ -38,6 +39,7 @@ from ycsbpy.measure.dataclass_json import (
     register_types_for_json_parsing,
 )
 from ycsbpy.measure.events import ClusterEvent
+from ycsbpy.measure.facts import JobFacts
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.summary import Summary
@@ -56,6 +58,8 @@ if TYPE_CHECKING:
 __all__ = ["SCHEMA", "Document", "check_writable", "environment", "read_document", "write_document", "write_whole"]
 
 SCHEMA = 2
+ADDRESS_AT_END = "address_at_end"
+"""The entry of ``Document.driver`` with the server's address after the job, if a failover has changed it."""
 
 _REPORT_FILE_FORMAT = VersionedFormat("report", SCHEMA, version_key="schema")
 _MAX_REPORT_BYTES = 2048 * MIB
@@ -122,6 +126,7 @@ class Document:
     capacity: CapacitySearchResult | None = None
     unchecked: str = field(default="", kw_only=True)
     private: bool = field(default=False, compare=False, kw_only=True)
+    _facts: JobFacts | None = field(default=None, compare=False, repr=False, kw_only=True)
 
     def __post_init__(self) -> None:
         for name, value in _sanitize_fields(self).items():
@@ -154,6 +159,11 @@ class Document:
     @property
     def exit_code(self) -> int:
         return self.headlines[0].exit_code if self.headlines else 0
+
+
+def job_facts_of(document: Document) -> JobFacts:
+    """Return the facts of a report's job. For a report from a file, its problems and proofs stand for them."""
+    return document._facts or JobFacts(document.problems, document.proofs)  # noqa: SLF001  this module
 
 
 def deduplicated_warnings(document: Document) -> tuple[str, ...]:
@@ -316,3 +326,6 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
     return dataclass_from_json(
         Document, data, **(infer_failures_in_legacy_report(data, phases) if schema == 1 else {"phases": phases})
     )
+
+
+install_deprecated_aliases(__name__)

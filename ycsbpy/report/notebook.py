@@ -6,8 +6,10 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.overview import downsample_max, format_headline_metrics, result_columns
+from ycsbpy.measure.verdict_lines import list_verdict_lines
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
+from ycsbpy.report.formatting.impacts import impacts_to_show
 from ycsbpy.report.formatting.stages import build_rate_stage_table
 from ycsbpy.report.page.impact_section import render_impacts
 
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
 __all__ = ["html"]
 
 _MAX_BARS, _BAR_WIDTH_PX, _BAR_HEIGHT_PX = 60, 4, 22
+_COLOURS = {"bad": "#d1242f", "warn": "#bf8700", "good": "inherit"}
 
 
 def html(summary: Summary) -> str:
@@ -33,14 +36,15 @@ def html(summary: Summary) -> str:
         f"{one.text_before_value}<b>{one.value}</b>{one.text_after_value}"
         for one in format_headline_metrics(summary.glance(records=True))
     )
+    verdict = list_verdict_lines(summary, summary.problems)
     stages = build_rate_stage_table(summary)
     pairs = [(escape(title), escape(text)) for title, text in (*phase_details(summary), *format_diagnosis(summary))]
     return "".join([
-        *(f'<div style="color:#d1242f"><b>{escape(str(problem))}</b></div>' for problem in summary.problems),
+        *(f'<div style="color:{_COLOURS[one.level]}"><b>{one.sign} {escape(str(one))}</b></div>' for one in verdict),
+        render_impacts(summary, impacts_to_show(summary)),
         f'<div style="margin:4px 0">{"&emsp;".join(metrics)}</div>',
         _render_html_table(rows, numeric_columns=range(1, 1 + len(columns))),
         _render_html_table(stages, numeric_columns=range(1, len(stages[0]))) if stages else "",
-        render_impacts(summary),
         _render_html_table(pairs),
     ])  # fmt: skip
 

@@ -14,6 +14,7 @@ from ycsbpy.measure.dataclass_json import (
     register_types_for_json_parsing,
     to_json_value,
 )
+from ycsbpy.measure.facts import ConnectionBreak, facts_of, with_facts
 from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_base64
 from ycsbpy.measure.objectives import Objective, PeriodObjective, Verdict
 from ycsbpy.measure.recovery import Recovery
@@ -57,6 +58,7 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
         qps=summary.qps,
         tpmc=summary.tpmc,
         stages=to_json_value(summary.stages),
+        connection_breaks=to_json_value(facts_of(summary).breaks),
     )
 
 
@@ -71,6 +73,8 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
         objectives=from_json_value(_parse_slo_verdicts, data.get("objectives", []), "objectives"),
         windows=from_json_value(_parse_time_windows, data.get("windows", []), "windows"),
     )
+    if breaks := from_json_value(tuple[ConnectionBreak, ...], data.get("connection_breaks", []), "connection_breaks"):
+        summary = with_facts(summary, breaks=breaks)
     if any("is_mistake" not in error for error in data.get("errors", ())):
         return classify_errors_in_legacy_report(summary)
     return summary

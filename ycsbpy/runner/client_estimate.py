@@ -17,7 +17,8 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
-from ycsbpy.measure.problems import TOO_FEW_CLIENTS, Problem, ProblemKind, has_problem, make_problem
+from ycsbpy.measure.facts import facts_of
+from ycsbpy.measure.problems import TOO_FEW_CLIENTS, Problem, ProblemKind, make_problem
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import READING_KINDS, TOTAL
@@ -118,7 +119,7 @@ def diagnose_too_few_clients(
     - ``has_write_metrics``: whether server metrics show where writes spend their time.
     """
     mean_ns, rate = _mean_service_ns(summary), _peak_target_rate(summary)
-    is_worthless = not summary.accounting.ok or has_problem(summary.problems, ProblemKind.RECORDS_NOT_FOUND)
+    is_worthless = not summary.accounting.ok or facts_of(summary).limits.has_too_many_misses(summary.by_kind)
     if not mean_ns or is_worthless or describe_contention(summary) or is_machine_busy(summary):
         return None
     busy = rate * mean_ns / NS_PER_SECOND if rate else _mean_in_flight(summary)

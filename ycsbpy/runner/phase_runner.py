@@ -1,13 +1,14 @@
 """Defines ``PhaseRunner``: a function that runs a benchmark phase (load, warm-up or run), in this process or in worker
 processes.
 
-Such functions can be wrapped, for example to add monitoring, or to repeat a phase at rising request rates.
+Watchers run around such a function and attach facts to its summary. A capacity search calls it at rising rates.
 """
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
@@ -23,7 +24,14 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
-__all__ = ["CapacitySearchFunction", "PhaseRunner", "RunPhaseArguments", "run_in_process"]
+__all__ = [
+    "CapacitySearchFunction",
+    "PhaseRunner",
+    "PhaseWatcher",
+    "RunPhaseArguments",
+    "run_in_process",
+    "run_watched",
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,9 +58,20 @@ PhaseRunner = Callable[[RunPhaseArguments], Awaitable[Summary]]
 """A function that runs a phase and returns its summary. Failed operations and early stops are reported in the summary,
 not raised."""
 
+PhaseWatcher = Callable[[PhaseRunner, RunPhaseArguments], Awaitable[Summary]]
+"""A function that runs a phase once with the given runner, observes or steers it meanwhile, and attaches facts to its
+summary. It derives no verdict."""
+
 CapacitySearchFunction = Callable[[PhaseRunner, RunPhaseArguments], Awaitable[Summary]]
 """A function that runs a phase repeatedly with different settings, such as rising rates in a capacity search, and
 returns the summary to report."""
+
+
+async def run_watched(watchers: Sequence[PhaseWatcher], run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+    """Run a phase within all watchers. The first begins first, and ends last."""
+    if not watchers:
+        return await run(request)
+    return await watchers[0](partial(run_watched, watchers[1:], run), request)
 
 
 async def run_in_process(request: RunPhaseArguments) -> Summary:

@@ -19,9 +19,9 @@ from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, get_
 from ycsbpy.drivers.connection_log import current_connection_log, use_connection_log
 from ycsbpy.garbage import restore_gc_threshold
 from ycsbpy.measure.collector import LatencyCollector
+from ycsbpy.measure.facts import with_facts, with_observed
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import NullObserver, PhaseProgress, ProgressObserver
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.stage_metrics import mean_target_rate
@@ -33,7 +33,7 @@ from ycsbpy.runner.coroutines import run_clients_as_coroutines
 from ycsbpy.runner.phase_state import PhaseState
 from ycsbpy.runner.process_count import python_bottleneck_advice
 from ycsbpy.runner.run_monitor import PhaseMonitor
-from ycsbpy.runner.run_problems import find_problems, late_start_problem
+from ycsbpy.runner.run_problems import late_start_problem
 from ycsbpy.runner.slo_monitor import SloMonitor
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.runner.threads import run_clients_on_threads
@@ -73,8 +73,8 @@ async def run_phase(
 ) -> Summary:
     """Run a phase until its operations are done, its time is over, or ``stop`` is requested. Return the summary.
 
-    The driver must be open, and stays open. Failed operations and an early stop are reported in the summary, not
-    raised. Pass ``start`` to begin at the same moment as other load generators.
+    The driver must be open, and stays open. Failed operations and an early stop are facts in the summary, which has no
+    problems yet (see ``conclusion``). Pass ``start`` to begin at the same moment as other load generators.
     """
     stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or MeasurementSinks()
     replaces_records = capabilities_of(get_underlying_driver(driver)).does_insert_overwrite
@@ -118,7 +118,7 @@ async def run_phase(
         connections.clear()
         summary = await _BenchmarkPhaseExecutor(state, observer, sinks, clients, counting_engine).run()
     if late_ns:
-        summary = replace(summary, problems=worst_first((*summary.problems, late_start_problem(late_ns))))
+        summary = with_observed(summary, late_start_problem(late_ns))
     return summary
 
 
@@ -465,19 +465,19 @@ class _BenchmarkPhaseExecutor:
             peak_clients=result.started_clients if self._plan.has_auto_clients else 0,
         )
         summary = self._plan.build_summary(counts)
-        service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
-        if result.client_bottleneck_detector is not None:
-            advice = python_bottleneck_advice(self._plan, get_underlying_driver(self._state.driver))
-            if delayed := result.client_bottleneck_detector.detect_client_bottleneck(service_ns, advice):
-                summary = replace(summary, problems=(delayed,))
-        summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
-        seen = [
+        connections = current_connection_log()
+        observed = [
             *self._monitor.problems(self._state.clock.now_ns()),
             *self._collector.time_series_warnings(),
+            *connections.warnings_for_report(),
         ]
-        seen += current_connection_log().warnings_for_report()
+        if result.client_bottleneck_detector is not None:
+            service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
+            advice = python_bottleneck_advice(self._plan, get_underlying_driver(self._state.driver))
+            if delayed := result.client_bottleneck_detector.detect_client_bottleneck(service_ns, advice):
+                observed.append(delayed)
         if result.has_lacked_clients:
-            seen.append(client_limit_problem(self._plan))
+            observed.append(client_limit_problem(self._plan))
         if self._slo_monitor.problem is not None:
-            seen.append(self._slo_monitor.problem)
-        return replace(summary, problems=find_problems(self._plan, summary, seen))
+            observed.append(self._slo_monitor.problem)
+        return with_facts(summary, observed=tuple(observed), breaks=connections.breaks)

@@ -9,7 +9,9 @@ from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS
+from ycsbpy.measure.facts import Limits, PhaseFacts
 from ycsbpy.measure.summary import summary_from_counts
+from ycsbpy.ops import Phase
 
 if TYPE_CHECKING:
     from ycsbpy.config.stages import RateRamp
@@ -17,7 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.ops import Phase
     from ycsbpy.runner.trace_schedule import TraceSchedule
 
 __all__ = ["AUTOMATIC_READS_PER_BATCH", "InsertRetryPolicy", "PhasePlan"]
@@ -134,7 +135,21 @@ class PhasePlan:
             targets=self.target_rate_curve,
             batch=self.batch_size,
         )
-        return summary_from_counts(planned)
+        facts = PhaseFacts(self.limits, covers_all_shards=self.shard.is_unsharded)
+        return replace(summary_from_counts(planned), _facts=facts)
+
+    @property
+    def limits(self) -> Limits:
+        """The settings against which the phase is judged."""
+        return Limits(
+            is_load=self.phase == Phase.LOAD,
+            allowed_errors=self.allowed_errors,
+            allowed_misses=self.allowed_not_found_results if self.missing_records_are_errors else None,
+            starts_with_empty_table=self.starts_with_empty_table,
+            no_progress_timeout_s=self.no_progress_timeout_s,
+            max_outage_s=self.max_outage_s,
+            slos=self.slos,
+        )
 
     @property
     def target_rate_curve(self) -> tuple[tuple[float, float], ...]:

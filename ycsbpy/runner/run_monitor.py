@@ -76,6 +76,7 @@ class PhaseMonitor:
     ) -> None:
         """Set up the monitor. ``unreachable`` returns the id and address of each unreachable store, and may block."""
         self._plan = plan
+        self._limits = plan.limits
         self._stop = stop
         self._observer = observer
         self._reported_kinds: set[str] = set()
@@ -109,8 +110,8 @@ class PhaseMonitor:
         ):
             self._stop_once(MISSING_RECORDS)
         elif ended.done >= MIN_OPS_TO_DETECT_MISSING_DATA:
-            self._report_once(missing_records_problem(self._plan, by_kind, is_running=True))
-        if failing := suspected_script_errors(self._plan, by_kind, errors):
+            self._report_once(missing_records_problem(self._limits, by_kind, is_running=True))
+        if failing := suspected_script_errors(self._limits, by_kind, errors):
             failures = {name: by_kind[name].done for name in failing}
             if self._script_errors.should_stop(
                 failures,
@@ -119,13 +120,13 @@ class PhaseMonitor:
             ):
                 self._stop_once(MISTAKE)
         else:
-            self._report_once(failed_operations_problem(self._plan, ended, errors, is_running=True))
+            self._report_once(failed_operations_problem(self._limits, ended, errors, is_running=True))
         self._measure_stall(now_ns, ended, started_operations)
         self._stores.update(now_ns, [*self._probe_unreachable_stores(), *lost])
         plan = self._plan
         if plan.stops_on_permanent_errors and self._stop.reason in ("", LOW_DISK):
             self._stop_if_errors_are_permanent(now_ns, errors, attempts)
-        limit_ns = stall_timeout_s(plan, ended, errors) * NS_PER_SECOND
+        limit_ns = stall_timeout_s(self._limits, ended, errors) * NS_PER_SECOND
         if (
             plan.time_limit_s
             and now_ns - self._began_ns > (plan.time_limit_s + plan.no_progress_timeout_s) * NS_PER_SECOND
@@ -168,8 +169,8 @@ class PhaseMonitor:
             in_flight, MISSING_ROWS_TO_ABORT_SLOW_RUN if use_low_rate_limits else MIN_OPS_TO_DETECT_MISSING_DATA
         )
         return (
-            count_lookups_on_empty_table(self._plan, by_kind) >= min_misses
-            and missing_records_problem(self._plan, by_kind) is not None
+            count_lookups_on_empty_table(self._limits, by_kind) >= min_misses
+            and missing_records_problem(self._limits, by_kind) is not None
         )
 
     def _stop_once(self, reason: str) -> None:
@@ -288,4 +289,4 @@ def _unreachable_store_problem(store: LostStore, now_ns: int, was_or_has_been: s
     seconds = max(0, now_ns - store.since_ns) / NS_PER_SECOND
     operations = f"{format_count(store.operations, 'operation')} affected"
     text = f"store {store.store_id} at {store.address} {was_or_has_been} unreachable for {seconds:.0f} s; {operations}"
-    return make_problem(ProblemKind.STORE_UNREACHABLE, text)
+    return make_problem(ProblemKind.STORE_UNREACHABLE, text, subject=store.address)

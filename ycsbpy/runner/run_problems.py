@@ -1,6 +1,6 @@
 """Produces the errors and warnings at the top of a benchmark report, such as failed operations or a missed target rate.
 
-They are derived only from the settings and the results, so the same rules apply to every database.
+They are derived only from the facts of a phase, so the same rules apply to every database. ``conclusion`` calls them.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows, rows_not_found
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
+from ycsbpy.measure.facts import JobFacts, count_misses, facts_of, has_observed
 from ycsbpy.measure.problems import (
     PROBLEM_KIND_BY_DIAGNOSIS,
     Problem,
     ProblemCause,
     ProblemKind,
-    has_problem,
     make_problem,
     worst_first,
 )
@@ -30,11 +30,11 @@ from ycsbpy.measure.script_errors import (
     always_failing_operations,
     describe_script_errors,
     format_rejected_statements,
-    select_user_script_errors,
+    source_location,
 )
-from ycsbpy.measure.stalls import stall_warning, total_stall_ns
+from ycsbpy.measure.stalls import find_stalls, stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
-from ycsbpy.ops import READING_KINDS, OpKind, Phase, is_error_from_python_exception
+from ycsbpy.ops import READING_KINDS, OpKind, is_error_from_python_exception
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import (
     diagnose_too_few_clients,
@@ -53,14 +53,12 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.call_counts import CallCounts
-    from ycsbpy.measure.diagnosis import Diagnosis
+    from ycsbpy.measure.facts import Limits
     from ycsbpy.measure.summary import Attempts, ErrorCount, Summary
-    from ycsbpy.runner.plan import PhasePlan
 
 __all__ = [
     "CACHE_MISSES_HINT",
     "MIN_FAILURES_TO_ASSUME_SCRIPT_BUG",
-    "PROBLEM_KINDS_FROM_FINAL_RESULTS",
     "advice_for_cpu_bound_client",
     "commonest_error",
     "count_lookups_on_empty_table",
@@ -69,37 +67,14 @@ __all__ = [
     "failed_operations_problem",
     "find_problems",
     "find_script_errors",
+    "has_failed",
+    "has_missed_target",
     "is_client_bound",
     "late_start_problem",
     "missing_records_problem",
-    "reword_to_cite_earlier_warning",
     "stall_timeout_s",
-    "sum_outcomes_except_inserts",
     "suspected_script_errors",
-    "target_rate_missed_warning",
-    "with_diagnosis",
-    "without_advice_to_add_clients",
 ]
-
-PROBLEM_KINDS_FROM_FINAL_RESULTS = (
-    ProblemKind.WRONG_DATA,
-    ProblemKind.INTERRUPTED,
-    ProblemKind.GAVE_UP,
-    ProblemKind.LOAD_INCOMPLETE,
-    ProblemKind.RECORDS_NOT_FOUND,
-    ProblemKind.NOTHING_FOUND,
-    ProblemKind.NOTHING_WRITTEN,
-    ProblemKind.ROWS_NOT_FOUND,
-    ProblemKind.EMPTY_READS,
-    ProblemKind.OPERATIONS_FAILED,
-    ProblemKind.OUTCOME_UNKNOWN,
-    ProblemKind.NO_ANSWERS,
-    ProblemKind.TARGET_MISSED,
-    ProblemKind.OBJECTIVE_MISSED,
-    ProblemKind.SERVER_RESTARTED,
-    ProblemKind.KEYS_EVICTED,
-)
-"""The kinds of errors and warnings that can be recomputed from a phase's final results, without live monitoring."""
 
 CACHE_MISSES_HINT = "for a cache that evicts, write -p allowmisses=100%"
 
@@ -109,9 +84,8 @@ _NOT_FOUND_HINT_BY_OPERATION = {
 }
 _ADVICE_BY_ERROR = {"ttl_not_enabled": " (TTLs need a cluster with storage.enable-ttl = true)"}
 _KINDS_THAT_STORE_NOTHING = READING_KINDS | {OpKind.DELETE.name, OpKind.BATCH_DELETE.name}
-_INSERT_KIND_NAMES = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
-_MISSED_TARGET_REASON_BY_PROBLEM: dict[str, str] = {
+_MISSED_TARGET_REASON_BY_PROBLEM = {
     ProblemKind.WORKER_LOST: "a lost worker did not send its share",
     ProblemKind.SHARD_MISSING: "a missing shard did not send its share",
     ProblemKind.ENDED_EARLY: "a shard that ended early did not send its share",
@@ -125,6 +99,7 @@ MAX_SCHEDULE_LAG_NS = 100_000_000
 ``MAX_SCHEDULE_LAG_FRACTION`` of the phase."""
 
 _MAX_EXCEPTION_CHARS = 160
+_KEY_WAITS_TO_WARN_FRACTION, _MIN_KEY_WAITS_TO_WARN = 0.1, 100
 
 MIN_FAILURES_TO_ASSUME_SCRIPT_BUG = 10
 """The number of failures without any success after which an operation counts as broken."""
@@ -133,49 +108,53 @@ PYTHON_CPU_SATURATION_THRESHOLD = 0.9
 """The fraction of one core above which Python clients are CPU-bound, because they share one interpreter."""
 
 
-def find_problems(plan: PhasePlan, summary: Summary, live_problems: Sequence[Problem] = ()) -> tuple[Problem, ...]:
-    """Return the errors and warnings to show at the top of a phase's report, the most severe first. The result includes
-    ``live_problems``, which were detected while the phase ran."""
-    if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
-        others = (_wrong_data_problem(summary), _early_stop_problem(plan, summary, live_problems), *live_problems)
-        return worst_first([*script_errors, *filter(None, others)])
-    stall, missed = stall_warning(summary), _detect_missed_target_rate(summary, live_problems)
-    if stall is not None and missed is not None and missed.cause == ProblemCause.NO_SERVER_RESPONSES:
-        stall = None
-    problems = (
-        *(problem for problem in summary.problems if problem.kind == ProblemKind.DELAYED_BY_PYTHON),
-        _wrong_data_problem(summary),
-        _early_stop_problem(plan, summary, live_problems),
-        missing_records_problem(plan, summary.by_kind),
+def find_problems(summary: Summary, job: JobFacts | None = None) -> tuple[Problem, ...]:
+    """Return the errors and warnings of a phase, the most severe first. Some may supersede others."""
+    facts, job = facts_of(summary), job or JobFacts()
+    problems = [_wrong_data_problem(summary), _early_stop_problem(summary, is_planned=job.is_stop_planned)]
+    if script_errors := find_script_errors(summary):  # they invalidate the metrics
+        return worst_first([*script_errors, *filter(None, problems), *facts.observed])
+    problems += [
+        missing_records_problem(facts.limits, summary.by_kind),
         *_restart_and_eviction_problems(summary),
-        _detect_always_empty_reads(summary) or rows_not_found(summary.calls),
+        _detect_always_empty_reads(summary),
+        rows_not_found(summary.calls),
         _empty_reads_warning(summary),
-        _detect_load_without_writes(plan, summary),
-        failed_operations_problem(plan, _op_counts_without_lost_workers(summary), summary.errors, summary.calls),
-        stall,
-        missed,
+        _detect_load_without_writes(summary),
+        failed_operations_problem(
+            facts.limits, _op_counts_without_lost_workers(summary), summary.errors, summary.calls
+        ),
+        stall_warning(summary),
+        _detect_missed_target_rate(summary, was_baseline_faster=job.was_baseline_faster),
+        _popular_keys_warning(summary),
         *(verdict.problem for verdict in summary.objectives),
-    )
-    return worst_first([*filter(None, problems), *live_problems])
+    ]
+    return worst_first([*filter(None, problems), *facts.observed])
+
+
+def has_failed(summary: Summary) -> bool:
+    """Whether a phase will fail its job, apart from its SLOs. A job asks this to decide how to go on."""
+    return any(problem.exit_code for problem in find_problems(summary))
 
 
 def suspected_script_errors(
-    plan: PhasePlan, by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount]
+    limits: Limits, by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount]
 ) -> list[str]:
     """Return the names of the scenario operations that have so far always failed because of a bug in the script. Empty
     if ``--allow-errors`` is set."""
-    if plan.allowed_errors.count or plan.allowed_errors.percent:
+    if limits.allowed_errors.count or limits.allowed_errors.percent:
         return []
-    return always_failing_operations(by_kind, errors, is_load=plan.phase == Phase.LOAD)
+    return always_failing_operations(by_kind, errors, is_load=limits.is_load)
 
 
-def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
+def find_script_errors(summary: Summary) -> list[Problem]:
     """Return an error message for each bug in the user's script that makes the phase's results invalid."""
-    names = suspected_script_errors(plan, summary.by_kind, summary.errors)
+    limits = facts_of(summary).limits
+    names = suspected_script_errors(limits, summary.by_kind, summary.errors)
     if summary.stopped_by == MISTAKE:  # perhaps in only one of the workers
         return describe_script_errors(summary, names or summary.by_kind)
     is_enough = sum(summary.by_kind[name].done for name in names) >= MIN_FAILURES_TO_ASSUME_SCRIPT_BUG
-    is_certain = is_enough or plan.phase == Phase.LOAD or not summary.accounting.ok
+    is_certain = is_enough or limits.is_load or not summary.accounting.ok
     return describe_script_errors(summary, names) if is_certain else []
 
 
@@ -188,26 +167,21 @@ def _op_counts_without_lost_workers(summary: Summary) -> Accounting:
     return replace(summary.accounting, unknown=sum(outcomes.unknown for outcomes in summary.by_kind.values()))
 
 
-def sum_outcomes_except_inserts(by_kind: Mapping[str, Accounting]) -> Accounting:
-    """Sum the counts of the operations that need an existing record, which is all but inserts."""
-    return sum((outcomes for kind, outcomes in by_kind.items() if kind not in _INSERT_KIND_NAMES), Accounting())
-
-
 def missing_records_problem(
-    plan: PhasePlan, by_kind: Mapping[str, Accounting], *, is_running: bool = False
+    limits: Limits, by_kind: Mapping[str, Accounting], *, is_running: bool = False
 ) -> Problem | None:
     """Return a problem if too many reads found no record. ``is_running`` gives the short text for a phase that is
     still running."""
-    lookups = sum_outcomes_except_inserts(by_kind)
-    if not plan.missing_records_are_errors or plan.allowed_not_found_results.allows(lookups.not_found, lookups.done):
+    if not limits.has_too_many_misses(by_kind):
         return None
-    counts = f"{lookups.not_found:,} of {lookups.done:,} operations"
+    misses, lookups = count_misses(by_kind)
+    counts = f"{misses:,} of {lookups:,} operations"
     if is_running:
         return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
     missed = {kind.removeprefix("BATCH_") for kind, outcomes in by_kind.items() if outcomes.not_found}
     on_purpose = _NOT_FOUND_HINT_BY_OPERATION.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
-    if count_lookups_on_empty_table(plan, by_kind):
+    if count_lookups_on_empty_table(limits, by_kind):
         reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
     else:
         reason = (
@@ -218,14 +192,14 @@ def missing_records_problem(
     return make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code)
 
 
-def count_lookups_on_empty_table(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
+def count_lookups_on_empty_table(limits: Limits, by_kind: Mapping[str, Accounting]) -> int:
     """Return the number of "not found" results if the table seems not to have been loaded, and otherwise 0.
 
     The table seems not loaded if every lookup missed, or if it is known to have been empty when the run began.
     Operation types that never miss, such as inserts and blind updates, are ignored.
     """
     missing = sum((outcomes for outcomes in by_kind.values() if outcomes.not_found), Accounting())
-    return missing.not_found if plan.starts_with_empty_table or not missing.ok else 0
+    return missing.not_found if limits.starts_with_empty_table or not missing.ok else 0
 
 
 def _detect_always_empty_reads(summary: Summary) -> Problem | None:
@@ -254,19 +228,19 @@ def _empty_reads_warning(summary: Summary) -> Problem | None:
     return make_problem(ProblemKind.EMPTY_READS, text)
 
 
-def _detect_load_without_writes(plan: PhasePlan, summary: Summary) -> Problem | None:
+def _detect_load_without_writes(summary: Summary) -> Problem | None:
     """Return a warning if a load only read, deleted, or changed records that do not exist."""
     kinds = {kind: outcomes for kind, outcomes in summary.by_kind.items() if outcomes.done}
     has_written = any(outcomes.ok for kind, outcomes in kinds.items() if kind not in _KINDS_THAT_STORE_NOTHING)
     has_other_problem = summary.stopped_by or summary.accounting.failed or summary.accounting.unknown
-    if plan.phase != Phase.LOAD or not kinds or has_written or has_other_problem:
+    if summary.phase != "load" or not kinds or has_written or has_other_problem:
         return None
     text = f"the load sent only {' and '.join(kinds)}; draw must return inserts if phase == ycsbpy.Phase.LOAD"
     return make_problem(ProblemKind.NOTHING_WRITTEN, text)
 
 
 def failed_operations_problem(
-    plan: PhasePlan,
+    limits: Limits,
     outcomes: Accounting,
     errors: Sequence[ErrorCount],
     calls: Mapping[str, CallCounts] | None = None,
@@ -278,7 +252,7 @@ def failed_operations_problem(
     - ``calls``: a scenario's database call statistics. If given, the message can advise on transaction conflicts.
     - ``is_running``: whether to use the short message for live output.
     """
-    if plan.allowed_errors.allows(outcomes.failed + outcomes.unknown, outcomes.done):
+    if limits.allowed_errors.allows(outcomes.failed + outcomes.unknown, outcomes.done):
         return None
     kind, count, more = ProblemKind.OPERATIONS_FAILED, outcomes.failed, ""
     if not outcomes.failed:
@@ -290,13 +264,13 @@ def failed_operations_problem(
             kind, f"{count:,} of {outcomes.done:,} so far{more}{describe_top_error(errors)}", RunError.exit_code
         )
     text = f"{count:,} of {outcomes.done:,}{more}{describe_top_error(errors, calls)}"
-    rejected = format_rejected_statements(errors, calls or {}, is_load=plan.phase == Phase.LOAD)
+    rejected = format_rejected_statements(errors, calls or {}, is_load=limits.is_load)
     text += rejected
     if raised := next(filter(_is_scenario_exception, errors), None):  # do not suggest allowing a script error
         if (location := printable(raised.example, _MAX_EXCEPTION_CHARS)) not in text:
             text += f"; also {location}"
-    elif not rejected or plan.phase != Phase.LOAD:
-        text += f"; --allow-errors sets how many may fail (now {plan.allowed_errors})"
+    elif not rejected or not limits.is_load:
+        text += f"; --allow-errors sets how many may fail (now {limits.allowed_errors})"
     return make_problem(kind, text, RunError.exit_code)
 
 
@@ -313,7 +287,7 @@ def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
     """
     same_errors: dict[tuple[str, str], list[ErrorCount]] = {}
     for error in errors:
-        location = error.example.partition(": ")[0] if _is_scenario_exception(error) else ""
+        location = source_location(error.example) if _is_scenario_exception(error) else ""
         same_errors.setdefault((error.error, location), []).append(error)
     if not same_errors:
         return None
@@ -378,34 +352,29 @@ def _wrong_data_problem(summary: Summary) -> Problem | None:
     return make_problem(ProblemKind.WRONG_DATA, text, DataIntegrityError.exit_code)
 
 
-def stall_timeout_s(plan: PhasePlan, outcomes: Accounting, errors: Sequence[ErrorCount]) -> float:
+def stall_timeout_s(limits: Limits, outcomes: Accounting, errors: Sequence[ErrorCount]) -> float:
     """Return how long a phase may continue without a successful operation; 0 for no limit."""
     has_permanent_error = any(
         one.error not in TRANSIENT_ERRORS and one.error != INTERRUPTED_ERROR_NAME for one in errors
     )
-    if (
-        plan.max_outage_s is None
-        or not outcomes.ok + outcomes.not_found
-        or (plan.phase == Phase.LOAD and has_permanent_error)
-    ):
-        return plan.no_progress_timeout_s
-    return plan.max_outage_s
+    if limits.max_outage_s is None or not outcomes.ok + outcomes.not_found or (limits.is_load and has_permanent_error):
+        return limits.no_progress_timeout_s
+    return limits.max_outage_s
 
 
-def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequence[Problem]) -> Problem | None:
-    """Return a problem if the phase ended before it was complete."""
-    outcomes = summary.accounting
-    if summary.stopped_by == INTERRUPT:
+def _early_stop_problem(summary: Summary, *, is_planned: bool) -> Problem | None:
+    """Return a problem if the phase ended before it was complete. A planned stop fails only a load."""
+    outcomes, limits, observed = summary.accounting, facts_of(summary).limits, facts_of(summary).observed
+    if summary.stopped_by == INTERRUPT and not is_planned:
         return make_problem(
             ProblemKind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
         )
-    if gave_up := next((problem for problem in live_problems if problem.kind == ProblemKind.GAVE_UP), None):
+    if gave_up := next((problem for problem in observed if problem.kind == ProblemKind.GAVE_UP), None):
         return gave_up
     if summary.stopped_by == NO_PROGRESS:
-        symptoms = (ProblemKind.CONNECTIONS_LOST, ProblemKind.CONNECTIONS_RENEWED, ProblemKind.SERVER_LEFT_OUT)
-        causes = [problem for problem in live_problems if problem.kind not in symptoms]
+        causes = [problem for problem in observed if problem.kind == ProblemKind.STORE_UNREACHABLE]
         why = f"; {causes[0].text}" if causes else describe_top_error(summary.errors, summary.calls)
-        limit_s = stall_timeout_s(plan, outcomes, summary.errors) or plan.no_progress_timeout_s
+        limit_s = stall_timeout_s(limits, outcomes, summary.errors) or limits.no_progress_timeout_s
         text = (
             f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; "
             "see --give-up-after"
@@ -417,8 +386,8 @@ def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequen
             f"begun{describe_top_error(summary.errors, summary.calls)}"
         )
         return make_problem(ProblemKind.LOAD_INCOMPLETE, text, RunError.exit_code)
-    if summary.stopped_by and plan.phase == Phase.LOAD:
-        records = "records" if plan.batch_size == 1 else "batches of records"
+    if summary.stopped_by and limits.is_load:
+        records = "records" if summary.batch == 1 else "batches of records"
         why = "the time limit (maxexecutiontime)" if summary.stopped_by == "time limit" else "the load was stopped"
         text = f"{outcomes.ok:,} of {outcomes.planned:,} {records} were loaded before {why}"
         if summary.records_by_kind:
@@ -430,46 +399,7 @@ def _early_stop_problem(plan: PhasePlan, summary: Summary, live_problems: Sequen
 # ---- the target
 
 
-def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
-    """Return the summary with its bottleneck diagnosis attached. Warnings about a stall or a missed target rate are
-    reworded to name the diagnosed cause."""
-    if select_user_script_errors(summary.problems):
-        return summary
-    diagnosed = replace(summary, diagnosis=diagnosis)
-    if events := _restart_and_eviction_problems(diagnosed):
-        diagnosed = replace(diagnosed, problems=worst_first([*events, *summary.problems]))
-    problems = diagnosed.problems
-    for find in (stall_warning, _detect_missed_target_rate):
-        before, now = find(summary), find(diagnosed)
-        if now is not None:
-            problems = tuple(now if one == before else one for one in problems)
-    return replace(diagnosed, problems=problems)
-
-
-def without_advice_to_add_clients(summary: Summary, reason: str) -> Summary:
-    """Return the summary without its "too few clients" advice. If the target rate was missed, ``reason`` becomes the
-    explanation instead."""
-    problems = tuple(
-        target_rate_missed_warning(summary, ProblemCause.CLUSTER, reason)
-        if one.cause == ProblemCause.TOO_FEW_CLIENTS
-        else one
-        for one in summary.problems
-    )
-    diagnosis = summary.diagnosis
-    if diagnosis is not None:
-        diagnosis = replace(diagnosis, findings=tuple(one for one in diagnosis.findings if one.rule != FEW_CLIENTS))
-    return replace(summary, problems=problems, diagnosis=diagnosis)
-
-
-def reword_to_cite_earlier_warning(missed: Problem, summary: Summary) -> Problem:
-    """Reword a "target missed" problem so that it refers to the earlier warning about too few clients."""
-    if missed.cause == ProblemCause.TOO_FEW_CLIENTS:
-        reason = "see the warning about the clients above"
-        return target_rate_missed_warning(summary, ProblemCause.TOO_FEW_CLIENTS, reason)
-    return replace(missed, text=f"{missed.text}; this replaces the warning about the clients above")
-
-
-def target_rate_missed_warning(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
+def _target_rate_missed_warning(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
     """Build the warning that the target rate was not reached. ``reason`` is the explanation shown to the user."""
     unsuccessful = _op_counts_without_lost_workers(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
@@ -477,11 +407,15 @@ def target_rate_missed_warning(summary: Summary, cause: ProblemCause, reason: st
     return make_problem(ProblemKind.TARGET_MISSED, f"{format_rate(reached)} of {target}; {reason}", cause=cause)
 
 
-def _detect_missed_target_rate(summary: Summary, live_problems: Sequence[Problem] = ()) -> Problem | None:
-    """Return a warning, including the likely cause, if a rate-limited phase did not reach its target rate."""
+def has_missed_target(summary: Summary) -> bool:
+    """Whether a phase has fallen behind its target rate."""
+    return _lag_behind_target_ns(summary) > 0
+
+
+def _lag_behind_target_ns(summary: Summary) -> float:
     outcomes, total = summary.accounting, summary.series.get(TOTAL)
     if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:
-        return None
+        return 0
     record_ns = NS_PER_SECOND / summary.due_rate
     if outcomes.dropped:
         late_ns = outcomes.dropped * summary.batch * record_ns
@@ -489,18 +423,42 @@ def _detect_missed_target_rate(summary: Summary, live_problems: Sequence[Problem
             late_ns = min(late_ns, summary.elapsed_ns - outcomes.ok * records_per_call(summary) * record_ns)
     else:
         late_ns = summary.elapsed_ns - outcomes.done * records_per_call(summary) * record_ns - summary.last_service_ns
-    if late_ns < max(MAX_SCHEDULE_LAG_NS, MAX_SCHEDULE_LAG_FRACTION * summary.elapsed_ns):
+    return 0 if late_ns < max(MAX_SCHEDULE_LAG_NS, MAX_SCHEDULE_LAG_FRACTION * summary.elapsed_ns) else late_ns
+
+
+def _detect_missed_target_rate(summary: Summary, *, was_baseline_faster: bool = False) -> Problem | None:
+    """Return a warning, including the likely cause, if a rate-limited phase did not reach its target rate."""
+    if not (late_ns := _lag_behind_target_ns(summary)):
         return None
-    if absent := next(
-        (
-            _MISSED_TARGET_REASON_BY_PROBLEM[problem.kind]
-            for problem in live_problems
-            if problem.kind in _MISSED_TARGET_REASON_BY_PROBLEM
-        ),
-        "",
-    ):
-        return target_rate_missed_warning(summary, ProblemCause.LOAD_GENERATOR, absent)
-    return target_rate_missed_warning(summary, *_explain_missed_target(summary, late_ns))
+    cause, reason = _explain_unsent_operations(summary) or _explain_missed_target(summary, late_ns)
+    if cause == ProblemCause.TOO_FEW_CLIENTS and was_baseline_faster:
+        cause, reason = ProblemCause.CLUSTER, "the baseline was faster without more clients"
+    return _target_rate_missed_warning(summary, cause, reason)
+
+
+def _explain_unsent_operations(summary: Summary) -> tuple[ProblemCause, str] | None:
+    """Return a cause that the latencies cannot show: a missing load generator, or a replay's order on each key."""
+    for kind, reason in _MISSED_TARGET_REASON_BY_PROBLEM.items():
+        if has_observed(summary, kind):
+            return ProblemCause.LOAD_GENERATOR, reason
+    if (waits := _describe_key_waits(summary)) and not (is_client_bound(summary) or total_stall_ns(summary)):
+        return ProblemCause.POPULAR_KEYS, waits
+    return None
+
+
+def _describe_key_waits(summary: Summary) -> str:
+    """Say how many operations of a replay waited for their key, if they were many."""
+    done = summary.accounting.done
+    waits = min(facts_of(summary).key_waits, done)
+    if waits <= _KEY_WAITS_TO_WARN_FRACTION * done:
+        return ""
+    return f"{waits:,} of {done:,} operations waited for an earlier one on their key"
+
+
+def _popular_keys_warning(summary: Summary) -> Problem | None:
+    if facts_of(summary).key_waits < _MIN_KEY_WAITS_TO_WARN or not (waits := _describe_key_waits(summary)):
+        return None
+    return make_problem(ProblemKind.POPULAR_KEYS, f"{waits}, so fewer were in flight than there are clients")
 
 
 def is_client_bound(summary: Summary) -> bool:
@@ -543,13 +501,14 @@ def _uses_all_cores(summary: Summary) -> bool:
 
 
 def _is_delayed_by_python(summary: Summary) -> bool:
-    return has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON)
+    return has_observed(summary, ProblemKind.DELAYED_BY_PYTHON)
 
 
 def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := stall_warning(summary)):
-        return ProblemCause.NO_SERVER_RESPONSES, f"the cluster was the bottleneck: {stall.text}"
+        what = _refer_to_outages(summary) or stall.text
+        return ProblemCause.NO_SERVER_RESPONSES, f"the cluster was the bottleneck: {what}"
     has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (
         *SINGLE_STATEMENT_BOTTLENECKS,
         "conflicts",
@@ -570,6 +529,13 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
     if evidence := describe_contention(summary):
         return ProblemCause.CONTENTION, f"contention: {evidence}, and more clients would compete more"
     return _diagnose_low_throughput(summary, latencies)
+
+
+def _refer_to_outages(summary: Summary) -> str:
+    """Name the outages as the cause of a missed target, if their own accounts describe all stalls."""
+    if {impact.kind for impact in summary.impacts} != {"outage"} or not find_stalls(summary)[0].start_ns:
+        return ""
+    return f"operations got no response during the outage{'s' * (len(summary.impacts) > 1)}"
 
 
 def _diagnose_low_throughput(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[ProblemCause, str]:

@@ -107,7 +107,7 @@ int NonTikvLoadGenerator::lost_connection_event_fd() const noexcept {
     return _impl->shared.lost.fd();
 }
 
-std::vector<std::uint64_t> NonTikvLoadGenerator::take_lost_connections() {
+std::vector<std::pair<std::uint64_t, bool>> NonTikvLoadGenerator::take_lost_connections() {
     return _impl->shared.lost.take();
 }
 

@@ -81,7 +81,8 @@ class NonTikvLoadGenerator final : public engine::LoadGeneratorBase {
 
     /// A descriptor that becomes readable when a connection is lost.
     [[nodiscard]] int lost_connection_event_fd() const noexcept;
-    [[nodiscard]] std::vector<std::uint64_t> take_lost_connections();
+    /// Return the `slot_id` of each lost connection, and whether the engine itself has closed it after a timeout.
+    [[nodiscard]] std::vector<std::pair<std::uint64_t, bool>> take_lost_connections();
     /// Return the connections that were closed with a request in flight, so that the caller can cancel those requests
     /// on the server.
     ///

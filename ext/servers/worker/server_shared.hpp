@@ -83,9 +83,9 @@ class StateSharedByClientThreads final : public engine::SharedPhaseState {
 
     DatabaseBenchmarkSettings plan;  ///< constant while threads run
     std::vector<CrossThreadQueue<std::variant<NewConnection, CodecArgs>>>
-        mailboxes;                                     ///< to each thread: connections and updates
-    CrossThreadQueue<std::uint64_t> lost;              ///< to Python: the IDs of lost connections
-    CrossThreadQueue<AbandonedConnection> unanswered;  ///< to Python: calls to cancel on the server
+        mailboxes;                                          ///< to each thread: connections and updates
+    CrossThreadQueue<std::pair<std::uint64_t, bool>> lost;  ///< to Python: see `take_lost_connections`
+    CrossThreadQueue<AbandonedConnection> unanswered;       ///< to Python: calls to cancel on the server
 
   private:
     void wake_threads() noexcept override {

@@ -302,7 +302,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     /// Close a connection, and end its operations in flight with `error`.
     ///
     /// Unless the run is being aborted, this also notifies the Python driver, which reports the loss and reconnects.
-    void close(Connection& connection, std::string_view error, std::string_view detail) {
+    void close(Connection& connection, std::string_view error, std::string_view detail, bool has_timed_out = false) {
         if (std::exchange(connection.is_closed, true)) {
             return;
         }
@@ -311,7 +311,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         _closed.push_back(connection.id);
         cancel_requests_in_flight(connection);
         if (!_is_force_stopping) {
-            _shared.lost.put(connection.slot_id);
+            _shared.lost.put({connection.slot_id, has_timed_out});
         }
         update_free_connections(connection);
         collect_ended_calls(connection);
@@ -464,7 +464,8 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         if (client.has_batch_progressed()) {
             restart_operation_timeout(client, index, now);
         } else if (client.wait == Wait::response) {
-            close(*client.connection, "connection_lost", "it was closed, because another call got no response");
+            close(*client.connection, "connection_lost", "it was closed, because another call got no response",
+                  /*has_timed_out=*/true);
         } else {
             const std::string connect_error = _shared.connect_error(client.pool);
             fail_waiting_call(index, "no_connection",

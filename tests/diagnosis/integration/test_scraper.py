@@ -6,11 +6,12 @@ import ssl
 import threading
 
 import pytest
+from concluding import concluded
 from recordings import files, recorded
 from status_ports import status_ports
 
 from ycsbpy.config.tls import TlsFiles
-from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
+from ycsbpy.diagnosis.phases import watch_stores
 from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import RunPhaseArguments
@@ -38,7 +39,7 @@ def diagnosis_of(name, answers, config=b"{}", context=None, tls=None):
 
     with status_ports({"/metrics": metrics, "/config": lambda: config}, context=context) as address:
         order = RunPhaseArguments(PhasePlan(Phase.RUN, None), None, None, None)
-        return asyncio.run(run_phase_with_diagnosis(phase, [address], tls, order)).diagnosis
+        return concluded(asyncio.run(watch_stores([address], tls, phase, order))).diagnosis
 
 
 def test_metrics_and_settings_are_read_with_tls_and_without_secrets(certificates):

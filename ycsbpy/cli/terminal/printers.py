@@ -15,16 +15,16 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import Latency
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.problems import ProblemKind
+from ycsbpy.measure.problems import ProblemCause, ProblemKind
+from ycsbpy.measure.verdict_lines import select_problems_to_show
 from ycsbpy.report.document import deduplicated_warnings
 from ycsbpy.report.export.go_ycsb_output import format_end_of_run_banner, format_interval_metrics, format_properties
 from ycsbpy.report.export.measurement_writers import format_final_metrics
 from ycsbpy.report.formatting.details import format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
-from ycsbpy.report.formatting.impacts import format_costs, format_impacts
+from ycsbpy.report.formatting.impacts import format_impacts
 from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.report.terminal.live_progress import without_zero_errors
-from ycsbpy.runner.run_problems import reword_to_cite_earlier_warning
 from ycsbpy.runner.stop import MISTAKE
 from ycsbpy.wording import format_rate
 
@@ -128,23 +128,21 @@ class ResultPrinter(ABC):
         """
         problems = document.headlines[1:] if document.exit_code else document.headlines
         for text in (
-            *(str(self._reword_missed_rate_warning(problem, document)) for problem in problems),
+            *map(str, select_problems_to_show(problems)),
             *deduplicated_warnings(document),
+            *self._retract_advice_on_clients(document),
         ):
             if text not in self._printed_messages:
                 self.notify(f"{_WARNING_PREFIX}{text}")
 
-    def _reword_missed_rate_warning(self, problem: Problem, document: Document) -> Problem:
-        """Reword a "target rate missed" message if the user has already seen a "too few clients" warning.
-
-        This keeps the two messages from repeating or contradicting each other.
-        """
+    def _retract_advice_on_clients(self, document: Document) -> list[str]:
+        """Return a correction if the user can still see a warning about the clients that the result contradicts."""
         if self._few_clients_warning is None or not self._was_recently_printed(self._few_clients_warning):
-            return problem
-        for phase in document.phases:
-            if problem.kind == ProblemKind.TARGET_MISSED and problem in phase.problems:
-                return reword_to_cite_earlier_warning(problem, phase)
-        return problem
+            return []
+        causes = [one.cause for one in document.headlines if one.kind == ProblemKind.TARGET_MISSED]
+        if not causes or ProblemCause.TOO_FEW_CLIENTS in causes:
+            return []
+        return ["the cause of the missed target replaces the earlier warning about the clients"]
 
     def _was_recently_printed(self, warning: object) -> bool:
         """Return whether the warning was already printed during the run."""
@@ -195,14 +193,15 @@ class HumanReadablePrinter(ResultPrinter):
         if self._verbose:
             properties = format_properties(self._job.properties_for_display(include_defaults=True))
             click.echo("\n".join(properties))
-        problems = [one for one in document.headlines if one.exit_code or not self._was_recently_printed(one)]
+        shown = select_problems_to_show(document.headlines)
+        problems = [one for one in shown if one is shown[0] or one.exit_code or not self._was_recently_printed(one)]
         known = set(map(sanitize_for_output, self._job.warnings))
         warnings = [
             text
             for text in deduplicated_warnings(document)
             if text not in known and not self._was_recently_printed(text)
         ]
-        problems = [self._reword_missed_rate_warning(one, document) for one in problems]
+        warnings += self._retract_advice_on_clients(document)
         if document.capacity is not None:
             from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
 
@@ -284,7 +283,7 @@ class MachineReadablePrinter(ResultPrinter):
         for phase in document.phases:
             self._print_metrics(phase)
             stages = format_rate_stage_table(phase, service=show is Latency.OP)
-            for line in (*format_costs(phase), *stages, *format_impacts(phase)):
+            for line in (*format_impacts(phase), *stages):
                 click.echo(line, err=True)
             for title, text in [*phase_details(phase, show), *format_report_footer(document)]:
                 click.echo(wrap_for_terminal(f"{title}: {text}", sys.stderr), err=True)

@@ -22,6 +22,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.databases.common.connections import one_line_message
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Result, error_name_for_exception
@@ -110,7 +111,10 @@ class DatabaseCallRunner:
             response = await work(connection, *arguments)
         except asyncio.CancelledError:
             if connection is not None:
-                connections.cancel_and_discard(connection, is_lost=task not in self._start_times)
+                has_timed_out = task not in self._start_times
+                if has_timed_out:
+                    current_connection_log().record_timeout(connection)
+                connections.cancel_and_discard(connection, is_lost=has_timed_out)
             if task in self._start_times or task.uncancel():  # cancelled from outside, not by the timeout
                 raise
             return self._timeout_result(connections, outcome_if_lost, was_sent=connection is not None)
@@ -119,6 +123,7 @@ class DatabaseCallRunner:
                 raise
             if task not in self._start_times:  # the library has turned the cancellation into an error
                 task.uncancel()
+                current_connection_log().record_timeout(connection)
                 connections.cancel_and_discard(connection)
                 return self._timeout_result(connections, outcome_if_lost, was_sent=True)
             return self._handle_failure(connections, connection, error, outcome_if_lost)
@@ -172,6 +177,7 @@ class DatabaseCallRunner:
             is_lost = False
             raise
         except TimeoutError:
+            current_connection_log().record_timeout(connection)
             raise ClusterError(f"{server_label}: no response within {seconds:g} s") from None
         except Exception as error:
             rejection = self._classify_error(error)
@@ -214,6 +220,7 @@ class DatabaseCallRunner:
             try:
                 connection = await connections.take()
             except ClusterError as error:
+                current_connection_log().record_failed_connect(connections.connector.server_label, error)
                 self._connect_errors[connections] = str(error)
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, _MAX_BACKOFF_S)

@@ -262,7 +262,7 @@ class Pool(ConnectionSource[ConnectionT]):
         At a low request rate, the outage might otherwise go unnoticed.
         """
         log, lost_server = current_connection_log(), self.connector.disconnected_server_name(connection)
-        log.record_lost_connection(lost_server)
+        log.record_lost_connection(lost_server, has_timed_out=log.pop_timeout(connection))
         self._unreplaced_losses.append(lost_server)
         server = self.connector.server_label_of(connection)
         if self._connections and all(
@@ -326,7 +326,8 @@ class SharedConnection(ConnectionSource[ConnectionT]):
             self._current = None
             self.connector.abort(connection)
             if is_lost:
-                current_connection_log().record_lost_connection(self.connector.server_label)
+                log = current_connection_log()
+                log.record_lost_connection(self.connector.server_label, has_timed_out=log.pop_timeout(connection))
 
     def close_after_failover(self, connection: ConnectionT) -> None:
         if connection is self._current:

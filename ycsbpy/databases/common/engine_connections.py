@@ -197,13 +197,13 @@ class LoadGeneratorConnections(NativeLoadGenerator):
         slot.is_open = True
 
     def _handle_lost_connections(self) -> None:
-        slot_ids = self.engine.take_lost_connections()
+        lost = self.engine.take_lost_connections()
         self._cancel_abandoned_calls()
-        for slot_id in slot_ids:
+        for slot_id, has_timed_out in lost:
             slot = self._slots[slot_id]
             slot.is_open = False
             if not slot.is_being_replaced:
-                self._log.record_lost_connection(slot.server_label)
+                self._log.record_lost_connection(slot.server_label, has_timed_out=has_timed_out)
             self._server.on_connection_lost(slot.pool_id)
             self._schedule_reconnect(slot)
 
@@ -229,6 +229,7 @@ class LoadGeneratorConnections(NativeLoadGenerator):
                 try:
                     await self._connect_slot(slot)
                 except (ClusterError, UnsupportedByNativeEngineError) as error:
+                    self._log.record_failed_connect(server_before, error)
                     self.engine.set_connect_error(slot.pool_id, str(error))
                     self._server.on_connection_lost(slot.pool_id)
                     await asyncio.sleep(pause)

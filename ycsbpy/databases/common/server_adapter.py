@@ -174,8 +174,9 @@ class NativeEngineServerAdapter(NativeEngineAdapter):
             raise
         except TimeoutError:
             reason = f"no response within {self.connect_timeout_s:g} s"
-        except ConnectionRefusedError:
-            reason = "nothing listens there"
+        except ConnectionRefusedError as error:
+            server = self.server_label_of(login_socket)
+            raise ClusterError(f"cannot connect to {server}: nothing listens there") from error
         except Exception as error:  # noqa: BLE001  the server's messages are not trusted
             reason = one_line_message(error)
         raise ClusterError(f"cannot connect to {self.server_label_of(login_socket)}: {reason}")

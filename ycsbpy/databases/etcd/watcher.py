@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import ServerStatsMonitor
 from ycsbpy.databases.etcd.counters import read_etcd_stats
-from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
+from ycsbpy.measure.facts import with_observed
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
 
 if TYPE_CHECKING:
@@ -40,4 +40,4 @@ class MemberWatcher(ServerStatsMonitor):
             return summary
         text = f"{len(reasons)} of {len(members)} in etcd.endpoints got no calls for some or all of the time: "
         problem = make_problem(ProblemKind.MEMBER_LEFT_OUT, text + "; ".join(reasons))
-        return replace(summary, problems=worst_first([*summary.problems, problem]))
+        return with_observed(summary, problem)

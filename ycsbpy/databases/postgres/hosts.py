@@ -55,6 +55,7 @@ class HostSelector:
             return await self._connect_to(servers[0], settings.target_session_attrs, log_in)
         reasons: dict[ServerAddress, str] = {}
         down: list[ServerAddress] = []
+        cause: Exception | None = None
         for role in self._acceptable_roles():
             for server in [server for server in servers if server not in down]:
                 try:
@@ -71,13 +72,14 @@ class HostSelector:
                     down.append(server)
                 except Exception as error:  # noqa: BLE001  the next server may work
                     reasons[server] = self._explain_error(error)
+                    cause = error
                     down.append(server)
                 else:
                     self._wrong_role.discard(server)
                     for missing in down if settings.load_balance_hosts else ():
                         current_connection_log().record_excluded_server(f"pg at {missing}", reasons[missing])
                     return connection
-        raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items()))
+        raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items())) from cause
 
     def _acceptable_roles(self) -> tuple[str, ...]:
         """Return the server roles that a new connection accepts, such as ``primary`` or ``any``, in order of

@@ -6,13 +6,13 @@ record, to keep ``HSET`` from creating records.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import ServerStatsMonitor
 from ycsbpy.databases.redis.counters import read_redis_stats
-from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
+from ycsbpy.measure.facts import with_observed
+from ycsbpy.measure.problems import ProblemKind, make_problem
 
 if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router
@@ -34,7 +34,7 @@ class RedisWatcher(ServerStatsMonitor):
 
     async def add_stats_to_summary(self, summary: Summary) -> Summary:
         if self._has_hashes and _has_updates_of_missing_records(summary):
-            summary = replace(summary, problems=worst_first([*summary.problems, _EXISTENCE_CHECK_COST_WARNING]))
+            summary = with_observed(summary, _EXISTENCE_CHECK_COST_WARNING)
         return await super().add_stats_to_summary(summary)
 
 

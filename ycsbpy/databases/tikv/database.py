@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import ProgressObserver
+    from ycsbpy.runner.phase_runner import PhaseWatcher
 
 __all__ = ["TikvDatabase"]
 
@@ -201,22 +202,21 @@ class TikvDatabase(DatabaseUnderTest):
 
     @asynccontextmanager
     async def record_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:
-        """Record the TiKV cluster's events while the job runs.
-
-        If the ``diagnosis`` property is set, also collect the stores' metrics to find each phase's bottlenecks. With
-        several workers, only the first one queries PD and the stores.
-        """
+        """Record the TiKV cluster's events while the job runs. With several workers, only the first one asks PD."""
         job, pd, tls = running.job, self.tikv.pd, self.tikv.tls_files
-        if not job.settings.shard.index and job.config.boolean("diagnosis"):
-            from ycsbpy.diagnosis.phases import run_phase_with_diagnosis
-
-            running.job = replace(job, phase_runner=partial(run_phase_with_diagnosis, job.phase_runner, pd, tls))
         async with super().record_cluster_events(running):
             if job.outputs.write_log or job.settings.start_at_ns is not None:
                 from ycsbpy.observe.clock_check import clock_skew_warnings
 
                 running.warnings += await asyncio.to_thread(clock_skew_warnings, pd, tls)
             yield
+
+    def list_store_watchers(self, job: Job) -> list[PhaseWatcher]:
+        if not job.config.boolean("diagnosis"):
+            return []
+        from ycsbpy.diagnosis.phases import watch_stores
+
+        return [partial(watch_stores, self.tikv.pd, self.tikv.tls_files)]
 
     def _tikv_cluster_settings(self) -> TikvSettings:
         return self.tikv

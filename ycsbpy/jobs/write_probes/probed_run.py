@@ -13,17 +13,16 @@ from ycsbpy.config import Config
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
-from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, UsageError, YcsbpyError
+from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.jobs.write_probes.client import ProbeClient, probe_key
 from ycsbpy.jobs.write_probes.reader import ProbeReader
 from ycsbpy.jobs.write_probes.writer import MAX_IN_FLIGHT, ProbeWriter
+from ycsbpy.measure.facts import with_facts
 from ycsbpy.measure.probe_times import ProbeTimes
-from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.measure.server_info import WriteCheck
 from ycsbpy.report.formatting.durability import describe_table_layout, get_server_settings
-from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.tables.probe_tables import ProbeTable
 
@@ -66,6 +65,8 @@ class ProbedRun:
         self._doubt = ""
         """Why missing probes may not be lost."""
         self._sent = 0
+        self._addresses = {"old": "", "new": ""}
+        """Where the probes' old and new connections lead."""
         self._reader = ProbeReader(())
 
     async def run(self, run_phase: PhaseRunner, request: RunPhaseArguments) -> Summary:
@@ -89,9 +90,8 @@ class ProbedRun:
                 await self._remove_or_warn(client, _SHORT_PATIENCE_S if failure else _PATIENCE_S)
         self._warn_of_other_durability(summary)
         origin_s = summary.started_wall_ns / NS_PER_SECOND - clock_offset_s
-        self._running.probe_times = ProbeTimes(writer.sent_s, writer.acknowledged_s, origin_s)
-        summary = _with_verdict(summary, self._build_result(writer.longest_gap_s, origin_s, failure))
-        return _with_probes_as_own_traffic(summary)
+        summary = with_facts(summary, probe_times=ProbeTimes(writer.sent_s, writer.acknowledged_s, origin_s))
+        return replace(summary, write_check=self._build_result(writer.longest_gap_s, origin_s, failure))
 
     @asynccontextmanager
     async def _connect(self, *, is_first: bool) -> AsyncIterator[ProbeClient]:
@@ -184,11 +184,13 @@ class ProbedRun:
     async def _judge(self, writing_client: ProbeClient) -> str:
         """Write the markers and read the probes. Return why that has failed, if it has."""
         await self._reader.write_old_marker(writing_client)
+        self._addresses["old"] = _address_of(writing_client)
         failure = await self._retry(self._read_back, _unless_reconnectable(writing_client), _PATIENCE_S)
         await self._reader.confirm_second_server(writing_client)
         return failure
 
     async def _read_back(self, client: ProbeClient, on_progress: Callable[[], None]) -> None:
+        self._addresses["new"] = _address_of(client)
         if self._why_not_replicated and not all(await client.find([b"first"])):
             self._doubt = f"the new server lacks their table, and {self._why_not_replicated}"
             self._running.warn(f"{_FLAG}: the former server may still have the table {self._table.name}")
@@ -271,7 +273,7 @@ class ProbedRun:
         if reader.lacks_old_marker and not self._doubt:
             if reader.unread:
                 return replace(check, unknown=reader.unread + reader.missing)
-            reason = "two servers accept writes"
+            reason = _describe_split_brain(**self._addresses)
             return replace(check, unknown=reader.missing, unknown_reason=reason, is_split_brain=True)
 
         def second(time_s: float) -> float:
@@ -279,6 +281,16 @@ class ProbedRun:
 
         spans = tuple((second(first), second(last)) for first, last in reader.missing_spans_s)
         return replace(check, lost=reader.missing, lost_spans_s=spans)
+
+
+def _address_of(client: ProbeClient) -> str:
+    return str(client.driver.describe().get("address", ""))
+
+
+def _describe_split_brain(old: str, new: str) -> str:
+    if old != new:
+        return f"two servers accept writes: {old} from old connections, and {new} from new ones"
+    return f"two servers behind {old} accept writes" if old else "two servers accept writes"
 
 
 def _unless_reconnectable(client: ProbeClient) -> ProbeClient | None:
@@ -306,23 +318,3 @@ async def _in_background(work: Coroutine[Any, Any, None]) -> AsyncIterator[None]
     finally:
         task.cancel()
         await asyncio.wait([task], timeout=_SHORT_PATIENCE_S)
-
-
-def _with_probes_as_own_traffic(summary: Summary) -> Summary:
-    """Repeat a diagnosis that has found other traffic, now that the summary tells of the probes."""
-    if summary.diagnosis is None or all(finding.rule != "other_traffic" for finding in summary.findings):
-        return summary
-    from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
-
-    return with_diagnosis(summary, diagnose_from_recorded_metrics(summary, summary.diagnosis))
-
-
-def _with_verdict(summary: Summary, check: WriteCheck) -> Summary:
-    problems = list(summary.problems)
-    if check.is_split_brain:
-        problems.append(make_problem(ProblemKind.SPLIT_BRAIN, check.verdict, DataIntegrityError.exit_code))
-    elif check.lost:
-        problems.append(make_problem(ProblemKind.WRITES_LOST, check.verdict, DataIntegrityError.exit_code))
-    elif check.unknown_reason:
-        problems.append(make_problem(ProblemKind.WRITES_UNKNOWN, check.verdict, RunError.exit_code))
-    return replace(summary, write_check=check, problems=worst_first(problems))

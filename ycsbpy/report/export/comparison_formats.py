@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import math
 import re
-from dataclasses import asdict, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
+from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
     PeriodRow,
@@ -120,7 +121,7 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
             {"condition": str(check.condition), "figure": check.row.name, "result": check.result}
             for check in comparison.checks
         ],
-        "problems": [asdict(problem) for problem in comparison.problems],
+        "problems": to_json_value(comparison.problems),
         "warnings": list(comparison.warnings),
         "notes": list(comparison.notes),
     }

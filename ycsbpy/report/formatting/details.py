@@ -13,6 +13,8 @@ from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, error_text
+from ycsbpy.measure.verdict_lines import stop_reason
+from ycsbpy.report.document import ADDRESS_AT_END
 from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes, describe_hit_ratios_and_data_rates
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
@@ -23,7 +25,7 @@ from ycsbpy.report.formatting.durability import (
     get_server_settings,
     has_writes,
 )
-from ycsbpy.report.formatting.impacts import describe_first_recovery
+from ycsbpy.report.formatting.impacts import describe_first_recovery, describe_probes_of_only_impact
 from ycsbpy.report.formatting.plan_cache import describe_plan_cache_misses
 from ycsbpy.report.formatting.store_cost import describe_store_cost
 from ycsbpy.report.formatting.table_regions import describe_regions_per_store
@@ -39,7 +41,6 @@ __all__ = [
     "format_overall_metrics",
     "format_report_footer",
     "phase_details",
-    "stop_reason",
 ]
 
 _SLOW_SHARD_THROUGHPUT_RATIO, _MAX_SLOW_SHARDS_SHOWN = 0.8, 3
@@ -75,6 +76,8 @@ def phase_details(
         lines.append(("Requests", f"{summary.attempts.requests:,} including any retries; failed: {reasons}"))
     if recovery := describe_first_recovery(summary):
         lines.append(("Recovery", recovery))
+    if summary.write_check is not None and not describe_probes_of_only_impact(summary):
+        lines.append(("Probes", describe_probes(summary.write_check)))
     if has_writes(summary) and (writes := describe_durability(get_server_settings(summary))):
         lines.append(("Writes", writes))
     if layout := describe_table_layout(get_server_settings(summary)):
@@ -119,8 +122,7 @@ def format_overall_metrics(summary: Summary, show: Latency = Latency.BOTH) -> st
 
 def format_report_footer(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the end of a result: the data checks, the measured server and the seed."""
-    probes = [("Probes", describe_probes(phase.write_check)) for phase in document.phases if phase.write_check]
-    return [*probes, *(("Proven", proof) for proof in document.proofs), *describe_benchmark_setup(document)]
+    return [*(("Proven", proof) for proof in document.proofs), *describe_benchmark_setup(document)]
 
 
 def describe_benchmark_setup(document: Document) -> list[tuple[str, str]]:
@@ -161,24 +163,10 @@ def describe_measured_server(document: Document) -> list[tuple[str, str]]:
         return [(ReportLineTitle.CLUSTER, f"{playground}PD {cluster['pd']}{what}")]
     if server := document.driver.get("server"):
         address = document.driver.get("address")
+        if successor := document.driver.get(ADDRESS_AT_END):
+            address = f"{address} at the start, and at {successor} at the end"
         return [(ReportLineTitle.SERVER, f"{server} at {address}" if address else server)]
     return []
-
-
-def stop_reason(summary: Summary) -> str:
-    """Return the reason why a phase ended early, worded for display.
-
-    For example, ``a missed objective`` in ``summary.stopped_by`` is shown as ``a missed SLO``. The field itself keeps
-    its wording, because it is part of the JSON report format.
-    """
-    if summary.stopped_by == "interrupt" and not has_problem(summary.problems, ProblemKind.INTERRUPTED):
-        return "a stop request"
-    reworded = {
-        "a missed objective": "a missed SLO",
-        "a refused call": "a rejected call",
-        "a mistake in the scenario": "a programming error in the scenario",
-    }
-    return reworded.get(summary.stopped_by, summary.stopped_by)
 
 
 def _format_records(summary: Summary) -> str:

@@ -8,6 +8,7 @@ from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import (
     CLIENT_LATENCY_COMPONENTS,
+    DISRUPTION_RULE_ID,
     FEW_CLIENTS,
     IN_STORES,
     MIN_RUN_SECONDS_FOR_DIAGNOSIS,
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "DiagnosisIntro",
+    "describe_disruption",
     "describe_latency_breakdown",
     "describe_missing_diagnosis_data",
     "format_diagnosis",
@@ -97,10 +99,19 @@ def format_diagnosis(summary: Summary) -> list[tuple[str, str]]:
     diagnosis = summary.diagnosis
     if diagnosis is None:
         return []
-    lines = [*_format_diagnosis_intro(summary), *map(str, select_findings_to_show(summary))]
+    lines = [
+        describe_disruption(summary),
+        *_format_diagnosis_intro(summary),
+        *map(str, select_findings_to_show(summary)),
+    ]
     if gap := describe_missing_diagnosis_data(summary):
         lines.append(f"Not measured: {gap}.")
     return [("Why", sanitize_for_output(line)) for line in lines if line]
+
+
+def describe_disruption(summary: Summary) -> str:
+    """Return the finding on an outage or operation, if there is one. "Why" begins with it, as it explains the rest."""
+    return next((str(finding) for finding in summary.findings if finding.rule == DISRUPTION_RULE_ID), "")
 
 
 def describe_missing_diagnosis_data(summary: Summary) -> str:
@@ -140,9 +151,11 @@ def is_too_short_to_diagnose(summary: Summary) -> bool:
 def select_findings_to_show(summary: Summary) -> list[Finding]:
     """Return the bottlenecks to list in a report's diagnosis section.
 
-    Anything already shown at the top of the report, such as a server restart, is omitted.
+    Anything already shown at the top of the report, such as a server restart, is omitted, and so is the
+    finding of ``describe_disruption``.
     """
     reported = {rule for rule, kind in PROBLEM_KIND_BY_DIAGNOSIS.items() if has_problem(summary.problems, kind)}
+    reported.add(DISRUPTION_RULE_ID)
     if has_problem(summary.problems, ProblemKind.TARGET_MISSED):
         reported.add(FEW_CLIENTS)
     return [finding for finding in summary.findings if finding.rule not in reported]

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.impacts import LOW_SHARE
 from ycsbpy.measure.recovery import describe_replicas
+from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.formatting.text_table import format_text_table, format_titled_lines, wrap_text
 from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_rate, format_seconds
@@ -22,7 +23,7 @@ __all__ = [
     "describe_cost",
     "describe_first_recovery",
     "describe_impact",
-    "format_costs",
+    "describe_probes_of_only_impact",
     "format_impact_title",
     "format_impacts",
     "impacts_to_show",
@@ -51,13 +52,9 @@ def impacts_to_show(summary: Summary) -> list[Impact]:
     return sorted(shown, key=lambda one: one.started_wall_ns)
 
 
-def format_costs(summary: Summary) -> list[str]:
-    """Return the lines with which a terminal's result begins: each operation or outage, and its cost in a sentence."""
-    lines = []
-    for impact in impacts_to_show(summary):
-        lines += wrap_text(f"  {format_impact_title(impact, summary.started_wall_ns)}")
-        lines += [*wrap_text(f"  {describe_cost(impact)}"), ""]
-    return lines
+def describe_probes_of_only_impact(summary: Summary) -> str:
+    """Return what the probes have lost, if that belongs into the account of the phase's only operation or outage."""
+    return describe_probes(summary.write_check) if summary.write_check and len(summary.impacts) == 1 else ""
 
 
 def describe_first_recovery(summary: Summary) -> str:
@@ -68,12 +65,14 @@ def describe_first_recovery(summary: Summary) -> str:
 
 
 def format_impacts(summary: Summary) -> list[str]:
-    """Return the tables of periods for a terminal."""
+    """Return a block for each operation or outage: its title, its cost in a sentence, its periods, and details."""
     shown, lines = impacts_to_show(summary), []
+    probes = describe_probes_of_only_impact(summary)
     for impact in shown:
         rows = build_period_table(impact, summary.glance(records=True).unit)
-        details = describe_impact(impact, has_fixed_rate=summary.target is not None)
+        details = describe_impact(impact, has_fixed_rate=summary.target is not None, probes=probes)
         lines += wrap_text(f"  {format_impact_title(impact, summary.started_wall_ns)}")
+        lines += [*wrap_text(f"  {describe_cost(impact)}"), ""]
         lines += format_text_table(rows, numeric_columns=range(1, len(rows[0])))
         lines += [*format_titled_lines([(f"  {title}", text) for title, text in details]), ""]
     if hidden := len(summary.impacts) - len(shown):
@@ -147,9 +146,9 @@ def _format_change(before: Period, period: Period, metric: str) -> str:
     return f"{change + 1:,.0f} times" if change >= 9 else f"{change:+.0%}"
 
 
-def describe_impact(impact: Impact, *, has_fixed_rate: bool = False) -> list[tuple[str, str]]:
-    """Return the (title, text) pairs below the table: when it ended, what has moved, and notes."""
-    pairs = []
+def describe_impact(impact: Impact, *, has_fixed_rate: bool = False, probes: str = "") -> list[tuple[str, str]]:
+    """Return the (title, text) pairs below the table: the servers, the end, what has moved or was lost, and notes."""
+    pairs = [("Servers", impact.servers)] if impact.servers else []
     if impact.kind == "command":
         pairs.append(("Command", _format_time("returned", impact.returned_s)))
     if impact.replicas:
@@ -157,6 +156,8 @@ def describe_impact(impact: Impact, *, has_fixed_rate: bool = False) -> list[tup
         pairs += [("Replicas", _describe_counts(impact.replicas)), ("Leaders", _describe_counts(impact.leaders))]
     if len(impact.requests) > 1:
         pairs.append(("Requests", _describe_shares(impact.requests)))
+    if probes:
+        pairs.append(("Probes", probes))
     notes = list(impact.notes)
     if impact.during and not impact.during.changes:
         notes.append("changes are not shown, because no steady period of at least 5 s came before")

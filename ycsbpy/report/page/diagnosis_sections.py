@@ -14,6 +14,7 @@ from ycsbpy.measure.store_info import summarize_stores
 from ycsbpy.measure.waits import ACTIVITY_LABELS
 from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 from ycsbpy.report.formatting.diagnosis import (
+    describe_disruption,
     describe_latency_breakdown,
     describe_missing_diagnosis_data,
     select_findings_to_show,
@@ -41,7 +42,7 @@ _HEAT_MAP_SHADES, _HEAT_MAP_ROW_PX, _HEAT_MAP_LABEL_COUNT = 12, 9, 6
 def render_diagnosis_section(summary: Summary) -> str:
     """Render the section "Why", with the bottlenecks and the latency breakdown."""
     diagnosis = summary.diagnosis
-    if diagnosis is None or not (diagnosis.breakdowns or diagnosis.gap):
+    if diagnosis is None or not (diagnosis.breakdowns or diagnosis.gap or describe_disruption(summary)):
         return ""
     lead = describe_latency_breakdown(summary)
     findings = "".join(
@@ -50,7 +51,8 @@ def render_diagnosis_section(summary: Summary) -> str:
     )
     bars = {each.operation: each for each in (*diagnosis.missed, *diagnosis.breakdowns)}
     parts = [
-        f"<h2>Why</h2>\n<p>{escape(lead.text_before_query)}</p>",
+        "<h2>Why</h2>",
+        *(f"<p>{escape(text)}</p>" for text in (describe_disruption(summary), lead.text_before_query) if text),
         lead.most_time_consuming_query
         and f'<p class="statement"><code>{escape(lead.most_time_consuming_query)}</code></p>',
         lead.text_after_query and f"<p>{escape(lead.text_after_query)}</p>",

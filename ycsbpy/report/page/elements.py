@@ -12,7 +12,7 @@ __all__ = ["format_browser_tab_title", "render_heading", "render_table", "render
 
 
 def render_heading(subject: str, result: str, css_class: str) -> str:
-    """Render a page's heading: what was measured, and the result below it. ``css_class`` is ``bad`` or ``good``."""
+    """Render a page's heading: what was measured, and the result below it. ``css_class`` is a verdict's level."""
     above = f"<p><b>{escape(subject)}</b></p>\n" if subject and subject != result else ""
     return f'{above}<h1 class="{css_class}">{escape(result)}</h1>'
 

@@ -10,6 +10,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import result_columns
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
+from ycsbpy.measure.verdict_lines import list_verdict_lines, select_problems_to_show
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.report.document import deduplicated_warnings, write_whole
 from ycsbpy.report.formatting.call_counts import (
@@ -22,7 +23,7 @@ from ycsbpy.report.formatting.capacity_curve import describe_capacity
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_benchmark_setup, format_overall_metrics, phase_details
 from ycsbpy.report.formatting.durability import format_settings, get_server_settings
-from ycsbpy.report.formatting.impacts import describe_first_recovery
+from ycsbpy.report.formatting.impacts import describe_first_recovery, describe_probes_of_only_impact, impacts_to_show
 from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
 from ycsbpy.report.formatting.stages import build_rate_stage_table
 from ycsbpy.report.page.capacity_chart import render_capacity_section
@@ -33,7 +34,7 @@ from ycsbpy.report.page.diagnosis_sections import (
     render_tikv_settings_section,
 )
 from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
-from ycsbpy.report.page.impact_section import render_costs, render_impacts
+from ycsbpy.report.page.impact_section import render_impacts
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import render_standalone_page
@@ -71,17 +72,7 @@ _SLOW_STORE_FACTOR = 2.0
 
 def render_run_report(document: Document) -> str:
     """Render a run's result as a complete HTML page."""
-    measured = document.phases[-1] if document.phases else None
-    problems = [problem for problem in document.headlines if problem.exit_code]
-    title = format_headline(measured) if measured is not None else "Nothing was measured"
-    if document.capacity is not None:
-        title = describe_capacity(document.capacity)[0].rstrip(".")
-    if document.proofs and (faults := sum(event.kind == "fault" for event in document.events)):
-        title = f"The cluster survived {format_count(faults, 'fault')}: nothing was lost, and all checks passed"
-    if problems:
-        worst = problems[0]
-        title = str(worst) if len(str(worst)) <= _MAX_HEADLINE_CHARS else worst.title
-    kind = "bad" if problems else "good"
+    kind, title = _choose_heading(document)
     subject = format_report_title([ReportTitle.from_document(document)])
     parts = [
         _render_server_and_date(document),
@@ -96,6 +87,24 @@ def render_run_report(document: Document) -> str:
     parts += [_render_phase_section(summary, events, number) for number, summary in enumerate(document.phases)]
     parts += [environment_section(document)]
     return render_standalone_page(format_browser_tab_title(subject, title, kind), "\n".join(parts))
+
+
+def _choose_heading(document: Document) -> tuple[str, str]:
+    """Return the level and the text of a page's heading: the verdict, with the main result if nothing is wrong."""
+    if not document.phases and not document.exit_code:
+        return "warn", "Nothing was measured"
+    verdict = list_verdict_lines(document.phases[-1] if document.phases else None, document.headlines)[0]
+    if verdict.level != "bad":
+        if document.proofs and (faults := sum(event.kind == "fault" for event in document.events)):
+            return (
+                "good",
+                f"The cluster survived {format_count(faults, 'fault')}: nothing was lost, and all checks passed",
+            )
+        if document.capacity is not None:
+            return "good", describe_capacity(document.capacity)[0].rstrip(".")
+    if verdict.level == "good":
+        return "good", f"{verdict}: {format_headline(document.phases[-1])}"
+    return verdict.level, str(verdict) if len(str(verdict)) <= _MAX_HEADLINE_CHARS else verdict.title
 
 
 def write_html_report(document: Document, path: str) -> None:
@@ -131,7 +140,10 @@ def render_verdict_section(document: Document, title: str) -> str:
 
     A message that equals ``title`` is skipped, because the page's heading already shows it.
     """
-    lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in document.headlines]
+    lines = [
+        ("bad" if problem.exit_code else "warn", str(problem))
+        for problem in select_problems_to_show(document.headlines)
+    ]
     lines += [("warn", text) for text in deduplicated_warnings(document)]
     lines = [(kind, text) for kind, text in lines if text != title]
     if document.is_embedded:
@@ -146,7 +158,7 @@ def render_verdict_section(document: Document, title: str) -> str:
     mark = "warn" if any(problem.kind in doubts for problem in document.headlines) else "good"
     lines[failures:failures] = [(mark, f"Proven: {proof}") for proof in document.proofs]
     for summary in document.phases:
-        if summary.write_check is not None:
+        if summary.write_check is not None and not describe_probes_of_only_impact(summary):
             check = summary.write_check
             lines.append(("warn" if check.untested_s else mark, f"Probes: {describe_probes(check)}"))
         lines += [("good", objective.text) for objective in summary.objectives if objective.met]
@@ -159,11 +171,13 @@ def render_verdict_section(document: Document, title: str) -> str:
 
 def _render_phase_section(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
+    shown = impacts_to_show(summary)
     parts = [
-        render_costs(summary),
+        render_impacts(summary, shown),
         impact_chart(f"cost{name}", summary, events),
+        f"<h2>The whole {summary.phase}</h2>" if shown else "",
         _render_operations_table(summary.glance(records=True), summary.glances(records=True)),
-        render_impacts(summary),
+        render_impacts(summary, (one for one in summary.impacts if one not in shown)),
         render_diagnosis_section(summary),
     ]
     if rows := build_rate_stage_table(summary):

@@ -1,4 +1,4 @@
-"""Shows the result of a phase on a terminal: first the problems, then the rate, the latencies and the details.
+"""Shows the result of a phase on a terminal: first the verdict and the outages, then the metrics and the details.
 
 It uses ``rich``, which detects the width and omits colours where they are not wanted (``NO_COLOR``, a pipe).
 """
@@ -15,12 +15,12 @@ from rich.text import Text
 
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.overview import Glance, downsample_max, format_headline_metrics, result_columns
+from ycsbpy.measure.verdict_lines import list_verdict_lines
 from ycsbpy.report.chart import sparkline
-from ycsbpy.report.formatting.details import phase_details, stop_reason
+from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
-from ycsbpy.report.formatting.impacts import format_costs, format_impacts
+from ycsbpy.report.formatting.impacts import format_impacts
 from ycsbpy.report.formatting.stages import format_rate_stage_table
-from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,6 +36,7 @@ _WIDE_TERMINAL_COLUMNS = 96
 """The minimum terminal width at which the table also shows p99.9 and the maximum latency."""
 _MIN_SPARKLINE_POINTS, _MAX_SPARKLINE_POINTS = 4, 60
 _METRIC_SEPARATOR = "    "
+_COLOURS = {"bad": "red", "warn": "yellow", "good": "green"}
 _METRIC_TEXT_STYLES = {"main": "bold", "plain": "", "warn": "yellow", "bad": "bold red"}
 
 
@@ -55,13 +56,9 @@ class ResultView:
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         width = options.max_width
-        yield (
-            render_notices(self.problems, self.warnings)
-            if self.problems or self.warnings
-            else _render_finished_message(self.summary)
-        )
+        yield render_notices(self.problems, self.warnings, self.summary)
         yield ""
-        yield from (Text(line, "bold") for line in format_costs(self.summary))
+        yield from map(Text, format_impacts(self.summary))
         yield Text("  ").append(
             _render_headline_metrics(self.summary.glance(service=self.latency_display_mode is Latency.OP, records=True))
         )
@@ -71,7 +68,6 @@ class ResultView:
         )
         yield ""
         yield from map(Text, format_rate_stage_table(self.summary, service=self.latency_display_mode is Latency.OP))
-        yield from map(Text, format_impacts(self.summary))
         yield _details_table([*phase_details(self.summary, self.latency_display_mode, below_table=True), *self.notes])
         if why := format_diagnosis(self.summary):
             yield ""
@@ -95,26 +91,22 @@ def show(renderable: RenderableType) -> None:
         console.out(text)
 
 
-def render_notices(problems: Sequence[Problem], warnings: Sequence[str] = ()) -> RenderableType:
-    """Render a line for each problem, then one for each warning."""
+def render_notices(
+    problems: Sequence[Problem], warnings: Sequence[str] = (), summary: Summary | None = None
+) -> RenderableType:
+    """Render a line for each problem, then one for each warning. Without problems, say that ``summary`` has ended."""
     table = Table.grid(padding=(0, 1))
-    for problem in problems:
-        sign, style = ("✗", "red") if problem.exit_code else ("!", "yellow")
-        text = Text.assemble((f"{problem.title}: ", f"bold {style}"), problem.text)
-        table.add_row(Text(sign, f"bold {style}"), text)
-    for warning in warnings:
-        table.add_row(Text("!", "bold yellow"), Text(warning))
+    for line in list_verdict_lines(summary, problems, warnings):
+        style = f"bold {_COLOURS[line.level]}"
+        title = Text(
+            f"{line.title}: " if line.title and line.text else line.title, "bold" if line.level == "good" else style
+        )
+        table.add_row(Text(line.sign, style), Text.assemble(title, line.text))
     return table
 
 
 def _make_console(**options: Any) -> Console:
     return Console(highlight=False, markup=False, emoji=False, **options)
-
-
-def _render_finished_message(summary: Summary) -> Text:
-    word = {"load": "Load", "run": "Run", "warmup": "Warm-up"}[summary.phase]
-    reason = f" ({stop_reason(summary)})" if summary.stopped_by else ""
-    return Text("✓ ", "bold green").append(f"{word} finished in {format_seconds(summary.seconds)}{reason}", "bold")
 
 
 def _render_headline_metrics(glance: Glance) -> Text:

@@ -8,9 +8,9 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.measure.facts import count_misses
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind
-from ycsbpy.runner.run_problems import sum_outcomes_except_inserts
 from ycsbpy.tables.checks.before_run import are_missing_records_allowed
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record
@@ -107,21 +107,19 @@ async def _detect_vanished_records(
     Some are normal: each delete can race with one read from every other client. Data loss is reported if such races
     cannot explain them all, or if a sampled record is missing although it was never deleted.
     """
-    ended = sum_outcomes_except_inserts(summary.by_kind)
-    misses = ended.not_found - _count_ops_on_uninserted_records(workload)
-    if are_missing_records_allowed(job, misses, ended.done):
+    not_found, lookups = count_misses(summary.by_kind)
+    misses = not_found - _count_ops_on_uninserted_records(workload)
+    if are_missing_records_allowed(job, misses, lookups):
         return None
     overtaken = _count_affected_records(summary, OpKind.DELETE) * (summary.clients - 1)
-    if are_missing_records_allowed(job, misses - overtaken, ended.done):
+    if are_missing_records_allowed(job, misses - overtaken, lookups):
         oldest, end = next_record_to_delete(workload), initial_record_range(workload).stop
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
         if oldest >= end and not may_have_unknown_gaps:
             end = await first_unused_record(driver, workload, oldest)
         if not await estimate_missing_fraction(driver, workload, range(oldest, end), _DATA_LOSS_CHECK_SAMPLE_SIZE):
             return None
-    text = (
-        f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"
-    )
+    text = f"{not_found:,} of {lookups:,} operations found no record, and the run's deletes do not explain that"
     return make_problem(
         ProblemKind.RECORDS_NOT_FOUND, f"{text}; ycsbpy verify data counts the missing records", RunError.exit_code
     )

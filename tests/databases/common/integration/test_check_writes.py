@@ -147,6 +147,7 @@ def test_old_connections_to_an_unfenced_primary_give_no_all_clear(has_own_driver
         else:
             summary = ycsbpy.run("workloadc", database="redis", properties=properties, **arguments)
         assert [(one.kind, one.exit_code) for one in summary.problems[:1]] == [("split_brain", 3)]
+        assert str(front.port) in summary.problems[0].text
         assert (summary.write_check.lost, summary.write_check.unknown) == (0, summary.write_check.acknowledged)
         assert old.cli("keys", "*probes*") == new.cli("keys", "*probes*") == ""
 
@@ -270,6 +271,9 @@ def test_a_former_primary_that_is_started_again_is_a_second_server(table, monkey
         url = f"postgres://root@{old.address},{new.address}/postgres?target_session_attrs=read-write"
         summary = run(url, {}, table, during=switch_over, **OUTAGE)
         assert [(one.kind, one.exit_code) for one in summary.problems[:1]] == [("split_brain", 3)]
+        assert old.address in summary.problems[0].text
+        assert new.address in summary.problems[0].text
+        assert new.address in summary.impacts[0].servers
         for server in (old, new):
             assert server.sql("SELECT tablename FROM pg_tables WHERE tablename LIKE 'ycsbpy_probes%'") == ""
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 import pytest
+from concluding import run_phase
 from scripted_cluster import ScriptedCluster, run
 
 from ycsbpy._native.workload import PHASE_LOAD, OperationSource, encode_row
@@ -28,7 +29,6 @@ from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.report.export.raw_latencies import RawLatencyWriter
 from ycsbpy.runner.common_start import PhaseStartBarrier
 from ycsbpy.runner.pacing import make_send_schedule
-from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.workload.core import CoreWorkload

@@ -1,0 +1,32 @@
+"""Measures what each command of ``--during`` has cost, and judges the SLOs on its periods."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.measure.objectives import PeriodObjective, Verdict
+from ycsbpy.measure.period_metrics import judge_period, measure_impacts
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.facts import CommandFacts
+    from ycsbpy.measure.summary import Summary
+
+__all__ = ["with_command_costs"]
+
+
+def with_command_costs(summary: Summary, commands: CommandFacts) -> Summary:
+    """Return the summary with an impact for each started command, and a verdict for each command and period SLO."""
+    impacts = measure_impacts(summary, [(command, 0.0) for command in commands.started], commands.steady_s)
+    verdicts = list(summary.objectives)
+    for number, title in enumerate(commands.titles, 1):
+        impact = impacts[number - 1] if number <= len(commands.started) else None
+        if impact and commands.is_cut_short and number == len(commands.started):
+            impact = replace(impact, after=None)
+        name = f'command {number} ("{printable(title, 30)}"): ' if len(commands.titles) > 1 else ""
+        for slo in commands.slos:
+            if isinstance(slo, PeriodObjective):
+                verdict = judge_period(slo, impact, summary)
+                verdicts.append(Verdict(slo, verdict.value, verdict.met, name + verdict.text))
+    return replace(summary, impacts=impacts, objectives=tuple(verdicts))

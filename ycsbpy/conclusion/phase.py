@@ -1,0 +1,68 @@
+"""Derives the verdict of one phase: its SLOs, outages, diagnosis and problems, in this order."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.conclusion.lost_writes import probe_problems
+from ycsbpy.measure.diagnosis import FEW_CLIENTS
+from ycsbpy.measure.facts import facts_of
+from ycsbpy.measure.problems import worst_first
+from ycsbpy.measure.stalls import total_stall_ns
+from ycsbpy.observe.events import with_recovery_stats
+from ycsbpy.report.document import job_facts_of
+from ycsbpy.runner.run_problems import find_problems, find_script_errors
+from ycsbpy.runner.stop import KILLED
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.diagnosis import Diagnosis
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.report.document import Document
+
+__all__ = ["conclude_phase"]
+
+
+def conclude_phase(summary: Summary, document: Document) -> Summary:
+    """Return a phase of ``document`` with all that follows from its facts. Its problems may still be superseded."""
+    facts, job = facts_of(summary), job_facts_of(document)
+    summary = replace(summary, _facts=facts, problems=(), impacts=facts.store_changes, recovery=None)
+    if summary.stopped_by == KILLED:  # only the end of its time line is at hand
+        return replace(summary, problems=find_problems(summary))
+    has_bug = bool(find_script_errors(summary))
+    summary = replace(summary, objectives=tuple(slo.judge(summary) for slo in facts.limits.slos))
+    summary = replace(summary, diagnosis=None if has_bug else _diagnose(summary))
+    if facts.commands is not None and (facts.commands.started or not has_bug):
+        from ycsbpy.conclusion.commands import with_command_costs
+
+        summary = with_command_costs(summary, facts.commands)
+    if not has_bug:
+        summary = with_recovery_stats(summary, document.events)
+    has_disruption = bool(summary.impacts or total_stall_ns(summary))
+    if has_disruption:
+        from ycsbpy.conclusion import outages
+
+        summary = outages.explain_disruptions(summary, document)
+    problems = [*find_problems(summary, job), *probe_problems(summary)]
+    if has_disruption:
+        problems = outages.relate_to_disruptions(problems, summary, document.events)
+    # The throughput of embedded stores is not worth raising, but a missed target rate still needs its true reason.
+    are_clients_enough = job.was_baseline_faster or (document.is_embedded and not summary.target)
+    diagnosis = summary.diagnosis if facts.limiting_step is None else _diagnose(facts.limiting_step)
+    if diagnosis is not None and are_clients_enough:
+        diagnosis = replace(diagnosis, findings=tuple(one for one in diagnosis.findings if one.rule != FEW_CLIENTS))
+    return replace(summary, problems=worst_first(problems), diagnosis=diagnosis)
+
+
+def _diagnose(summary: Summary) -> Diagnosis | None:
+    """Find the bottlenecks from the server's metrics, which a watcher has recorded in ``summary.diagnosis``."""
+    if (recorded := summary.diagnosis) is None:
+        return None
+    from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
+
+    facts = facts_of(summary)
+    try:
+        diagnosis = diagnose_from_recorded_metrics(summary, recorded, covers_all_shards=facts.covers_all_shards)
+    except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
+        return replace(recorded, gap=f"the diagnosis failed: {type(error).__name__}: {error}")
+    return replace(diagnosis, _store_cost={}) if facts.do_metrics_include_warmup else diagnosis
