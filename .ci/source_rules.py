@@ -1,4 +1,4 @@
-"""Rules for the project's sources that no other tool checks: paths, exports, stubs, unread attributes.
+"""Rules for the project's sources that no other tool checks: paths, exports, stubs, unread attributes, messages.
 Run by ``.ci/check``."""
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from message_rules import broken_message_rules
 from unread_attributes import unread_attributes
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ def main() -> int:
         if path.suffix == ".py":
             if path.is_relative_to(ROOT):
                 tree = modules[path.relative_to(PROJECT).as_posix()] = ast.parse(text)
-                rules.append(of_modules(tree, text))
+                rules += [of_modules(tree, text), broken_message_rules(path.relative_to(PROJECT).as_posix(), tree)]
             if path.is_relative_to(PROJECT / "tests"):
                 rules.append(of_tests(path, text))
         problems += [f"{path.relative_to(PROJECT)}:{line}: {problem}" for rule in rules for line, problem in rule]
