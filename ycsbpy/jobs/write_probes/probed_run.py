@@ -288,8 +288,8 @@ def _address_of(client: ProbeClient) -> str:
 
 
 def _describe_split_brain(old: str, new: str) -> str:
-    if old != new:
-        return f"two servers accept writes: {old} from old connections, and {new} from new ones"
+    if old != new and old and new:
+        return f"two servers accept writes ({old} and {new})"
     return f"two servers behind {old} accept writes" if old else "two servers accept writes"
 
 
