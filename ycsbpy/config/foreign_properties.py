@@ -18,7 +18,7 @@ __all__ = ["ANY_PROPERTY", "ForeignProperty", "define_foreign_property", "is_for
 
 ANY_PROPERTY = Property(ANY_PROPERTY_NAME, Kind.TEXT, None, "", ignored="it stands for the binding's own properties")
 """A driver that declares this gets each property that ycsbpy does not know, or ignores."""
-_NEVER_PASSED_ON = ("command", "dotransactions", "debug.pprof")
+_NEVER_PASSED_ON = ("command", "dotransactions")
 _FLAGS_WITHOUT_PROPERTY = ("go-ycsb", "workers", "report", "json", "baseline", "junit")
 _MIN_TYPO_SIMILARITY = 0.85
 

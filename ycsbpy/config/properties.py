@@ -751,7 +751,7 @@ _IGNORED_PROPERTIES = (
         _role=Role.CLIENT,
         extensible=True,  # other databases replace this property
     ),
-    _define_ignored_property("debug.pprof", "there is no profiler", _TOOLS_GO_YCSB),
+    _define_ignored_property("debug.pprof", "there is no profiler, except for a binding of go-ycsb", _TOOLS_GO_YCSB),
     _define_ignored_property(
         "core_workload_insertion_keep_going_on_error",
         "a failed insert is counted and the load goes on; see allowerrors",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import string
 from pathlib import Path
-from typing import Self
+from typing import NamedTuple, Self
 
 from ycsbpy.errors import UsageError
 
@@ -14,6 +14,7 @@ __all__ = [
     "LETTER_OF_BYTE",
     "MAIN_PACKAGE",
     "BindingName",
+    "Build",
     "find_checkout",
     "unused_checkout_warning",
 ]
@@ -24,18 +25,28 @@ LETTER_OF_BYTE = (string.ascii_letters * 5)[:256].encode()
 """Translates random bytes to letters. go-ycsb's values have nothing else, and some bindings rely on that."""
 
 
+class Build(NamedTuple):
+    """A library that was built from a checkout. ``fingerprint`` identifies its code, and ``commit`` is for people."""
+
+    library: Path
+    fingerprint: str
+    commit: str
+
+
 class BindingName(str):
-    """A database's name such as ``go:badger``, together with its checkout.
+    """A database's name such as ``go:badger``, together with its checkout, and with a build once there is one.
 
     A checkout runs code. It travels with the name instead of being a property, so that no file can set it.
     """
 
-    __slots__ = ("checkout",)
+    __slots__ = ("build", "checkout")
     checkout: Path
+    build: Build | None
 
-    def __new__(cls, name: str, checkout: Path = Path()) -> Self:  # pickle restores the checkout afterwards
+    def __new__(cls, name: str, checkout: Path = Path(), build: Build | None = None) -> Self:  # pickle passes the name
         made = super().__new__(cls, BINDING_PREFIX + name.removeprefix(BINDING_PREFIX))
         made.checkout = checkout
+        made.build = build
         return made
 
     @property

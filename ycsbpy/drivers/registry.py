@@ -120,7 +120,7 @@ def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBa
     If the name is a property's value, pass its ``origin``, which decides where a module may come from.
     """
     if isinstance(name, BindingName):
-        made: type[DriverBase] = pkgutil.resolve_name(_BINDING_CLASS_FACTORY)(name, name.checkout)
+        made: type[DriverBase] = pkgutil.resolve_name(_BINDING_CLASS_FACTORY)(name, name.checkout, name.build)
         return made
     if is_class_name(name):
         return _import_driver_class(name, origin)

@@ -15,8 +15,9 @@ from ycsbpy.commands.find_capacity import make_capacity_search_executor
 from ycsbpy.commands.html_report import write_sweep_reports
 from ycsbpy.config.masking import mask_command_line
 from ycsbpy.config.property_class import Section
-from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
+from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import execute_pre_run_command
+from ycsbpy.experiment.builds import SweepBuilds
 from ycsbpy.experiment.clusters import SweepClusterManager
 from ycsbpy.experiment.equal_clients import EqualClients
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
@@ -65,13 +66,20 @@ async def run_sweep(
     """
     with lock_folder(path):
         folder = SweepFolder(path, plan)
-        for line in plan.describe(folder.remaining_runs):
-            notify(line)
-        for warning in dict.fromkeys(warning for run in folder.remaining_runs for warning in run.case.job.warnings):
-            notify(f"warning: {warning}")
-        if folder.remaining_runs or folder.state.tables:
-            async with AsyncExitStack() as stack:
-                await _SweepRunner(plan, folder, stack, stop, notify, observer).run_all(is_temporary=is_temporary)
+        builds = SweepBuilds(plan, path, notify)
+        async with AsyncExitStack() as stack:
+            stack.push_async_callback(builds.close)
+            if builds.has_saved_runs():
+                await stop.unless_requested(builds.check_saved_runs())
+                if stop.reason:
+                    raise Interrupted("interrupted before the build of the saved runs was checked")
+            for line in plan.describe(folder.remaining_runs):
+                notify(line)
+            for warning in dict.fromkeys(warning for run in folder.remaining_runs for warning in run.case.job.warnings):
+                notify(f"warning: {warning}")
+            if folder.remaining_runs or folder.state.tables:
+                runner = _SweepRunner(plan, folder, builds, stack, stop, notify, observer)
+                await runner.run_all(is_temporary=is_temporary)
         folder.save()
         for table in map(folder.state.table_name, folder.state.tables.values()):
             notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
@@ -85,6 +93,7 @@ class _SweepRunner:
         self,
         plan: SweepPlan,
         folder: SweepFolder,
+        builds: SweepBuilds,
         stack: AsyncExitStack,
         stop: StopSignal,
         notify: Notify,
@@ -92,6 +101,7 @@ class _SweepRunner:
     ) -> None:
         self._plan, self._options, self._folder = plan, plan.options, folder
         self._stop, self._notify, self._observer = stop, notify, observer
+        self._builds = builds
         self._clusters = SweepClusterManager(stack, notify)
         self._clients = EqualClients(plan)
         self._invocation = secrets.token_hex(4)
@@ -187,7 +197,8 @@ class _SweepRunner:
             config = await self._tables.prepare_table(case, config)
         elif not make_database(case.database, config).capabilities.keeps_data:  # each run loads its own data
             config = self._tables.data_plan.fill_config_from_existing_tables(case, config)
-        if self._stop.reason:
+        database = await self._stop.unless_requested(self._builds.database_for_run(case))
+        if database is None or self._stop.reason:
             return None
         if case.redacted_settings and not config.was_set("label"):
             config = config.with_value("label", case.name, "the sweep")
@@ -196,7 +207,7 @@ class _SweepRunner:
         executor = (
             make_capacity_search_executor(options.minutes, executor, options.max_rate) if options.capacity else executor
         )
-        document = await self._run_job(options.make_job(case.database, config), executor)
+        document = await self._run_job(options.make_job(database, config), executor)
         if script_errors := select_user_script_errors(document.headlines):
             raise ScriptError(script_errors)
         return document

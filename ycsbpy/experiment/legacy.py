@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import mask_secrets_by_legacy_rules
 from ycsbpy.experiment.plan import short_hash
+from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
@@ -15,7 +17,7 @@ from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
-__all__ = ["LegacyTableSettingsHashInput", "default_output_folder", "legacy_settings_checksums"]
+__all__ = ["LegacyTableSettingsHashInput", "default_output_folder", "legacy_settings_checksums", "may_be_same_build"]
 
 _LEGACY_BATCH_SIZE_BY_WORKLOAD = {"scenario tpcb": "10000"}
 
@@ -38,6 +40,7 @@ def legacy_settings_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
     """Return the checksums that older ycsbpy releases computed for these benchmark settings, the latest release
     first."""
     return [
+        _settings_checksum_v0_11(plan, case),
         _settings_checksum_v0_6(plan, case),
         _settings_checksum_v0_5(plan, case),
         _settings_checksum_v0_4(plan, case),
@@ -55,6 +58,18 @@ def default_output_folder(plan: SweepPlan) -> Path:
     by_release = zip(*(legacy_settings_checksums(plan, case) for case in plan.cases), strict=True)
     released = (Path(f"sweep-{short_hash(*checksums)}") for checksums in by_release)
     return current if current.exists() else next((folder for folder in released if folder.is_dir()), current)
+
+
+def may_be_same_build(saved: str, now: str) -> bool:
+    """Compare the names of two builds of a binding. Version 0.11 has written ``saved``, and knew only the commit."""
+    commit = re.sub(r"(?<= with changes) \w+$", "", saved.partition(", ")[2])
+    return now.endswith(f" of {commit}")
+
+
+def _settings_checksum_v0_11(plan: SweepPlan, case: SweepCase) -> str:
+    """Hash a run's settings as ycsbpy 0.11 did, which ignored ``debug.pprof``."""
+    settings = {name: text for name, text in case.non_default_settings.items() if name.lower() != "debug.pprof"}
+    return plan.hash_settings_and_script(case, settings, case.config.everything().get(CHECKSUM_PROPERTY))
 
 
 def _settings_checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:

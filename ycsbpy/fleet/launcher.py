@@ -140,6 +140,10 @@ class _WorkerLauncher:
         if database.is_fresh and job.command == "run":
             await _load_data_into_new_cluster(job, running)
         packed = _pack_job(job)
+        if job.uses_go_binding:  # only now, so that no refusal waits for a build
+            build = await stack.enter_async_context(database.pin_build(running.notify))
+            running.driver_info = build.driver_info  # in case of a crash
+            packed = _pack_job(replace(job, database=build.database))
         if not self.uses_remote_workers:
             links = await stack.enter_async_context(
                 start_local_workers(count, job.database if job.uses_go_binding else "")

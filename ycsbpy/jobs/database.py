@@ -10,7 +10,7 @@ import pkgutil
 from collections.abc import Mapping
 from contextlib import asynccontextmanager, contextmanager, nullcontext
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.config import Setting
 from ycsbpy.config.user_code import call_from_config
@@ -25,6 +25,7 @@ from ycsbpy.observe.events import record_cluster_events
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
+    from contextlib import AbstractAsyncContextManager
 
     from ycsbpy.config import Config, TikvSettings
     from ycsbpy.drivers.capabilities import JobToValidate, ServerStatsWatcher
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.runner.phase_runner import PhaseWatcher
 
-__all__ = ["DatabaseUnderTest", "make_database"]
+__all__ = ["DatabaseUnderTest", "PinnedBuild", "make_database"]
 
 
 def make_database(name: str, config: Config, driver: DriverBase | None = None) -> DatabaseUnderTest:
@@ -50,6 +51,14 @@ def make_database(name: str, config: Config, driver: DriverBase | None = None) -
     kind = capabilities_of(choice.driver_class if driver is None else driver).cluster_support_class_path
     made: DatabaseUnderTest = (pkgutil.resolve_name(kind) if kind else DatabaseUnderTest)(choice, config, driver)
     return made
+
+
+class PinnedBuild(NamedTuple):
+    """A build of a database. ``database`` is the name that selects it, and ``driver_info`` describes it for reports,
+    with its fingerprint as ``build``."""
+
+    database: str
+    driver_info: dict[str, str]
 
 
 class DatabaseUnderTest:
@@ -136,6 +145,11 @@ class DatabaseUnderTest:
     def for_use_outside_job_event_loop(self) -> DatabaseUnderTest:
         """Return an equivalent ``DatabaseUnderTest`` that can be used outside the job's event loop."""
         return self
+
+    def pin_build(self, notify: Notify) -> AbstractAsyncContextManager[PinnedBuild]:
+        """Build a database that is given as source code, and keep that build for the context, whatever happens to the
+        source. Raises ``DriverError``."""
+        raise NotImplementedError
 
     # -- reading
 

@@ -162,7 +162,6 @@ async def _connect(
     """Open the driver in this process. Return ``None`` if only workers connect to the database."""
     if running.job.uses_go_binding and not running.is_worker:
         running.notify(f"note: {running.job.database} is a {database.describe_address()}")
-        running.driver_info = {"name": database.driver().name, **database.driver().describe()}  # in case of a crash
         return None
     return await (connect_job_to_database if is_needed else try_connect_to_database)(running, database, stack)
 

@@ -48,6 +48,7 @@ from ycsbpy.report.sweep.comparability import (
     group_by_workload_and_size,
     has_one_load_each,
     pair_with_baseline_server,
+    server_choice,
 )
 from ycsbpy.report.sweep.server_comparison import (
     ServerComparison,
@@ -291,7 +292,7 @@ class SweepResult:
 
     def _comparability_warnings(self) -> Iterator[Problem]:
         """Yield a warning for each difference that makes comparing the runs unfair."""
-        for text in (*self._scenario_change_warnings(), *self._unequal_pair_warnings()):
+        for text in (*self._mixed_server_warnings(), *self._scenario_change_warnings(), *self._unequal_pair_warnings()):
             yield make_problem(ProblemKind.UNEQUAL_RUNS, text)
         for reason in dict.fromkeys(find_equivalent_variants(self.rows).values()):
             yield make_problem(ProblemKind.SAME_WORK, f"{reason}, so the differences between its values are noise")
@@ -325,6 +326,19 @@ class SweepResult:
             )
         if any(point.is_embedded for point in self.points):
             yield make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones")
+
+    def _mixed_server_warnings(self) -> Iterator[str]:
+        """Yield the versions or builds of each server that has had several, although it was to stay the same."""
+        groups: dict[object, list[SweepVariant]] = {}
+        for row in self.rows:
+            groups.setdefault(server_choice(row.values) if self.is_sweep else row.name, []).append(row)
+        for rows in groups.values():
+            runs = [get_run_environment(point) for row in rows for point in row.points if point.figures]
+            versions = {run.build or run.server_version: run.server_version for run in runs if run.server_version}
+            if len(versions) > 1:
+                names = format_truncated_list(row.name for row in rows)
+                listed = "; ".join(map(printable, versions.values()))
+                yield f"{names}: the runs mix versions of the server, which was not to vary: {listed}"
 
     def _native_vs_python_client_warnings(self) -> Iterator[Problem]:
         for rivals in group_by_workload_and_size([row for row in self.rows if row.figures]):

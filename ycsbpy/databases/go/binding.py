@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import re
+import secrets
+import tempfile
 from contextlib import suppress
+from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
-from ycsbpy.databases.go.checkout import build_library, unknown_binding_message
+from ycsbpy.databases.go.checkout import unknown_binding_message
 from ycsbpy.databases.go.library import GoLibrary
 from ycsbpy.drivers.go_bindings import LETTER_OF_BYTE
-from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.errors import ClusterError, DriverError, UsageError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 
 if TYPE_CHECKING:
@@ -28,12 +32,17 @@ FATAL_ERRORS = ("panic", "timeout")
 _SHOW_PROGRESS_AFTER_S = 3.0
 _HURRIED_CLEANUP_S = 1.0
 _HURRIED_CLOSE_S = 3.0
+_INTERRUPTED_CREATE_S = 10.0
+_STACKS_TIMEOUT_S = 1.0
 _MAX_NAME_CHARS = 60
 _MAX_MESSAGE_CHARS = 500
 
 
 class Binding:
-    """One opening of a binding. ``on_failure`` gets the cause of each fatal error, on the event loop."""
+    """One opening of a binding.
+
+    ``failure`` is the cause of the first fatal error. ``on_failure`` gets it too, on the event loop.
+    """
 
     library: GoLibrary
 
@@ -42,17 +51,59 @@ class Binding:
         self.settings = settings
         self.can_scan = False
         self.empty_reads_in_python = 0
+        self.failure = ""
         self.on_failure: Callable[[str], None] = lambda _: None
         self._notify = notify
         self._loop = asyncio.get_running_loop()
         self._is_open = self._are_clients_ready = False
         self._closing: asyncio.Task[Any] | None = None
+        self._stacks_file = Path(tempfile.gettempdir()) / f"ycsbpy-stacks-{secrets.token_hex(8)}.txt"
 
     async def open(self) -> None:
-        """Build the checkout, and call ``Create`` and ``InitThread``. Raises ``YcsbpyError``."""
+        """Load the build, and call ``Create`` and ``InitThread``. Raises ``YcsbpyError``.
+
+        If this is cancelled, it still waits a while for them, because only then can the store be closed.
+        """
+        await self._load_library()
+        await self._start_profiler()
+        creating = asyncio.create_task(self._create())
+        try:
+            await asyncio.wait([creating])
+        except asyncio.CancelledError:
+            with suppress(ClusterError, UsageError, TimeoutError):
+                await asyncio.wait_for(creating, _INTERRUPTED_CREATE_S)
+            raise
+        finally:
+            if creating.cancelled() and not self._is_open:
+                self._notify(f"warning: {self.name}: Create has not returned, so the store is not closed")
+        creating.result()
+
+    async def _load_library(self) -> None:
+        name, timeout_s = self.name, self.settings.call_timeout_s
+        assert name.build is not None
+        try:
+            with report_elapsed_time(self._notify, f"{name}: init:", _SHOW_PROGRESS_AFTER_S):
+                self.library = await asyncio.wait_for(GoLibrary.load(name.build.library), timeout_s)
+        except TimeoutError:
+            raise ClusterError(
+                f"{name}: an init function has not returned within {timeout_s:g} s (--give-up-after); "
+                "GODEBUG=inittrace=1 lists those before it"
+            ) from None
+        except OSError as error:
+            raise DriverError(f"the build of {name.checkout} cannot be loaded: {error}") from error
+        self.library.on_fatal = lambda message: self._fail(_one_safe_line(message))
+
+    async def _start_profiler(self) -> None:
+        if address := self.settings.properties.get("debug.pprof"):
+            try:
+                response = await self._run_step("Profiler", self.settings.call_timeout_s, Address=address)
+            except ClusterError as error:  # nor does this stop go-ycsb
+                self._notify(f"warning: debug.pprof: {error}")
+            else:
+                self._notify(f"note: Go's profiler is at http://{response['Message']}/debug/pprof/")
+
+    async def _create(self) -> None:
         name, settings = self.name, self.settings
-        async with build_library(name.checkout, self._notify) as path:
-            self.library = await GoLibrary.load(path)
         for_go = {
             "Name": name.binding,
             "Properties": settings.properties,
@@ -81,9 +132,10 @@ class Binding:
     async def close_in_a_hurry(self) -> None:
         """Close the binding if it is still open, although calls may hang. Raises ``ClusterError``."""
         if self._is_open:
-            with suppress(ClusterError):
-                await self._run_step("Cancel", _HURRIED_CLEANUP_S)
-                await self._clean_up_clients(_HURRIED_CLEANUP_S)
+            with suppress(ClusterError, TimeoutError):
+                async with asyncio.timeout(_HURRIED_CLEANUP_S):
+                    await self._run_step("Cancel", None)
+                    await self._clean_up_clients(None)
             await self._close(_HURRIED_CLOSE_S)
 
     async def _clean_up_clients(self, timeout_s: float | None) -> None:
@@ -96,9 +148,11 @@ class Binding:
         self._closing = self._closing or asyncio.create_task(self._run_step("Close", None))
         await asyncio.wait([self._closing], timeout=timeout_s)
         self._is_open = False
-        self.library.disconnect()
-        if self._closing.cancel():
-            raise ClusterError(f"{self.name}: Close has not returned within {timeout_s:g} s")
+        try:
+            if self._closing.cancel():
+                raise await self._timeout_error("Close", timeout_s)
+        finally:
+            self.library.disconnect()
         self._closing.result()
 
     async def _run_step(self, method: str, timeout_s: float | None, **arguments: object) -> dict[str, Any]:
@@ -107,10 +161,10 @@ class Binding:
         requests = [self.library.request(method, Client=client, **arguments) for client in clients]
         try:
             with report_elapsed_time(self._notify, f"{self.name}: {method}:", _SHOW_PROGRESS_AFTER_S):
-                responses = await asyncio.wait_for(asyncio.gather(*requests), timeout_s)
+                async with asyncio.timeout(timeout_s):
+                    responses = await asyncio.gather(*requests)
         except TimeoutError:
-            hint = "; perhaps another program has the store open (see --give-up-after)" if method == "Create" else ""
-            raise ClusterError(f"{self.name}: {method} has not returned within {timeout_s:g} s{hint}") from None
+            raise await self._timeout_error(method, timeout_s) from None
         for response in responses:
             if response["Code"] == "not_registered":
                 raise UsageError(unknown_binding_message(self.name.checkout, self.name.binding))
@@ -118,6 +172,29 @@ class Binding:
                 where = "" if response["Code"] == "panic" else f"{method} has failed: "
                 raise ClusterError(f"{self.name}: {where}{_one_safe_line(response['Message'])}")
         return responses[0]
+
+    async def _timeout_error(self, method: str, timeout_s: float | None) -> ClusterError:
+        text = f"{self.name}: {method} has not returned within {timeout_s:g} s"
+        if method == "Create":
+            text += "; perhaps another program has the store open (see --give-up-after)"
+        await asyncio.wait([self._save_stacks()], timeout=_STACKS_TIMEOUT_S)
+        return ClusterError(f"{text}; {self._where_stacks_are}")
+
+    def _save_stacks(self) -> asyncio.Future[Any]:
+        return self.library.request("Stacks", File=str(self._stacks_file))
+
+    @property
+    def _where_stacks_are(self) -> str:
+        return f"the goroutines' stacks are in {self._stacks_file}"
+
+    def _fail(self, cause: str, *, is_timeout: bool = False) -> None:
+        if self.failure:
+            return
+        self.failure = f"{self.name}: {cause}"
+        if is_timeout:
+            self._save_stacks()
+            self.failure += f"; {self._where_stacks_are}"
+        self.on_failure(self.failure)
 
     def name_error(self, code: str, message: str) -> tuple[str, str]:
         """Return the name and the detail of an operation's error, and report a fatal one. Any thread may call this.
@@ -128,7 +205,7 @@ class Binding:
         if code == "timeout":
             detail = f"a call for {detail} has not returned within {self.settings.call_timeout_s:g} s (--give-up-after)"
         if code in FATAL_ERRORS:
-            self._loop.call_soon_threadsafe(self.on_failure, f"{self.name}: {detail}")
+            self._loop.call_soon_threadsafe(partial(self._fail, detail, is_timeout=code == "timeout"))
         return "_".join(re.findall("[a-z]+", sanitize_for_output(code).lower()))[:_MAX_NAME_CHARS], detail
 
 

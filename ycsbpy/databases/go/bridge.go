@@ -4,7 +4,7 @@
 // (ext/go/goroutine_loop.hpp), or Python sends them as lines of JSON (library.py). Both interfaces are private.
 //
 // Forks declare versions of Go as old as 1.13, so this file uses no later feature of the language. Its names begin
-// with "ycsbpy", because they share a package with the checkout's.
+// with "ycsbpy", because they share a package with the checkout's; overlay.py renames its imports likewise.
 
 package main
 
@@ -21,6 +21,14 @@ typedef struct {
 static inline const char* ycsbpy_exchange(ycsbpy_wakeup wakeup, const char* reply, size_t size) {
 	return wakeup.exchange(wakeup.client, reply, size);
 }
+
+// Go takes os.Args from here, before any init function runs. As with go-ycsb's command, the first argument must not be
+// a flag, so that a binding's flag.Parse stops there instead of refusing the flags of Python.
+__attribute__((constructor(101))) static void ycsbpy_hide_flags(int argc, char** argv) {
+	if (argc > 1) {
+		argv[1] = (char*)"ycsbpy";
+	}
+}
 */
 import "C"
 
@@ -33,11 +41,16 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
+	"net/http"
+	_ "net/http/pprof"
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/pprof"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -63,6 +76,12 @@ type (
 	}
 )
 
+// A binding may record latencies of its own with go-ycsb's package measurement. overlay.py connects it, if it exists.
+var (
+	ycsbpyInitMeasure       = func(*properties.Properties) {}
+	ycsbpyPrintMeasurements = func() {}
+)
+
 // ---- calling the binding
 
 type ycsbpySettings struct {
@@ -82,6 +101,8 @@ type ycsbpyBinding struct {
 	cancel  context.CancelFunc
 	clients []*ycsbpyClient
 	groups  ycsbpyErrorGroups
+	socket  *os.File
+	fatal   atomic.Value // the message of log.Fatal
 }
 
 type ycsbpyCall struct {
@@ -91,6 +112,8 @@ type ycsbpyCall struct {
 	Values  []ycsbpyRow
 	Fields  []string
 	Count   int
+
+	countsOnly bool // whether it only matters which rows exist
 }
 
 type ycsbpyResult struct {
@@ -133,14 +156,22 @@ func (b *ycsbpyBinding) guarded(method string, result *ycsbpyResult, call func()
 }
 
 // ycsbpyLogWriter turns log.Fatal into a panic, after which the operations so far can still be reported.
-type ycsbpyLogWriter struct{ io.Writer }
+// It tells Python first, because the binding may recover.
+type ycsbpyLogWriter struct {
+	io.Writer
+	binding *ycsbpyBinding
+}
 
 func (w ycsbpyLogWriter) Write(line []byte) (int, error) {
 	var callers [4]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
 	for frame, _ := frames.Next(); frame.PC != 0; frame, _ = frames.Next() {
 		if strings.HasPrefix(frame.Function, "log.Fatal") {
-			panic("log.Fatal: " + strings.TrimSpace(string(line)))
+			message := "log.Fatal: " + strings.TrimSpace(string(line))
+			w.Writer.Write(line)
+			w.binding.respond(ycsbpyResponse{ID: ycsbpyFatalID, ycsbpyResult: ycsbpyResult{Message: message}})
+			w.binding.fatal.Store(message)
+			panic(message)
 		}
 	}
 	return w.Writer.Write(line)
@@ -152,6 +183,9 @@ func (c *ycsbpyClient) perform(call *ycsbpyCall) (result ycsbpyResult) {
 	}
 	c.rows = c.rows[:0]
 	c.guarded(call.Method, &result, func() error { return c.dispatch(call) })
+	if message, hasFailed := c.fatal.Load().(string); hasFailed && result.Code == "" {
+		result.Code, result.Message = "panic", message // under go-ycsb, this call would never have returned
+	}
 	for i, row := range c.rows {
 		if ycsbpyIsEmpty(row) {
 			c.rows[i] = nil
@@ -184,6 +218,9 @@ func (c *ycsbpyClient) callSingle(call *ycsbpyCall, i int) error {
 	switch call.Method {
 	case "Read":
 		row, err := c.db.Read(c.threadCtx, c.Table, call.Keys[i], call.Fields)
+		if i < len(call.Keys)-1 {
+			row = call.keep(row)
+		}
 		c.rows = append(c.rows, row)
 		return err
 	case "Insert":
@@ -200,6 +237,23 @@ func (c *ycsbpyClient) callSingle(call *ycsbpyCall, i int) error {
 	rows, err := scanner.Scan(c.threadCtx, c.Table, call.Keys[i], call.Count, call.Fields)
 	c.rows = append(c.rows, rows...)
 	return err
+}
+
+var ycsbpyAnyRow = ycsbpyRow{"": {0}}
+
+// keep returns what is needed of a row, in memory that the binding cannot reuse for its next Read.
+func (call *ycsbpyCall) keep(row ycsbpyRow) ycsbpyRow {
+	if ycsbpyIsEmpty(row) {
+		return nil
+	}
+	if call.countsOnly {
+		return ycsbpyAnyRow
+	}
+	kept := make(ycsbpyRow, len(row))
+	for name, value := range row {
+		kept[name] = append([]byte{}, value...)
+	}
+	return kept
 }
 
 func (c *ycsbpyClient) callBatch(batcher ycsbpyBatcher, call *ycsbpyCall) error {
@@ -352,6 +406,7 @@ func (c *ycsbpyClient) decodeCall(in ycsbpyReader) (call ycsbpyCall, isVerified 
 	call.Method = ycsbpyMethodOfVerb[in.number()]
 	call.IsBatch = in.number() != 0
 	isVerified = in.number() != 0
+	call.countsOnly = !isVerified && !c.ValuesHaveKey
 	call.Count = in.number()
 	for left := in.number(); left > 0; left-- {
 		call.Fields = append(call.Fields, c.fieldName(in.text()))
@@ -431,7 +486,11 @@ type ycsbpyRequest struct {
 	Client   *int // nil if the request is for the whole binding
 	RawKeys  [][]byte
 	Settings ycsbpySettings
+	Address  string // of the profiler
+	File     string // for the stacks
 }
+
+const ycsbpyFatalID = -1 // of the response that no request has asked for
 
 type ycsbpyResponse struct {
 	ycsbpyResult
@@ -443,17 +502,18 @@ type ycsbpyResponse struct {
 //
 //export ycsbpyStart
 func ycsbpyStart(socketFd C.int, pipeFd C.int) {
-	if log.Writer() != io.Discard { // for which log skips its work
-		log.SetOutput(ycsbpyLogWriter{log.Writer()})
-	}
 	binding := &ycsbpyBinding{groups: ycsbpyErrorGroups{known: map[string]bool{}}}
+	binding.socket = os.NewFile(uintptr(socketFd), "requests")
 	binding.ctx, binding.cancel = context.WithCancel(context.Background())
+	if log.Writer() != io.Discard { // for which log skips its work
+		log.SetOutput(ycsbpyLogWriter{log.Writer(), binding})
+	}
 	go binding.forwardWakeups(os.NewFile(uintptr(pipeFd), "wake-ups"))
-	go binding.serveRequests(os.NewFile(uintptr(socketFd), "requests"))
+	go binding.serveRequests()
 }
 
-func (b *ycsbpyBinding) serveRequests(socket *os.File) {
-	for decoder := json.NewDecoder(socket); ; {
+func (b *ycsbpyBinding) serveRequests() {
+	for decoder := json.NewDecoder(b.socket); ; {
 		var request ycsbpyRequest
 		if decoder.Decode(&request) != nil {
 			return
@@ -461,14 +521,20 @@ func (b *ycsbpyBinding) serveRequests(socket *os.File) {
 		task := func() {
 			response := ycsbpyResponse{ID: request.ID}
 			b.handle(&request, &response)
-			json.NewEncoder(socket).Encode(response) // one Write, so that responses do not mix
+			b.respond(response)
 		}
-		if request.Client == nil {
+		if request.Method == "Stacks" { // before later requests change them
+			task()
+		} else if request.Client == nil {
 			go task()
 		} else {
 			b.clients[*request.Client].tasks <- task
 		}
 	}
+}
+
+func (b *ycsbpyBinding) respond(response ycsbpyResponse) {
+	json.NewEncoder(b.socket).Encode(response) // one Write, so that responses do not mix
 }
 
 func (b *ycsbpyBinding) handle(request *ycsbpyRequest, response *ycsbpyResponse) {
@@ -503,9 +569,28 @@ func (b *ycsbpyBinding) manage(request *ycsbpyRequest, response *ycsbpyResponse)
 		b.cancel()
 	case "Close":
 		b.cancel()
+		defer ycsbpyPrintMeasurements()
 		return b.db.Close()
+	case "Profiler":
+		listener, err := net.Listen("tcp", request.Address)
+		if err == nil {
+			response.Message = listener.Addr().String()
+			go http.Serve(listener, nil)
+		}
+		return err
+	case "Stacks":
+		return ycsbpyAppendStacks(request.File)
 	}
 	return nil
+}
+
+func ycsbpyAppendStacks(path string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0600)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return pprof.Lookup("goroutine").WriteTo(file, 2)
 }
 
 func (b *ycsbpyBinding) create(settings ycsbpySettings, response *ycsbpyResponse) (err error) {
@@ -520,6 +605,7 @@ func (b *ycsbpyBinding) create(settings ycsbpySettings, response *ycsbpyResponse
 	for name, value := range b.Properties {
 		given.Set(name, value)
 	}
+	ycsbpyInitMeasure(properties.NewProperties()) // ycsbpy's outputs and warm-up are not those of the binding
 	if b.db, err = creator.Create(given); err != nil {
 		return err
 	}

@@ -1,4 +1,7 @@
-"""Builds a checkout of go-ycsb as a shared library, without changing the checkout, and describes its version."""
+"""Builds a checkout of go-ycsb as a shared library, without changing the checkout, and names the build.
+
+The cache has a folder for each checkout, and in it one for each build that is the latest or still in use.
+"""
 
 from __future__ import annotations
 
@@ -8,34 +11,38 @@ import hashlib
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
-from contextlib import asynccontextmanager, suppress
+from contextlib import ExitStack, asynccontextmanager, suppress
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.user_folders import cache_folder
-from ycsbpy.drivers.go_bindings import MAIN_PACKAGE
+from ycsbpy.databases.go.overlay import added_files, write_overlay
+from ycsbpy.databases.go.sources import PACKAGE_FORMAT, Package, Sources
+from ycsbpy.drivers.go_bindings import MAIN_PACKAGE, Build
 from ycsbpy.errors import DriverError, did_you_mean
 from ycsbpy.measure.statement_progress import report_elapsed_time
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
+    from collections.abc import AsyncIterator, Callable, Iterable, Mapping
     from typing import IO
 
-__all__ = ["build_library", "describe_commit", "find_go", "registered_names", "unknown_binding_message"]
+__all__ = ["build_library", "find_go", "registered_names", "unknown_binding_message"]
 
-_UPSTREAM_IMPORT = '"github.com/pingcap/go-ycsb/pkg/ycsb"'
-_BRIDGE = Path(__file__).with_name("bridge.go")
-_LIST_OF_SOURCES = "".join(
-    "{{range ." + kind + "Files}}{{$.Dir}}/{{.}}\n{{end}}"
-    for kind in ("Go", "Cgo", "C", "CXX", "M", "H", "F", "S", "Swig", "SwigCXX", "Syso", "Embed")
-)
 _BUILD_TIMEOUT_S = 3600
+_BUILD_ATTEMPTS = 3
 _GIT_TIMEOUT_S = 10
 _SHOW_PROGRESS_AFTER_S = 3.0
 _LOCK_POLL_S = 0.1
+_LINE_WITHOUT_CAUSE = re.compile(
+    r"^(#|go: downloading|In file included|from |[\d ]*\|)"
+    r"|running \S+ failed| -o |(warning|note): |[Ii]n .*function .*:$"
+)
+"""Matches the headings, commands, excerpts and warnings that compilers and linkers print before an error."""
 
 
 def find_go() -> str:
@@ -46,24 +53,28 @@ def find_go() -> str:
 
 
 @asynccontextmanager
-async def build_library(checkout: Path, notify: Callable[[str], None]) -> AsyncIterator[Path]:
-    """Build the checkout, and yield the library. No other command replaces it until the context ends.
+async def build_library(checkout: Path, notify: Callable[[str], None]) -> AsyncIterator[Build]:
+    """Build the checkout unless the cache has its library, which no command removes until the context ends.
 
     Raises ``DriverError``.
     """
     folder = cache_folder() / "go-ycsb" / hashlib.sha256(bytes(checkout)).hexdigest()[:16]
-    try:
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with (folder / "lock").open("w") as lock:
-            with report_elapsed_time(notify, f"building {checkout}:", _SHOW_PROGRESS_AFTER_S):
+    with ExitStack() as in_use:
+        try:
+            folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+            progress = report_elapsed_time(notify, f"building {checkout}:", _SHOW_PROGRESS_AFTER_S)
+            with (folder / "lock").open("w") as lock, progress:
                 async with asyncio.timeout(_BUILD_TIMEOUT_S):
                     await _wait_for_lock(lock)
-                    library = await _build(checkout, folder)
-            yield library
-    except TimeoutError:
-        raise DriverError(f"{checkout} was not built within {_BUILD_TIMEOUT_S // 60} minutes") from None
-    except OSError as error:
-        raise DriverError(f"{checkout} cannot be built and loaded: {error}") from error
+                    with TemporaryDirectory(dir=folder, ignore_cleanup_errors=True) as scratch:
+                        build = await _Builder(checkout, folder, Path(scratch)).build(notify)
+                fcntl.flock(in_use.enter_context(build.library.with_name("lock").open("w+")), fcntl.LOCK_SH)
+                _remove_unused_builds(folder, build)
+        except TimeoutError:
+            raise DriverError(f"{checkout} was not built within {_BUILD_TIMEOUT_S // 60} minutes") from None
+        except OSError as error:
+            raise DriverError(f"{checkout} cannot be built: {error}") from error
+        yield build
 
 
 async def _wait_for_lock(file: IO[str]) -> None:
@@ -73,88 +84,119 @@ async def _wait_for_lock(file: IO[str]) -> None:
         await asyncio.sleep(_LOCK_POLL_S)
 
 
-async def _build(checkout: Path, folder: Path) -> Path:
-    """Build the library, unless its inputs are unchanged. Go itself would compile a library's C code each time."""
-    library, stamp, log = folder / "library.so", folder / "stamp", folder / "build.log"
-    settings = json.loads(await _run_go(checkout, log, "env", "-json"))
-    del settings["GOGCCFLAGS"]  # it names a new temporary folder
-    flags = ["-buildmode=c-shared", "-buildvcs=false", f"-overlay={_write_overlay(checkout, folder)}"]
-    if "-mod=mod" in settings["GOFLAGS"] and settings["GOMOD"].endswith("go.mod"):  # Go would edit these files
-        for name in ("go.mod", "go.sum"):
-            with suppress(FileNotFoundError):
-                shutil.copyfile(Path(settings["GOMOD"]).with_name(name), folder / name)
-        flags.append(f"-modfile={folder / 'go.mod'}")
-    listed = await _run_go(checkout, log, "list", *flags, "-deps", f"-f={_LIST_OF_SOURCES}", f"./{MAIN_PACKAGE}")
-    sources = [(file, _last_change_ns(file)) for file in (*listed.splitlines(), settings["GOMOD"])]
-    inputs = hashlib.sha256(ascii((settings, sources, _BRIDGE.read_text())).encode()).digest()
-    if not (library.exists() and stamp.exists() and stamp.read_bytes() == inputs):
-        stamp.unlink(missing_ok=True)
-        library.unlink(missing_ok=True)  # another command may still run it
-        await _run_go(checkout, log, "build", *flags, f"-o={library}", f"./{MAIN_PACKAGE}")
-        stamp.write_bytes(inputs)
-    return library
+def _remove_unused_builds(folder: Path, latest: Build) -> None:
+    (folder / "library.so").unlink(missing_ok=True)  # of version 0.11
+    for other in folder.iterdir():
+        if other.is_dir() and other != latest.library.parent:
+            with suppress(OSError), (other / "lock").open("w") as lock:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                shutil.rmtree(other)
 
 
-def _last_change_ns(file: bytes | str) -> int:
-    try:
-        return os.stat(file).st_ctime_ns  # noqa: PTH116  unlike the time of modification, no program can set it
-    except FileNotFoundError:  # the overlay's file
-        return 0
+class _Builder:
+    """Runs Go for one checkout. All temporary files are in ``scratch``, because a killed Go leaves them behind."""
+
+    def __init__(self, checkout: Path, folder: Path, scratch: Path) -> None:
+        self._checkout = checkout
+        self._folder = folder
+        self._scratch = scratch
+        self._flags = ["-buildmode=c-shared", "-buildvcs=false"]
+        self._settings: dict[str, str] = {}
+
+    async def build(self, notify: Callable[[str], None]) -> Build:
+        """Build the library, unless its fingerprint is in the cache. Go itself would compile its C code each time."""
+        await self._read_settings()
+        for _ in range(_BUILD_ATTEMPTS):
+            sources = await self._read_sources()
+            added = added_files(sources.packages)
+            bridge_checksum = hashlib.sha256(ascii(added).encode()).hexdigest()[:8]
+            library = self._folder / f"{sources.fingerprint}-{bridge_checksum}" / "library.so"
+            commit = await asyncio.to_thread(_describe_commit, self._checkout, sources.changed_at_ns)
+            if library.exists() or await self._compile(sources, added, library):
+                return Build(library, sources.fingerprint, commit)
+            notify(f"{self._checkout} has changed during its build")
+        raise DriverError(f"{self._checkout} cannot be built: its sources keep changing")
+
+    async def _read_settings(self) -> None:
+        settings = self._settings = json.loads(await self._run(find_go(), "env", "-json"))
+        if "-mod=mod" in settings["GOFLAGS"] and settings["GOMOD"].endswith("go.mod"):  # Go would edit these files
+            for name in ("go.mod", "go.sum"):
+                with suppress(FileNotFoundError):
+                    shutil.copyfile(Path(settings["GOMOD"]).with_name(name), self._scratch / name)
+            self._flags.append(f"-modfile={self._scratch / 'go.mod'}")
+
+    async def _read_sources(self) -> Sources:
+        listed = await self._run(find_go(), "list", *self._flags, "-deps", f"-f={PACKAGE_FORMAT}", f"./{MAIN_PACKAGE}")
+        packages = [Package.parse(line) for line in listed.split(b"\n")[:-1]]
+        compiler = await self._run(*shlex.split(self._settings["CC"]), "-dumpversion")
+        return await asyncio.to_thread(Sources.read, self._checkout, packages, self._settings, compiler)
+
+    async def _compile(self, sources: Sources, added: dict[str, str], library: Path) -> bool:
+        """Put the library into the cache. Return false instead if the sources have changed meanwhile."""
+        overlay = write_overlay(added, self._checkout / MAIN_PACKAGE, self._scratch)
+        output = self._scratch / library.name
+        variables = {}
+        if sources.headers_checksum:  # another flag makes Go compile the C code again
+            variables["CGO_CPPFLAGS"] = f"{self._settings['CGO_CPPFLAGS']} -DYCSBPY_HEADERS_{sources.headers_checksum}"
+        flags = [*self._flags, f"-overlay={overlay}", f"-o={output}"]
+        await self._run(find_go(), "build", *flags, f"./{MAIN_PACKAGE}", variables=variables)
+        if await self._read_sources() != sources:
+            return False
+        library.parent.mkdir(exist_ok=True)
+        output.rename(library)
+        return True
+
+    async def _run(self, *command: str, variables: Mapping[str, str] | None = None) -> bytes:
+        log = self._folder / "build.log"
+        ours = {
+            "CGO_ENABLED": "1",
+            "PWD": str(self._checkout),
+            **dict.fromkeys(("GOTMPDIR", "TMPDIR"), str(self._scratch)),
+        }
+        with log.open("w+", errors="replace") as errors:
+            process = await asyncio.create_subprocess_exec(
+                *command,
+                cwd=self._checkout,
+                env={**os.environ, **ours, **(variables or {})},
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=errors,
+                start_new_session=True,
+            )
+            try:
+                output, _ = await process.communicate()
+            finally:
+                if process.returncode is None:
+                    with suppress(ProcessLookupError):
+                        os.killpg(process.pid, signal.SIGKILL)
+                    await process.wait()
+            if process.returncode:
+                errors.seek(0)
+                raise DriverError(f"{self._checkout} cannot be built: {_find_cause(errors)}; all messages are in {log}")
+        return output
 
 
-def _write_overlay(checkout: Path, folder: Path) -> Path:
-    """Write the files that make Go see ``bridge.go`` in the checkout's main package."""
-    main = "".join(file.read_text(errors="replace") for file in sorted((checkout / MAIN_PACKAGE).glob("*.go")))
-    imported = re.search(r'^\s*(?:import\s+)?\w*\s*("\S+/pkg/ycsb")', main, re.MULTILINE)  # forks rename the module
-    source = _BRIDGE.read_text()
-    bridge, overlay = folder / "bridge.go", folder / "overlay.json"
-    bridge.write_text(source.replace(_UPSTREAM_IMPORT, imported[1]) if imported else source)
-    overlay.write_text(json.dumps({"Replace": {str(checkout / MAIN_PACKAGE / "ycsbpy_bridge.go"): str(bridge)}}))
-    return overlay
+def _find_cause(messages: Iterable[str]) -> str:
+    lines = [line.strip() for line in messages if line.strip()]
+    causes = [line for line in lines if not _LINE_WITHOUT_CAUSE.search(line)]
+    return (causes or lines[-1:] or ["go has failed"])[0]
 
 
-async def _run_go(checkout: Path, log: Path, *arguments: str) -> bytes:
-    with log.open("w+", errors="replace") as errors:
-        process = await asyncio.create_subprocess_exec(
-            find_go(),
-            *arguments,
-            cwd=checkout,
-            env={**os.environ, "CGO_ENABLED": "1", "PWD": str(checkout)},
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=errors,
-            start_new_session=True,
-        )
-        try:
-            output, _ = await process.communicate()
-        finally:
-            if process.returncode is None:
-                with suppress(ProcessLookupError):
-                    os.killpg(process.pid, signal.SIGKILL)
-                await process.wait()
-        if process.returncode:
-            errors.seek(0)
-            causes = (line.strip() for line in errors if not line.startswith(("#", "go: downloading")))
-            raise DriverError(f"{checkout} cannot be built: {next(causes, 'go has failed')}; all messages are in {log}")
-    return output
+def _describe_commit(checkout: Path, sources: Iterable[Path]) -> str:
+    """Say where a build comes from. Unlike its fingerprint, this knows nothing outside the checkout."""
 
-
-def describe_commit(checkout: Path) -> str:
-    """Name the checkout's version for reports. Uncommitted changes get a checksum, so that two edits differ."""
-
-    def git(*arguments: str) -> bytes:
+    def git(*arguments: str) -> str:
         command = ["git", "--no-optional-locks", "-C", str(checkout), *arguments]
-        return subprocess.run(command, capture_output=True, check=True, timeout=_GIT_TIMEOUT_S).stdout
+        return os.fsdecode(subprocess.run(command, capture_output=True, check=True, timeout=_GIT_TIMEOUT_S).stdout)
 
     try:
         git("ls-files", "--error-unmatch", MAIN_PACKAGE)  # the folder may merely lie inside another repository
-        commit = git("rev-parse", "--short=12", "HEAD").decode().strip()
-        changes = git("diff-index", "--patch", "HEAD")
-        for name in git("ls-files", "-z", "--others", "--exclude-standard", "*.go").split(b"\0")[:-1]:
-            changes += name + (checkout / os.fsdecode(name)).read_bytes()
+        commit = git("rev-parse", "--short=12", "HEAD").strip()
+        edits = git("diff-index", "--patch", "HEAD")
+        untracked = {checkout / name for name in git("ls-files", "-z", "--others").split("\0")}
     except (OSError, subprocess.SubprocessError):
         return f"{checkout.name} (no commit)"
-    return f"commit {commit} with changes {hashlib.sha256(changes).hexdigest()[:6]}" if changes else f"commit {commit}"
+    return f"commit {commit} with changes" if edits or untracked.intersection(sources) else f"commit {commit}"
 
 
 def registered_names(checkout: Path) -> list[str]:

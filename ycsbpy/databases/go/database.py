@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.foreign_properties import ForeignProperty
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.databases.go.checkout import find_go
-from ycsbpy.databases.go.driver import GoDriver
+from ycsbpy.databases.go.checkout import build_library, find_go
+from ycsbpy.databases.go.driver import GoDriver, describe_binding
 from ycsbpy.databases.go.settings import BindingSettings, check_deletes_nothing_unasked
+from ycsbpy.drivers.go_bindings import BindingName
 from ycsbpy.errors import ClusterError, NotSupportedError, RunError
-from ycsbpy.jobs.database import DatabaseUnderTest
-from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
+from ycsbpy.jobs.database import DatabaseUnderTest, PinnedBuild
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.stop import BINDING_FAILED
@@ -71,6 +72,14 @@ class GoDatabase(DatabaseUnderTest):
         return f"binding in {self.driver().binding_name.checkout}" + (f", which gets {passed}" if passed else "")
 
     @asynccontextmanager
+    async def pin_build(self, notify: Notify) -> AsyncIterator[PinnedBuild]:
+        name = self.driver().binding_name
+        # A sweep has pinned one build for all its runs.
+        async with nullcontext(name.build) if name.build else build_library(name.checkout, notify) as build:
+            pinned = BindingName(name, name.checkout, build)
+            yield PinnedBuild(pinned, {"name": str(name), **describe_binding(pinned)})
+
+    @asynccontextmanager
     async def protect_server_during_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
     ) -> AsyncIterator[None]:
@@ -80,6 +89,8 @@ class GoDatabase(DatabaseUnderTest):
         if OpKind.SCAN.name in intent.operations and declares_kinds and not binding.can_scan:
             raise NotSupportedError(f"{driver.name} has no method Scan, and this workload has scans")
         binding.on_failure = lambda cause: _stop_after_failure(running, cause)
+        if binding.failure:
+            raise ClusterError(binding.failure)
         try:
             yield
         finally:
@@ -88,8 +99,6 @@ class GoDatabase(DatabaseUnderTest):
 
 
 def _stop_after_failure(running: RunningJob, cause: str) -> None:
-    if has_problem(running.problems, ProblemKind.BINDING_FAILED):
-        return
     running.report_problem(make_problem(ProblemKind.BINDING_FAILED, cause, RunError.exit_code))
     if not running.stop.reason:
         running.stop.request(BINDING_FAILED)

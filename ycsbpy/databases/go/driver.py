@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.config.foreign_properties import ANY_PROPERTY
 from ycsbpy.databases.go.binding import Binding
-from ycsbpy.databases.go.checkout import describe_commit, registered_names, unknown_binding_message
+from ycsbpy.databases.go.checkout import registered_names, unknown_binding_message
 from ycsbpy.databases.go.native import GoEngineAdapter
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.go.settings import BindingSettings
     from ycsbpy.drivers.capabilities import JobToValidate
-    from ycsbpy.drivers.go_bindings import BindingName
+    from ycsbpy.drivers.go_bindings import BindingName, Build
     from ycsbpy.ops import Operation, Row
 
-__all__ = ["GoDriver", "class_for_binding"]
+__all__ = ["GoDriver", "class_for_binding", "describe_binding"]
 
 _LIMITS = "the binding does not tell misses, retries or durability; its CPU time counts as the client's"
 
@@ -52,9 +52,7 @@ class GoDriver(Driver):
         self._idle_clients: asyncio.Queue[int] = asyncio.Queue()
 
     def describe(self) -> Mapping[str, str]:
-        name = self.binding_name
-        commit = describe_commit(name.checkout)
-        return {"server": f"{name.binding} of go-ycsb, {commit}", "checkout": str(name.checkout), "remark": _LIMITS}
+        return describe_binding(self.binding_name)
 
     def check_name(self, job: JobToValidate) -> None:
         """Warn of a misspelt name in a dry run, which builds nothing, and so cannot ask the checkout."""
@@ -129,6 +127,15 @@ class GoDriver(Driver):
         return _results_of_read(binding, [_decode_row(row) for row in response["Rows"] or ()], is_scan=method == "Scan")
 
 
+def describe_binding(name: BindingName) -> dict[str, str]:
+    """Return what a report says about a binding and its build."""
+    facts = {"server": f"{name.binding} of go-ycsb", "checkout": str(name.checkout), "remark": _LIMITS}
+    if name.build is not None:
+        facts["server"] += f", build {name.build.fingerprint} of {name.build.commit}"
+        facts["build"] = name.build.fingerprint
+    return facts
+
+
 def _results_of_read(binding: Binding, rows: list[Row], *, is_scan: bool) -> list[Result]:
     are_misses = binding.settings.are_empty_reads_misses
     empty = Result(Outcome.NOT_FOUND) if are_misses else Result(Outcome.OK, row={})
@@ -155,6 +162,6 @@ def _as_bytes(values: Mapping[str, bytes]) -> dict[str, memoryview]:
 
 
 @cache
-def class_for_binding(name: BindingName, _checkout: Path) -> type[GoDriver]:
-    """Return the driver's class for one binding. The checkout is an argument because equal names may differ in it."""
+def class_for_binding(name: BindingName, _checkout: Path, _build: Build | None) -> type[GoDriver]:
+    """Return the driver's class for one binding. Equal names may differ in the other arguments."""
     return type(GoDriver.__name__, (GoDriver,), {"name": str(name), "binding_name": name})

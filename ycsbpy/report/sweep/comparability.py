@@ -47,6 +47,7 @@ __all__ = [
     "has_one_load_each",
     "may_come_from_load",
     "pair_with_baseline_server",
+    "server_choice",
     "throughput_metric_name",
 ]
 
@@ -112,13 +113,22 @@ def find_equivalent_variants(variants: Sequence[SweepVariant]) -> dict[str, str]
 def find_varied_server_setting(values: Sequence[Mapping[str, str]]) -> str:
     """Return the sweep parameter that switches between servers, such as ``database``; empty if there is none."""
     varied = differing_settings(values)
-    names = [
-        name
-        for name in varied
-        if name in ("database", SERVER_COLUMN_NAME) or name.endswith((".pd", *ADDRESS_PROPERTY_SUFFIXES))
-    ]
+    names = list(filter(_is_address, varied))
     names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
     return next(iter(names), "")
+
+
+def server_choice(values: Mapping[str, str]) -> tuple[str, ...]:
+    """Return those of a variant's values that may select another server, or make ``--before`` install one."""
+    return tuple(
+        value
+        for name, value in values.items()
+        if _is_address(name) or name in ("file", "label") or name.startswith("env.")
+    )
+
+
+def _is_address(name: str) -> bool:
+    return name in ("database", SERVER_COLUMN_NAME) or name.endswith((".pd", *ADDRESS_PROPERTY_SUFFIXES))
 
 
 def pair_with_baseline_server(variants: Sequence[SweepVariant]) -> list[tuple[SweepVariant, SweepVariant]]:

@@ -56,6 +56,10 @@ class RunEnvironment:
     table: str = ""
     """The table of a sweep's run. Each load of a sweep has another name. Empty if the run loaded its own data."""
     store_cost: Mapping[str, float] = field(default_factory=dict)
+    server_version: str = ""
+    """The server with its version or build, as reports name it; empty if unknown."""
+    build: str = ""
+    """The fingerprint of a binding's build. Several commits can have the same."""
 
     @classmethod
     def from_report(cls, named: NamedReport) -> RunEnvironment:
@@ -85,7 +89,15 @@ class RunEnvironment:
             block=document.environment.get("sweep_block", ""),
             table=document.everything.get("table", "") if is_of_sweep and document.database != "memory" else "",
             store_cost=run.store_cost,
+            server_version=_describe_server_version(document),
+            build=document.driver.get("build", ""),
         )
+
+
+def _describe_server_version(document: Document) -> str:
+    if document.cluster.get("version") and not document.is_embedded:
+        return ", ".join(filter(None, [document.driver.get("server"), f"PD {document.cluster['version']}"]))
+    return document.driver.get("server", "")
 
 
 def describe_client_environment(document: Document) -> list[tuple[str, str]]:

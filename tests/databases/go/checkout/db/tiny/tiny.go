@@ -7,15 +7,18 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"log"
 	"os"
+	"os/exec"
 	"sort"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"example.test/fork/pkg/measurement"
 	"example.test/fork/pkg/ycsb"
 )
 
@@ -33,6 +36,7 @@ type store struct {
 
 	mutex   sync.Mutex
 	clients []sync.Mutex
+	reused  ycsb.Row
 }
 
 func open(given map[string]string) (*store, error) {
@@ -65,6 +69,26 @@ func (s *store) note(method string) error {
 		select {}
 	case "fatal":
 		log.Fatalf("planted fault")
+	case "recovered fatal":
+		recoverFromFatal()
+	case "background fatal":
+		done := make(chan bool)
+		go func() { recoverFromFatal(); close(done) }()
+		<-done
+	case "measure":
+		measurement.Measure(method)
+	case "child":
+		child := exec.Command("sleep", "600")
+		child.Start()
+		child.Process.Signal(os.Interrupt)
+		defer time.AfterFunc(20*time.Second, func() { child.Process.Kill() }).Stop()
+		child.Wait()
+		return errors.New(child.ProcessState.String())
+	case "wait":
+		fmt.Println("tiny waits")
+		for _, err := os.Stat("go on"); err != nil; _, err = os.Stat("go on") {
+			time.Sleep(10 * time.Millisecond)
+		}
 	case "exit":
 		log.Print("planted fault")
 		os.Exit(0)
@@ -81,6 +105,11 @@ func (s *store) note(method string) error {
 		return fmt.Errorf("planted fault %s with %s", strings.Repeat("x", number%50), s.Properties["tiny.password"])
 	}
 	return nil
+}
+
+func recoverFromFatal() {
+	defer func() { recover() }()
+	log.Fatal("planted fault")
 }
 
 // do runs an operation, and checks that each context of InitThread has one call at a time.
@@ -102,9 +131,17 @@ func (s *store) do(ctx context.Context, method string, work func()) error {
 func (s *store) get(key string, fields []string) ycsb.Row {
 	s.ReadFields = fields
 	row := ycsb.Row{}
+	if s.Properties["tiny.reuse"] != "" { // the map and its values
+		if s.reused == nil {
+			s.reused = row
+		}
+		row = s.reused
+	}
 	for _, name := range fields {
 		if value, ok := s.Records[key][name]; ok {
-			row[name] = []byte(value)
+			row[name] = append(row[name][:0], value...)
+		} else {
+			delete(row, name)
 		}
 	}
 	return row
@@ -204,6 +241,10 @@ func openFull(given map[string]string) (ycsb.DB, error) {
 }
 
 func init() {
+	flag.Parse()
+	for os.Getenv("TINY_INIT_HANGS") != "" {
+		time.Sleep(time.Second)
+	}
 	ycsb.RegisterDBCreator("tiny", openFull)
 	ycsb.RegisterDBCreator("redis", openFull)
 	ycsb.RegisterDBCreator("plain", func(given map[string]string) (ycsb.DB, error) { return open(given) })
