@@ -149,6 +149,36 @@ def test_a_clean_job_never_prints_the_word_error(command):
     assert "error" not in (result.stdout + result.stderr).lower()
 
 
+def test_the_link_lists_each_property_that_was_set():
+    written = {"threadcount": "1", "silence": "true", "redis.addr": "db1", "scanproportion": "0", "batch.size": "0"}
+    secrets = "-p mysql.password=hunter22 -p mysql.pasword=hunter23 -p pin=1234 -p pg.password=a${pin}"
+    flags = " ".join(f"-p {name}={text}" for name, text in written.items())
+    result = ran(f"run basic -P file {flags} {secrets}", "recordcount=3 operationcount=3 workload=core", name="go-ycsb")
+    listed = dict(re.findall(r'^"(.*)"="(.*)"$', result.stdout, re.MULTILINE))
+    of_go_ycsb = {"workload": "core", "table": "usertable", "dotransactions": "true", "command": "run"}
+    assert listed.items() >= {**written, **of_go_ycsb}.items()
+    assert {listed[name] for name in ("mysql.password", "mysql.pasword", "pin", "pg.password")} == {"***"}
+
+
+@pytest.mark.parametrize(
+    ("words", "pattern"),
+    [
+        ("load", r"INSERT usertable user\d+ \[ field0=[a-zA-Z]{100} field1=[a-zA-Z]{100} \]"),
+        ("load -p batch.size=4 -p dataintegrity=true", r"INSERT usertable (user\d+) \[ field0=\1:field0:.* \]"),
+        ("run -p readproportion=1", r"READ usertable user\d+ \[ field0 field1 \]"),
+        ("run -p updateproportion=1", r"UPDATE usertable user\d+ \[ field[01]=[a-zA-Z]{100} \]"),
+        ("run -p scanproportion=1", r"SCAN usertable user\d+ \d+ \[ field0 field1 \]"),
+        ("run -p deleteproportion=1", r"DELETE usertable user\d+"),
+    ],
+)
+def test_basic_prints_only_the_measured_operations_after_the_properties(words, pattern):
+    file = "recordcount=7 operationcount=7 fieldcount=2 readproportion=0 updateproportion=0 verbose=true"
+    result = ran(f"{words} basic -P file", file, name="go-ycsb")
+    operations = result.stdout.split("*" * 46)[1].strip().splitlines()
+    assert [bool(re.fullmatch(pattern, line)) for line in operations] == [True] * 7
+    assert "verbose" not in result.stderr
+
+
 @pytest.mark.parametrize(("errors", "is_kept"), [("0", False), ("10", True), ("1,000", True)])
 def test_a_progress_line_keeps_real_errors(errors, is_kept):
     assert ("error" in without_zero_errors(f"p99 1 ms   {errors} errors   0:21 left")) == is_kept

@@ -32,6 +32,7 @@ from ycsbpy.config.masking import (
     mask_unless_property_name,
     masked,
     register_secrets,
+    resembles_secret_name,
     sanitize_for_output,
 )
 from ycsbpy.config.no_effect_warnings import no_effect_warning
@@ -42,6 +43,7 @@ from ycsbpy.config.property_class import AUTO_CLIENTS, Property
 from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_misspelt_kwarg, hint_for_property
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
 from ycsbpy.config.variable_expansion import expand_references, find_references
+from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
 
 if TYPE_CHECKING:
@@ -129,6 +131,8 @@ class Config:
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
+    _written: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False, repr=False, kw_only=True)
+    """The text of each property that was set, by its name as spelt. It is not masked."""
     # Earlier releases accepted these two keywords. They have no effect.
     _own_field_names: dataclasses.InitVar[object] = dataclasses.field(default=(), kw_only=True)
     _columns: dataclasses.InitVar[object] = dataclasses.field(default=None, kw_only=True)
@@ -240,6 +244,14 @@ class Config:
         Secrets are masked, because the result is printed and written to reports. Use ``value`` for comparisons.
         """
         return {name: self._display_value(name) for name, entry in self.properties.items() if not entry.ignored}
+
+    def _as_written(self) -> dict[str, str]:
+        """Return each property that was set as it was written, even if it is ignored or unknown. Secrets are masked."""
+        secrets = {name.lower() for name, entry in self.properties.items() if entry.secret}
+        for name in self.unknown:  # it may be misspelt, or a part of a secret
+            if resembles_secret_name(name) or name.partition(".")[0] not in go_ycsb.NON_TIKV_PROPERTY_PREFIXES:
+                secrets.add(name.lower())
+        return {name: MASK if name.lower() in secrets else masked(name, text) for name, text in self._written.items()}
 
     def secret_names(self) -> set[str]:
         """Return the names of secret properties, and of unknown properties, which may be misspelt secrets."""
@@ -611,7 +623,8 @@ def _build_config(
     if len(warnings) > _MAX_WARNINGS:
         warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
-    return Config(table, settings, tuple(warnings), unknown, _unused=unused)
+    written = {item.name: item.text for item in last_by_name.values()}
+    return Config(table, settings, tuple(warnings), unknown, _unused=unused, _written=written)
 
 
 def _add_foreign_properties(table: dict[str, Property], raw: Sequence[_RawSetting], warnings: list[str]) -> None:
@@ -781,3 +794,6 @@ def to_property_text(value: object) -> str:
 
 def _wrong_type_error(name: str, value: object, wanted: str) -> TypeError:
     return TypeError(f"the property {name} is {value!r}, not {wanted}")
+
+
+install_deprecated_aliases(__name__)

@@ -737,8 +737,16 @@ _IGNORED_PROPERTIES = (
     _define_ignored_property(
         "silence", "the outcome of each operation is always counted and shown", _TOOLS_GO_YCSB, "true", Kind.BOOL
     ),
-    _define_ignored_property(
-        "verbose", "ycsbpy trace prints the operations, and -v all properties", _TOOLS_GO_YCSB, "false", Kind.BOOL
+    Property(
+        "verbose",
+        Kind.BOOL,
+        "false",
+        "",
+        _IGNORED_PROPERTIES_DOC_SECTION,
+        _TOOLS_GO_YCSB,
+        ignored="ycsbpy trace prints the operations, and -v all properties",
+        affects_result=False,
+        extensible=True,  # the link replaces this property for basic
     ),
     Property(
         "dropdata",
@@ -751,7 +759,7 @@ _IGNORED_PROPERTIES = (
         _role=Role.CLIENT,
         extensible=True,  # other databases replace this property
     ),
-    _define_ignored_property("debug.pprof", "there is no profiler, except for a binding of go-ycsb", _TOOLS_GO_YCSB),
+    _define_ignored_property("debug.pprof", "there is no profiler", _TOOLS_GO_YCSB),
     _define_ignored_property(
         "core_workload_insertion_keep_going_on_error",
         "a failed insert is counted and the load goes on; see allowerrors",

@@ -195,6 +195,8 @@ class Capabilities:
     """Returns why a replica may lack a table by design; empty if none does."""
     may_have_shards: Callable[[Any], bool] = lambda _: True
     """Returns whether a small table may lie in one of several shards of the server."""
+    get_driver_for_preload: Callable[[Any], Any] = lambda driver: driver
+    """Returns the driver that fills a new database with the records that a run needs."""
     create_server_watcher: Callable[[Any], ServerStatsWatcher] | None = None
     create_engine_adapter: Callable[[Any], NativeEngineAdapter] | None = None
     supports_tidb: bool = False

@@ -56,6 +56,8 @@ __all__ = [
     "driver_names",
     "driver_properties",
     "driver_specific_properties",
+    "link_properties",
+    "prints_operations",
     "with_checkout",
 ]
 
@@ -69,6 +71,7 @@ _BUILT_IN_DRIVERS: Mapping[str, str] = {
     "python": "ycsbpy.databases.tikv.python_driver:TikvPythonDriver",
     "tikv-client": "ycsbpy.databases.tikv.rust_driver:TikvClientDriver",
 }
+_PRINTING_DRIVER = "ycsbpy.drivers.basic:PrintingDriver"
 _BINDING_CLASS_FACTORY = "ycsbpy.databases.go.driver:class_for_binding"
 _OTHER_DATABASES_HINT = "--go-ycsb DIR runs the bindings of a go-ycsb checkout, and MODULE:CLASS a driver in Python"
 _YCSB_DUMMY_DATABASE = "basic"
@@ -162,6 +165,8 @@ def choose_driver(database: str, config: Config) -> SelectedDriver:
     Raises ``UsageError`` for an unknown name, ``DriverError`` if the driver cannot be imported, and
     ``NotSupportedError`` if no TiKV driver supports the properties.
     """
+    if prints_operations(database, config):
+        return SelectedDriver(database, _built_in_class(database, _PRINTING_DRIVER))
     if database != DATABASE_TIKV:
         return SelectedDriver(database, driver_class(database))
     name = config.text("tikv.driver")
@@ -190,6 +195,18 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     extra = [dataclasses.replace(known, choices=(*known.choices, *others))]
     origin = tikv_driver.place if isinstance(tikv_driver, Placed) else Origin.PYTHON_ARGUMENT
     return extra + list(driver_class(tikv_driver, origin).properties) if tikv_driver in others else extra
+
+
+def link_properties(database: str) -> list[Property]:
+    """Return the properties that have an effect on a database only through the ``go-ycsb`` link."""
+    if database != _YCSB_DUMMY_DATABASE or database in _entry_points():
+        return []
+    return [dataclasses.replace(PROPERTY_TABLE["verbose"], meaning="Print each operation.", ignored="")]
+
+
+def prints_operations(database: str, config: Config) -> bool:
+    """Return whether the database prints each operation, as go-ycsb's ``basic`` does with ``verbose=true``."""
+    return config.as_go_ycsb and bool(link_properties(database)) and config.boolean("verbose")
 
 
 def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Property]:

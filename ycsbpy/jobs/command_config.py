@@ -13,7 +13,7 @@ from ycsbpy.config import Placed, written_value
 from ycsbpy.config.builtin_workloads import is_scenario_script
 from ycsbpy.config.config import read_config, to_property_text
 from ycsbpy.config.origins import Origin
-from ycsbpy.drivers.registry import driver_properties, driver_specific_properties
+from ycsbpy.drivers.registry import driver_properties, driver_specific_properties, link_properties
 from ycsbpy.drivers.user_drivers import name_of_class
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.workload.base import Workload
@@ -81,6 +81,8 @@ def read_command_config(
 
     if isinstance(database, str):
         extra = driver_properties(database, written("tikv.driver"))
+        if options.get("as_go_ycsb"):
+            extra += link_properties(database)
     else:
         extra = driver_specific_properties(database)
     for workload in objects:

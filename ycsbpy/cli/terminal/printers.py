@@ -14,11 +14,17 @@ from ycsbpy.cli.terminal.echo import wrap_for_terminal
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import Latency
+from ycsbpy.drivers.registry import prints_operations
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import ProblemCause, ProblemKind
 from ycsbpy.measure.verdict_lines import select_problems_to_show
 from ycsbpy.report.document import deduplicated_warnings
-from ycsbpy.report.export.go_ycsb_output import format_end_of_run_banner, format_interval_metrics, format_properties
+from ycsbpy.report.export.go_ycsb_output import (
+    format_end_of_run_banner,
+    format_interval_metrics,
+    format_properties,
+    with_go_ycsb_properties,
+)
 from ycsbpy.report.export.measurement_writers import format_final_metrics
 from ycsbpy.report.formatting.details import format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
@@ -236,12 +242,17 @@ class MachineReadablePrinter(ResultPrinter):
         self._outputs = replace(job.outputs, width=width)
         self._header_printed = False
 
+    def set_job(self, job: Job) -> None:
+        super().set_job(job)
+        if prints_operations(job.database, job.config):  # they follow the header
+            self._print_header_once()
+
     def _print_header_once(self) -> None:
         if not self._header_printed:
             self._header_printed = True
             properties = self._job.properties_for_display(include_defaults=self._verbose)
-            if self._outputs.as_go_ycsb:  # its scripts search the output for "error"
-                properties.pop("allowerrors", None)
+            if self._outputs.as_go_ycsb:
+                properties = with_go_ycsb_properties(properties, self._job.config)
             self._print_info_lines(format_properties(properties))
 
     def progress(self, progress: PhaseProgress) -> None:

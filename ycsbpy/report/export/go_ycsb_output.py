@@ -19,6 +19,7 @@ from ycsbpy.wording import format_go_duration
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ycsbpy.config import Config
     from ycsbpy.measure.summary import Interval, Series, Summary
 
 __all__ = [
@@ -27,6 +28,7 @@ __all__ = [
     "format_interval_metrics",
     "format_properties",
     "summary_table",
+    "with_go_ycsb_properties",
 ]
 
 SEPARATOR_LINE = "*" * 46
@@ -38,6 +40,16 @@ def format_properties(properties: Mapping[str, str]) -> list[str]:
     title = " properties ".join(["*" * 17] * 2)
     lines = (replace_control_chars(f'"{name}"="{value}"') for name, value in sorted(properties.items()))
     return [title, *(line.replace("\n", "\\n") for line in lines), SEPARATOR_LINE]
+
+
+def with_go_ycsb_properties(properties: Mapping[str, str], config: Config) -> dict[str, str]:
+    """Add to a job's properties the others that go-ycsb lists: each that was set, and those that it sets itself."""
+    written = config._as_written()  # noqa: SLF001  ours
+    listed = {name: text for name, text in written.items() if name.lower() not in properties}
+    listed |= {"table": config.everything()["table"], "dotransactions": str(properties["command"] != "load").lower()}
+    listed |= properties
+    listed.pop("allowerrors", None)  # its scripts search the output for "error"
+    return listed
 
 
 def format_interval_metrics(
