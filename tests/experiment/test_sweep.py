@@ -1,6 +1,7 @@
 """Sweeps on the memory driver: the plan, the folder and the user's command."""
 
 import csv
+import json
 import re
 
 import pytest
@@ -38,6 +39,27 @@ def test_variants_take_turns_and_only_missing_runs_are_repeated(tmp_path) -> Non
         sweep("workloada", **arguments)
     with lock_folder(tmp_path), pytest.raises(UsageError, match="another sweep"):
         sweep("workloadc", **arguments)
+
+
+@pytest.mark.parametrize(
+    ("vary", "versions", "is_mixed"),
+    [
+        ({"threads": [1, 2]}, "1111", False),
+        ({"threads": [1, 2]}, "1211", True),
+        ({"threads": [1, 2]}, "1122", True),
+        ({"env.build": ["a", "b"]}, "1122", False),
+        ({"env.build": ["a", "b"]}, "1222", True),
+    ],
+)
+def test_versions_of_a_server_are_not_mixed_in_silence(tmp_path, vary, versions, is_mixed):
+    arguments = {"vary": vary, "repeat": 2, "out": tmp_path, "before": lambda _: None, **SMALL}
+    sweep("workloadc", **arguments)
+    for file, version in zip(sorted(tmp_path.glob("*.?.json")), versions, strict=True):
+        report = json.loads(file.read_text())
+        report["driver"]["server"] = f"Store {version}"
+        file.write_text(json.dumps(report))
+    warnings = [one.text for one in sweep("workloadc", **arguments).problems if one.kind == "unequal_runs"]
+    assert [text.endswith("Store 1; Store 2") for text in warnings] == [True] * is_mixed
 
 
 @pytest.mark.parametrize(

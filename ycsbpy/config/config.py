@@ -623,7 +623,7 @@ def _build_config(
     if len(warnings) > _MAX_WARNINGS:
         warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
-    written = {item.name: item.text for item in last_by_name.values()}
+    written = {str(item.name): str(item.text) for item in last_by_name.values()}
     return Config(table, settings, tuple(warnings), unknown, _unused=unused, _written=written)
 
 

@@ -74,7 +74,7 @@ def validate_job_without_connecting(
             job, driver, replace(to_job_to_validate(job, warn, is_new=is_new), is_dry_run=is_dry_run)
         )
     database.check_job_is_supported(job, warn)
-    _check_dropdata_option(job, warn)
+    _check_dropdata_option(job, database, warn)
     ensure_consistency_checks_can_run(job, is_worker=is_worker)
     if not is_worker:
         ensure_writes_can_be_checked(job, warn, keeps_data=capabilities.keeps_data)
@@ -155,9 +155,10 @@ def check_auto_clients_have_rate(job: Job) -> None:
         raise job.config.error("threadcount", "auto needs a rate; add --target, or write a number")
 
 
-def _check_dropdata_option(job: Job, warn: Notify) -> None:
+def _check_dropdata_option(job: Job, database: DatabaseUnderTest, warn: Notify) -> None:
     if job.drops_table and (not job.settings.shard.is_unsharded or job.config.integer("insertstart")):
-        raise job.config.error("dropdata", "a part of a load would drop the other parts; use ycsbpy drop before them")
+        advice = "use ycsbpy drop" if database.capabilities.can_manage_tables else "delete the old data yourself"
+        raise job.config.error("dropdata", f"a part of a load would drop the other parts; {advice} before them")
     if job.command != "load" and replace(job, command="load").drops_table:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
 

@@ -7,6 +7,7 @@ import pytest
 from tiny_checkout import CHECKOUT, TinyStore
 
 import ycsbpy
+from ycsbpy.databases.go.checkout import _find_cause
 from ycsbpy.databases.go.settings import BindingSettings, check_deletes_nothing_unasked
 from ycsbpy.drivers.go_bindings import BindingName
 from ycsbpy.drivers.registry import with_checkout
@@ -95,7 +96,7 @@ class Unsendable(ycsbpy.Workload):
         (ycsbpy.run, {"go_ycsb": CHECKOUT / "db"}, "not a checkout"),
         (ycsbpy.run, {"history": "/dev/fd/1"}, "FIFO"),
         (ycsbpy.load, {"resume": True}, "--resume"),
-        (ycsbpy.load, {"dropdata": True, "insertstart": 5}, "other parts"),
+        (ycsbpy.load, {"dropdata": True, "insertstart": 5}, "other parts; delete the old data yourself"),
         (ycsbpy.drop, {}, "drop"),
     ],
 )
@@ -107,6 +108,25 @@ def test_the_rest_is_refused_before_anything_is_built(function, options, reason)
 def test_a_dry_run_builds_and_opens_nothing(tmp_path):
     done = TinyStore(tmp_path).cli("load tiny -P workloada --dry-run", dropdata=True)
     assert (done.returncode, done.stderr) == (0, "")
+
+
+@pytest.mark.parametrize(
+    ("before", "cause"),
+    [
+        (
+            ["go/link: running gcc failed: exit status 1", "/usr/bin/gcc -m64 -shared -o a.out", "ld: warning: text"],
+            "ld: a.o: relocation R_X86_64_32 can not be used when making a shared object; recompile with -fPIC",
+        ),
+        (["ld: a.o: in function `open':"], "a.c:3: undefined reference to `put'"),
+        (
+            ["In file included from a.c:1:", "a.h: In function 'f':", "a.h:2:1: warning: x", "  2 | x"],
+            "a.h:3:1: error: y",
+        ),
+        (["go: downloading example.test/store v1.0.0"], "go: updates to go.mod needed; to update it:"),
+    ],
+)
+def test_a_failed_build_names_its_reason(before, cause):
+    assert _find_cause(["# example.test/fork", *before, cause, "collect2: error: ld returned 1 exit status"]) == cause
 
 
 def test_missing_go_is_named(tmp_path):

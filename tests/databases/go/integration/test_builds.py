@@ -1,7 +1,9 @@
 """A checkout is built when it has changed, is left as it was, and is named in the result."""
 
+import asyncio
 import os
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -9,6 +11,7 @@ from tiny_checkout import CHECKOUT, failures, needs_go
 
 import ycsbpy
 from ycsbpy.config.user_folders import cache_folder
+from ycsbpy.databases.go.checkout import build_library
 from ycsbpy.errors import DriverError, UsageError
 
 pytestmark = needs_go
@@ -45,12 +48,96 @@ def test_each_edit_and_tag_gets_a_new_build(tiny, tmp_path, monkeypatch):
     before = source.stat()
     source.write_text(source.read_text().replace('"first"', '"later"'))
     os.utime(source, ns=(before.st_atime_ns, before.st_mtime_ns))
-    assert load()[0] != first[0]
+    assert load()[0].endswith("with changes")
     assert tiny.saved["Version"] == "later"
 
     source.with_name("new.go").write_text("package tiny\nvar broken int = missing\n")
     with pytest.raises(DriverError, match=r"new\.go:2"):
         load()
+
+
+def wrap_go_build(folder, monkeypatch, script):
+    """Let a shell script stand in for ``go build``. It finds the real program in ``$go``."""
+    wrapper = folder / "bin" / "go"
+    wrapper.parent.mkdir()
+    wrapper.write_text(f'#!/bin/sh\ngo="{shutil.which("go")}"\n[ "$1" = build ] || exec "$go" "$@"\n{script}\n')
+    wrapper.chmod(0o755)
+    monkeypatch.setenv("PATH", str(wrapper.parent), prepend=os.pathsep)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(folder / "cache"))
+
+
+def test_a_commit_during_the_build_is_built_before_it_is_named(tmp_path, monkeypatch):
+    checkout = shutil.copytree(CHECKOUT, tmp_path / "fork")
+    for words in ("init -q", "add .", "commit -qm first"):
+        git(checkout, *words.split())
+    script = """for word; do case $word in -o=*) cat db/tiny/*.go > "${word#-o=}";; esac; done
+        [ -e db/tiny/new.go ] && exit
+        echo 'package tiny // new' > db/tiny/new.go
+        git add . && git -c user.name=test -c user.email=test@example.test commit -qm second"""
+    wrap_go_build(tmp_path, monkeypatch, script)
+
+    async def build_twice():
+        async with build_library(checkout, print) as first:
+            (checkout / "db/tiny/new.go").write_text("package tiny // newer\n")
+            async with build_library(checkout, print) as second:
+                assert first.fingerprint != second.fingerprint
+                return first.commit, first.library.read_text()  # it stays while it is in use
+
+    commit, library = asyncio.run(build_twice())
+    assert (commit, "// new\n" in library) == (f"commit {git(checkout, 'rev-parse', '--short=12', 'HEAD')}", True)
+
+
+def test_ctrl_c_during_the_build_leaves_no_temporary_file(tiny, tmp_path, monkeypatch):
+    os.mkfifo(tmp_path / "started")
+    script = f'touch "$GOTMPDIR/go.part" "$TMPDIR/gcc.part"; echo > "{tmp_path}/started"; exec sleep 600'
+    wrap_go_build(tmp_path, monkeypatch, script)
+    with subprocess.Popen(tiny.command("load tiny -P workloada"), stderr=subprocess.PIPE, text=True) as process:
+        (tmp_path / "started").read_text()
+        assert len(list(tmp_path.rglob("*.part"))) == 2
+        process.send_signal(signal.SIGINT)
+        assert "Traceback" not in process.stderr.read()
+    assert (process.returncode, list(tmp_path.rglob("*.part"))) == (130, [])
+
+
+@pytest.mark.release
+def test_a_sweep_keeps_its_build_and_refuses_the_next(loaded, tmp_path):
+    checkout = shutil.copytree(CHECKOUT, tmp_path / "fork")
+    source = checkout / "db" / "tiny" / "tiny.go"
+
+    class EditsTheSource(ycsbpy.Workload):
+        def draw(self, phase, number):
+            source.write_text(source.read_text().replace('"first"', '"later"'))
+            return ycsbpy.Operation(number, ycsbpy.OpKind.DELETE, b"key")
+
+    options = loaded.options(go_ycsb=checkout, operationcount=1, repeat=2, out=tmp_path / "out")
+    assert ycsbpy.sweep(EditsTheSource, **options).exit_code == 0
+    assert (loaded.saved["Version"], loaded.saved["Openings"]) == ("first", 3)
+    with pytest.raises(UsageError, match="another build"):
+        ycsbpy.sweep(EditsTheSource, **options)
+
+
+@pytest.mark.release
+def test_c_code_outside_a_package_is_built_again_and_needs_fpic(tiny, tmp_path):
+    checkout, c = shutil.copytree(CHECKOUT, tmp_path / "fork"), tmp_path / "c"
+    (checkout / "db/tiny/c_part.go").write_text(f"""package tiny
+        // #cgo CFLAGS: -I{c}
+        // #cgo LDFLAGS: -L{c} -lengine
+        // #include "engine.h"
+        import "C"
+        import "fmt"
+        func init() {{ version = fmt.Sprint(C.from_header(), C.from_library()) }}""")
+    c.mkdir()
+
+    def version(in_header, in_library, flag="-fPIC"):
+        (c / "engine.h").write_text(f"int from_library(); static int from_header() {{ return {in_header}; }}")
+        (c / "engine.c").write_text(f'#include <stdlib.h>\nint from_library() {{ return atoi("{in_library}"); }}')
+        subprocess.run(f"cc {flag} -c engine.c && ar rc libengine.a engine.o", shell=True, cwd=c, check=True)
+        tiny.load(go_ycsb=checkout)
+        return tiny.saved["Version"]
+
+    assert [version(1, 1), version(2, 1), version(2, 2)] == ["1 1", "2 1", "2 2"]
+    with pytest.raises(DriverError, match="-fPIC"):
+        version(2, 2, "-fno-PIC")
 
 
 @pytest.mark.long

@@ -1,7 +1,9 @@
 """What ycsbpy reports is what a binding has counted itself, and the binding gets what go-ycsb would give it."""
 
 import json
+import subprocess
 from collections import Counter
+from urllib.request import ProxyHandler, build_opener
 
 import pytest
 from tiny_checkout import failures, needs_go
@@ -58,6 +60,36 @@ def test_batches_are_verified_whatever_the_order_of_their_rows(loaded, engine, d
     summary = loaded.run("workloadf", database=database, engine=engine, dataintegrity=True, **batches)
     assert (summary.accounting.ok, failures(summary)) == (50, {})
     assert calls in loaded.saved["Calls"].items()
+
+
+@on_both_paths
+def test_a_read_may_reuse_its_map_within_a_batch(loaded, engine):
+    options = {"database": "plain", "engine": engine, "tiny.reuse": True, "batch.size": 8}
+    summary = loaded.run("workloadc", dataintegrity=True, **options)
+    assert (summary.accounting.ok, failures(summary)) == (125, {})
+
+
+def test_a_binding_may_use_the_measurements_of_go_ycsb(tiny, capfd):
+    assert failures(tiny.load(fault=("measure", "Insert"))) == {}
+    assert "measured Insert 100" in capfd.readouterr().err
+
+
+def test_a_child_of_the_binding_can_be_interrupted(tiny):
+    with pytest.raises(ClusterError, match="signal: interrupt"):
+        tiny.load(fault=("child", "Create"))
+
+
+def test_the_profiler_listens_where_the_property_says(tiny, tmp_path):
+    command = tiny.command("load tiny -P workloada", fault=("wait", "Create"), **{"debug.pprof": "127.0.0.1:0"})
+    with subprocess.Popen(command, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            url = next(line.split()[-1] for line in process.stderr if "profiler is at" in line)
+            with build_opener(ProxyHandler({})).open(f"{url}goroutine?debug=1") as response:
+                assert b"serveRequests" in response.read()
+        finally:
+            (tmp_path / "go on").touch()
+            process.communicate()
+    assert process.returncode == 0
 
 
 @on_both_paths
@@ -144,6 +176,7 @@ def test_standard_output_has_only_results_and_no_output_has_a_secret(loaded, tmp
     done = loaded.cli("run tiny -P workloadc --json out.json --report out.html", measurementtype="raw", **secret)
     assert Counter(line.split(",")[0] for line in done.stdout.splitlines()) == {"operation": 1, "READ": 1000}
     assert "tiny is opened with ***" in done.stderr
+    assert "profiler" not in done.stderr
     assert loaded.saved["Properties"]["tiny.password"] == "hunter22"
     assert "hunter22" not in done.stderr + (tmp_path / "out.json").read_text() + (tmp_path / "out.html").read_text()
 

@@ -22,7 +22,7 @@ import (
 	"example.test/fork/pkg/ycsb"
 )
 
-const version = "first"
+var version = "first"
 
 type clientKey struct{}
 
