@@ -55,7 +55,6 @@ _TIKV_CATALOG_IMPORT_PATH = "ycsbpy.databases.tikv.catalog:TikvCatalog"
 _TIKV_DATABASE_IMPORT_PATH = "ycsbpy.databases.tikv.database:TikvDatabase"
 """The import path of the ``DatabaseUnderTest`` subclass for TiKV drivers, which is imported on first use."""
 _TIDB_DATABASE_IMPORT_PATH = "ycsbpy.databases.tidb.database:TidbDatabase"
-_GO_DATABASE_IMPORT_PATH = "ycsbpy.databases.go.database:GoDatabase"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -200,8 +199,23 @@ class Capabilities:
     create_server_watcher: Callable[[Any], ServerStatsWatcher] | None = None
     create_engine_adapter: Callable[[Any], NativeEngineAdapter] | None = None
     supports_tidb: bool = False
-    is_go_binding: bool = False
-    """Whether this is a binding of go-ycsb, whose reads cannot tell whether a record exists."""
+    database_class_path: str = ""
+    """The import path of the driver's own subclass of ``DatabaseUnderTest``, if it has one."""
+    is_built_from_source: bool = False
+    """Whether ycsbpy builds the database's code with ``DatabaseUnderTest.pin_build``."""
+    needs_isolated_worker: bool = False
+    """Whether the driver may end its process. One worker then runs the whole job, and the parent never opens it."""
+    has_fixed_clients: bool = False
+    """Whether the number of clients is fixed when the driver is opened."""
+    reports_misses: bool = True
+    """Whether a read tells if its record exists."""
+    classifies_errors: bool = True
+    """If not, errors are named after the words of their messages, and every failed write has an unknown outcome."""
+    drops_table_on_open: bool = False
+    """Whether the driver applies ``dropdata`` itself, without a catalog."""
+    needs_letters_as_values: bool = False
+    may_use_pd: bool = False
+    """Whether the driver may read ``tikv.pd``, although ycsbpy does not treat it as one for TiKV."""
     unusual_durability_marks: tuple[str, ...] = ()
     """The words in a table's layout which show that its writes may be less durable than an ordinary table's."""
 
@@ -220,12 +234,10 @@ class Capabilities:
     @property
     def cluster_support_class_path(self) -> str:
         """The import path of the ``DatabaseUnderTest`` subclass that finds and monitors a TiKV or TiDB cluster during a
-        job, or that watches a binding of go-ycsb. It is empty for other databases."""
-        if self.is_go_binding:
-            return _GO_DATABASE_IMPORT_PATH
+        job, or else the driver's own. It is empty for other databases."""
         if self.needs_tikv:
             return _TIKV_DATABASE_IMPORT_PATH
-        return _TIDB_DATABASE_IMPORT_PATH if self.supports_tidb else ""
+        return _TIDB_DATABASE_IMPORT_PATH if self.supports_tidb else self.database_class_path
 
     def shard_term(self, driver: DriverBase) -> str:
         """Return the database's word for a part that can fail alone and may hold all of a small table, if any."""

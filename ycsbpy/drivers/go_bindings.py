@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import string
 from pathlib import Path
 from typing import NamedTuple, Self
@@ -15,7 +16,8 @@ __all__ = [
     "MAIN_PACKAGE",
     "BindingName",
     "Build",
-    "find_checkout",
+    "as_binding",
+    "has_checkout",
     "unused_checkout_warning",
 ]
 
@@ -55,14 +57,25 @@ class BindingName(str):
         return self.removeprefix(BINDING_PREFIX)
 
 
+def as_binding(name: str, checkout: object) -> str:
+    """Attach a checkout to a name that a binding can have. Raises ``UsageError`` if the folder is not a checkout."""
+    if not re.fullmatch(rf"({BINDING_PREFIX})?[\w.+-]+", name):
+        return name
+    return BindingName(name, _find_checkout(checkout))
+
+
+def has_checkout(name: str) -> bool:
+    return isinstance(name, BindingName)
+
+
 def unused_checkout_warning(database: str) -> str:
     """Return the warning for a user who has named a checkout, but chosen another driver; empty for a binding."""
-    if isinstance(database, BindingName):
+    if has_checkout(database):
         return ""
     return f"--go-ycsb: has no effect, because ycsbpy has a driver {database}; for a binding, write go:{database}"
 
 
-def find_checkout(folder: object) -> Path:
+def _find_checkout(folder: object) -> Path:
     """Return the absolute path of the checkout that the user has named, or raise ``UsageError``."""
     if not isinstance(folder, str | Path) or not folder:
         raise UsageError("--go-ycsb: write the folder of a checkout of go-ycsb")

@@ -28,9 +28,9 @@ from ycsbpy.config.property_hints import UnsupportedDriverProperty
 from ycsbpy.config.values import Kind
 from ycsbpy.deprecated import RENAMED_DRIVERS, resolve_deprecated_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.capabilities import Capabilities, capabilities_of
 from ycsbpy.drivers.database_names import unknown_database_hint
-from ycsbpy.drivers.go_bindings import BINDING_PREFIX, BindingName, find_checkout
+from ycsbpy.drivers.go_bindings import BINDING_PREFIX, as_binding, has_checkout
 from ycsbpy.drivers.server_names import (
     BUILT_IN_DATABASES,
     SERVER_DRIVERS,
@@ -52,6 +52,7 @@ __all__ = [
     "SelectedDriver",
     "choose_driver",
     "credential_files",
+    "declared_capabilities",
     "driver_class",
     "driver_names",
     "driver_properties",
@@ -105,15 +106,13 @@ def driver_names() -> list[str]:
 
 
 def with_checkout(database: str, checkout: object) -> str:
-    """Return a database's name as a ``BindingName`` if it means a binding in ``checkout``, the value of ``--go-ycsb``.
+    """Return a database's name with ``checkout``, the value of ``--go-ycsb``, attached if it means a binding there.
 
     ycsbpy's drivers and plugins keep their names. Raises ``UsageError`` if the folder is not a checkout.
     """
     if checkout is None or database in (*driver_names(), *RENAMED_DRIVERS, _YCSB_DUMMY_DATABASE):
         return database
-    if not re.fullmatch(rf"({BINDING_PREFIX})?[\w.+-]+", database):
-        return database
-    return BindingName(database, find_checkout(checkout))
+    return as_binding(database, checkout)
 
 
 def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBase]:
@@ -122,8 +121,8 @@ def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBa
 
     If the name is a property's value, pass its ``origin``, which decides where a module may come from.
     """
-    if isinstance(name, BindingName):
-        made: type[DriverBase] = pkgutil.resolve_name(_BINDING_CLASS_FACTORY)(name, name.checkout, name.build)
+    if has_checkout(name):
+        made: type[DriverBase] = pkgutil.resolve_name(_BINDING_CLASS_FACTORY)(name)
         return made
     if is_class_name(name):
         return _import_driver_class(name, origin)
@@ -175,6 +174,16 @@ def choose_driver(database: str, config: Config) -> SelectedDriver:
     return SelectedDriver(name, driver_class(name, config.origin("tikv.driver")))
 
 
+def declared_capabilities(database: str, driver: DriverBase | None = None) -> Capabilities:
+    """Return the capabilities of an open driver, or else those that follow from a database's name.
+
+    For TiKV, that is only ``needs_tikv``, because the properties choose among its drivers.
+    """
+    if driver is None and database == DATABASE_TIKV:
+        return Capabilities(needs_tikv=True)
+    return capabilities_of(driver_class(database) if driver is None else driver)
+
+
 def driver_properties(database: str, tikv_driver: str | None = None) -> list[Property]:
     """Return the definitions of a database's driver-specific properties, for ``load_config(extra=…)``. This works
     before any configuration is loaded.
@@ -215,7 +224,7 @@ def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Pr
     declared = (driver if isinstance(driver, type) else type(driver)).properties
     if capabilities.needs_tikv:
         return [*declared]
-    if capabilities.can_manage_tables or capabilities.is_go_binding:
+    if capabilities.can_manage_tables or capabilities.drops_table_on_open:
         return [*declared, _DROPDATA_PROPERTY]
     if any(entry.name == "dropdata" for entry in declared):
         return [*declared]

@@ -114,7 +114,7 @@ class SweepBuilds:
 
 
 def _is_built(case: SweepCase) -> bool:
-    return case.job.uses_go_binding
+    return case.job.declared_capabilities.is_built_from_source
 
 
 def _choice_of(case: SweepCase) -> tuple[str, ...]:

@@ -21,8 +21,7 @@ from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerp
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import database_as_text, parse_database_name_or_url
-from ycsbpy.drivers.go_bindings import BindingName
-from ycsbpy.drivers.registry import driver_properties, with_checkout
+from ycsbpy.drivers.registry import declared_capabilities, driver_properties, with_checkout
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.launcher import make_launcher
@@ -569,8 +568,9 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
         raise config.error(WORKERS_PROPERTY, "--workers would replace each of its values; leave that flag out")
     if not config.integer("recordcount"):  # the table's manifest may supply it
         config = config.with_value("recordcount", "1000", "the sweep")
-    if options.reload == "always" and isinstance(database, BindingName):
-        config = config.with_warning("--reload: has no effect on a binding of go-ycsb; --before can reload the data")
+    declared = declared_capabilities(database)
+    if options.reload == "always" and declared.keeps_data and not (declared.can_manage_tables or declared.needs_tikv):
+        config = config.with_warning(f"--reload: has no effect on {database}; --before can reload the data")
     job = options.make_job(database, config)
     is_local = not make_launcher(job, options.workers).uses_remote_workers
     checked = validate_job_without_connecting(job, lambda _: None, is_local=is_local)  # each run prints these warnings

@@ -59,7 +59,7 @@ def make_worker_executor(workers_spec: str | None, max_auto_workers: int = MAX_S
             if (
                 workers.worker_count_or_dask_address != AUTO_WORKERS_KEYWORD
                 or job.command != "run"
-                or job.uses_go_binding
+                or job.declared_capabilities.needs_isolated_worker
                 or workers.pool is None
                 or workers.pool.has_started
             ):
@@ -126,7 +126,8 @@ class _WorkerLauncher:
         else:
             count = self._limit_worker_count(running, int(self.worker_count_or_dask_address))
         job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_dask_address)
-        if count == 1 and not self.uses_remote_workers and not job.uses_go_binding:
+        is_isolated = database.capabilities.needs_isolated_worker
+        if count == 1 and not self.uses_remote_workers and not is_isolated:
             return None
 
         from ycsbpy.fleet.isolated_worker import IsolatedWorker
@@ -140,15 +141,13 @@ class _WorkerLauncher:
         if database.is_fresh and job.command == "run":
             await _load_data_into_new_cluster(job, running)
         packed = _pack_job(job)
-        if job.uses_go_binding:  # only now, so that no refusal waits for a build
+        if database.capabilities.is_built_from_source:  # only now, so that no refusal waits for a build
             build = await stack.enter_async_context(database.pin_build(running.notify))
             running.driver_info = build.driver_info  # in case of a crash
             packed = _pack_job(replace(job, database=build.database))
         if not self.uses_remote_workers:
-            links = await stack.enter_async_context(
-                start_local_workers(count, job.database if job.uses_go_binding else "")
-            )
-        pool_class = IsolatedWorker if job.uses_go_binding else WorkerPool
+            links = await stack.enter_async_context(start_local_workers(count, job.database if is_isolated else ""))
+        pool_class = IsolatedWorker if is_isolated else WorkerPool
         pool = self.pool = pool_class(links[:count], running, partial(self._notify_once, running))
         stack.push_async_callback(pool.close)
         await pool.send_job_to_workers(packed)
@@ -221,16 +220,18 @@ def _config_for_workers(job: Job) -> Config:
     """Return the configuration to send to workers.
 
     The settings for dropping the table, output files and SLOs are removed, because only the parent process handles
-    those. A binding of go-ycsb drops its table itself.
+    those. A driver that drops its table itself keeps ``dropdata``.
     """
     config = job.config.with_value("seed", str(job.seed), Origin.WORKERS_FLAG)
     outputs = [name for name, entry in config.properties.items() if entry.section is Section.MEASUREMENT]
     config = config.without(*outputs, "startat", "slo", "slo.abort")
-    return config.without("dropdata") if job.drops_table and not job.uses_go_binding else config
+    if job.drops_table and not job.declared_capabilities.drops_table_on_open:
+        return config.without("dropdata")
+    return config
 
 
 def _fields_for_isolated_worker(job: Job) -> dict[str, Any]:
-    """Return the ``Job`` fields with which a binding's worker logs each operation, or replays a trace."""
+    """Return the ``Job`` fields with which an isolated worker logs each operation, or replays a trace."""
     wanted = job.outputs
     raw_file = "" if wanted.raw_file == "/dev/stdout" else wanted.raw_file
     outputs = OutputSettings(
@@ -256,6 +257,7 @@ def _pack_job(job: Job) -> bytes:
     }
     workload = job.workload if job.is_workload_user_supplied else None
     is_search = job.capacity_search is not None
+    is_isolated = job.declared_capabilities.needs_isolated_worker
     try:
         return pack_with_cloudpickle(
             JobSpec(
@@ -269,7 +271,7 @@ def _pack_job(job: Job) -> bytes:
                 job.skipped_records,
                 job.reads_per_batch,
                 is_search,
-                _fields_for_isolated_worker(job) if job.uses_go_binding else {},
+                _fields_for_isolated_worker(job) if is_isolated else {},
             )
         )
     except Exception as error:  # pickling a user's object can raise anything
@@ -277,7 +279,7 @@ def _pack_job(job: Job) -> bytes:
             "name it as workload=MODULE:CLASS" if job.is_workload_user_supplied else "pass the scenario's file instead"
         )
         problem = "workers: the workload cannot be sent to them"
-        if job.uses_go_binding:
+        if is_isolated:
             problem = f"{job.database} runs in a worker process, to which the workload cannot be sent"
         raise UsageError(f"{problem} ({error}); {advice}") from error
 

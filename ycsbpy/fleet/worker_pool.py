@@ -216,8 +216,9 @@ class WorkerPool:
         """Return the error that prevents the measured phase from starting, if any."""
         if self._is_measuring or self._running.stop.reason:
             return None
+        is_isolated = self._running.job.declared_capabilities.needs_isolated_worker
         for worker in self._workers:
-            if isinstance(worker.error, DriverError) and not self._running.job.uses_go_binding:
+            if isinstance(worker.error, DriverError) and not is_isolated:
                 # such as a library that only this worker lacks
                 return DriverError(f"{worker.link.name} on {worker.link.host}: {worker.error}")
             if worker.error is not None:

@@ -21,8 +21,8 @@ __all__ = ["allowed_conflicts_warning"]
 _CONFLICT_ERRORS = (WRITE_CONFLICT, "deadlock")
 
 
-def _is_conflict(error: str, job: Job) -> bool:
-    if job.uses_go_binding:  # its errors are named after their messages
+def _is_conflict(error: str, *, is_classified: bool) -> bool:
+    if not is_classified:
         return "conflict" in error or "deadlock" in error
     return error in _CONFLICT_ERRORS
 
@@ -36,11 +36,12 @@ def allowed_conflicts_warning(job: Job, run: Summary) -> Problem | None:
     if not job.config.as_go_ycsb or job.command != "run" or job.config.was_set("allowerrors"):
         return None
     ended = run.accounting
-    conflicts = sum(count.count for count in run.errors if _is_conflict(count.error, job))
-    unknown = 0 if job.uses_go_binding else ended.unknown  # every failed write of a binding has an unknown outcome
+    is_classified = job.declared_capabilities.classifies_errors
+    conflicts = sum(count.count for count in run.errors if _is_conflict(count.error, is_classified=is_classified))
+    unknown = ended.unknown if is_classified else 0
     if not conflicts or conflicts != ended.failed + ended.unknown or unknown or not ended.ok:
         return None
     advice = "--allow-errors 0 makes them fail the run"
-    if not job.uses_go_binding:
+    if is_classified:
         advice = f"on TiKV, txn.retries sets how often such transactions are retried; {advice}"
     return make_problem(ProblemKind.WRITE_CONFLICTS, f"{conflicts:,} of {ended.done:,} operations failed; {advice}")

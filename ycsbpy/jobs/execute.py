@@ -160,7 +160,7 @@ async def _connect(
     running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack, *, is_needed: bool
 ) -> JobConnection | None:
     """Open the driver in this process. Return ``None`` if only workers connect to the database."""
-    if running.job.uses_go_binding and not running.is_worker:
+    if database.capabilities.needs_isolated_worker and not running.is_worker:
         running.notify(f"note: {running.job.database} is a {database.describe_address()}")
         return None
     return await (connect_job_to_database if is_needed else try_connect_to_database)(running, database, stack)
@@ -197,7 +197,7 @@ def _note_address_at_end(running: RunningJob, driver: DriverBase) -> None:
 def _open_output_files(running: RunningJob, database: DatabaseUnderTest) -> Iterator[MeasurementWriters]:
     """Open the output files of the measured phase, and attach the database's live dashboard if it has one."""
     job, outputs = running.job, running.job.outputs
-    if job.uses_go_binding and not running.is_worker:  # only the worker sees single operations
+    if database.capabilities.needs_isolated_worker and not running.is_worker:  # only that sees single operations
         outputs = replace(outputs, raw=False, history="")
     with (
         open_measurement_writers(outputs, job.settings.shown_latency, job.workload.kind_names) as files,

@@ -14,7 +14,7 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import AUTO_CLIENTS, Role
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
-from ycsbpy.drivers.go_bindings import BindingName
+from ycsbpy.drivers.registry import declared_capabilities
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
 from ycsbpy.jobs.journal import PartialResultsJournal
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+    from ycsbpy.drivers.capabilities import Capabilities
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.measure.events import ClusterEvent
@@ -217,9 +218,9 @@ class Job:
         return self.config.value("threadcount") == AUTO_CLIENTS
 
     @property
-    def uses_go_binding(self) -> bool:
-        """Whether the database is a binding of go-ycsb. One worker then runs the whole job, and opens it once."""
-        return isinstance(self.database, BindingName)
+    def declared_capabilities(self) -> Capabilities:
+        """The capabilities that are known before a driver is chosen. ``DatabaseUnderTest`` has all of them."""
+        return declared_capabilities(self.database, self.driver)
 
     @property
     def drops_table(self) -> bool:

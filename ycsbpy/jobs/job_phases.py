@@ -238,7 +238,8 @@ async def _rewrite_lost_records(
     )
     for config in repair.repair_job_configs:
         if not running.stop.reason:
-            load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), Origin.RESUME))
+            seeded = config.with_value("seed", str(job.seed), Origin.RESUME)
+            load = Job.from_config("load", job.database, seeded, driver=job.driver)
             set_seed_for_field_values(load, load.workload)
             plan = replace(phase_plans(load, load_first=False)[-1], time_limit_s=None, report_interval_s=0.0, slos=())
             await _run_unmeasured_phase(running, plan, load.workload, driver, clock)

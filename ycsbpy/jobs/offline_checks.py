@@ -80,7 +80,7 @@ def validate_job_without_connecting(
         ensure_writes_can_be_checked(job, warn, keeps_data=capabilities.keeps_data)
     for warning in make_data_lifecycle(job.workload).compatibility_warnings(job.database, capabilities):
         warn(warning)
-    may_use_pd = capabilities.needs_tikv or capabilities.is_go_binding
+    may_use_pd = capabilities.needs_tikv or capabilities.may_use_pd
     if capabilities.has_server and not may_use_pd and job.config.rank("tikv.pd") >= Rank.OPTION:
         address = database.describe_address() or "server that its own properties name"
         if not capabilities.supports_tidb:

@@ -16,8 +16,8 @@ def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:  # noqa: PLR
     """Return the error that explains why the job cannot run on workers, or ``None`` if it can."""
     if job.driver is not None:
         return UsageError("workers: they cannot use an open driver of this process; name a database instead")
-    if job.uses_go_binding:
-        return NotSupportedError("--workers: a binding of go-ycsb is opened once, and uses all cores from one process")
+    if job.declared_capabilities.needs_isolated_worker:
+        return NotSupportedError(f"--workers: {job.database} is opened once, and uses all cores from one process")
     if not job.settings.shard.is_unsharded:
         return job.config.error("shard", "--workers divides the work itself; use only one of the two")
     if job.outputs.history:

@@ -39,7 +39,15 @@ class GoDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         batches=True,
         has_server=True,  # at least, none of its work is done on Python's thread
-        is_go_binding=True,
+        database_class_path="ycsbpy.databases.go.database:GoDatabase",
+        is_built_from_source=True,
+        needs_isolated_worker=True,
+        has_fixed_clients=True,
+        reports_misses=False,
+        classifies_errors=False,
+        drops_table_on_open=True,
+        needs_letters_as_values=True,
+        may_use_pd=True,
         register_progress_callback=lambda driver, notify: setattr(driver, "notify", notify),
         validate_job_before_connect=lambda driver, job: driver.check_name(job),
         create_engine_adapter=lambda driver: GoEngineAdapter(driver.binding),
@@ -161,7 +169,11 @@ def _as_bytes(values: Mapping[str, bytes]) -> dict[str, memoryview]:
     return {str(name): memoryview(value) for name, value in values.items()}
 
 
+def class_for_binding(name: BindingName) -> type[GoDriver]:
+    """Return the driver's class for one binding."""
+    return _make_class(name, name.checkout, name.build)  # equal names may differ in these
+
+
 @cache
-def class_for_binding(name: BindingName, _checkout: Path, _build: Build | None) -> type[GoDriver]:
-    """Return the driver's class for one binding. Equal names may differ in the other arguments."""
+def _make_class(name: BindingName, _checkout: Path, _build: Build | None) -> type[GoDriver]:
     return type(GoDriver.__name__, (GoDriver,), {"name": str(name), "binding_name": name})

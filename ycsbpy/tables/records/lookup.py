@@ -62,7 +62,7 @@ the table ends there."""
 async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first record number from ``start`` on that is not in the table. Raises ``ClusterError`` if a read
     fails."""
-    can_look_up = not capabilities_of(driver).is_go_binding
+    can_look_up = capabilities_of(driver).reports_misses
     # a stub server for tests returns every key, so the search would never end
     if can_look_up and await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):
         return start
@@ -105,7 +105,7 @@ async def first_existing_record(
     - ``size``: how many record numbers to search.
     - ``search_beyond``: also probe higher numbers, in larger steps, in case the whole range has been deleted.
     """
-    if capabilities_of(driver).is_go_binding:
+    if not capabilities_of(driver).reports_misses:
         return start
     gaps = possibly_missing_records(workload).fully_unacknowledged_ranges()
 
@@ -179,7 +179,7 @@ async def estimate_missing_fraction(
 
 async def records_exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
     """Return whether each of the numbered records exists. Raises ``ClusterError`` if a read fails."""
-    if capabilities_of(driver).is_go_binding:
+    if not capabilities_of(driver).reports_misses:
         raise NotSupportedError(f"{driver.name} cannot tell which records exist")
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):
