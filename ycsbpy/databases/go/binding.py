@@ -70,7 +70,7 @@ class Binding:
         try:
             await asyncio.wait([creating])
         except asyncio.CancelledError:
-            self._notify(f"{self.name}: waiting for Create, to close the store")
+            self._notify(f"{self.name}: waiting until the store is open, to close it")
             with suppress(ClusterError, UsageError, TimeoutError):
                 await asyncio.wait_for(creating, _INTERRUPTED_CREATE_S)
             raise

@@ -82,6 +82,11 @@ var (
 	ycsbpyPrintMeasurements = func() {}
 )
 
+func ycsbpyTryToPrintMeasurements() {
+	defer func() { recover() }() // a fork may not expect that nothing was measured
+	ycsbpyPrintMeasurements()
+}
+
 // ---- calling the binding
 
 type ycsbpySettings struct {
@@ -569,7 +574,7 @@ func (b *ycsbpyBinding) manage(request *ycsbpyRequest, response *ycsbpyResponse)
 		b.cancel()
 	case "Close":
 		b.cancel()
-		defer ycsbpyPrintMeasurements()
+		defer ycsbpyTryToPrintMeasurements()
 		return b.db.Close()
 	case "Profiler":
 		listener, err := net.Listen("tcp", request.Address)

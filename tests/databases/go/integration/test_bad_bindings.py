@@ -117,7 +117,7 @@ def test_ctrl_c_during_create_closes_the_store_once_it_is_open(tiny, tmp_path):
     with subprocess.Popen(command, cwd=tmp_path, stderr=subprocess.PIPE, text=True, start_new_session=True) as process:
         assert "tiny waits\n" in process.stderr
         os.killpg(process.pid, signal.SIGINT)
-        assert any("waiting for Create" in line for line in process.stderr)
+        assert any("until the store is open" in line for line in process.stderr)
         (tmp_path / "go on").touch()
         assert "Traceback" not in process.stderr.read()
     assert (process.returncode, tiny.saved["Calls"]["Close"], tiny.saved["Records"]) == (130, 1, {})
