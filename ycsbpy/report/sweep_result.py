@@ -338,7 +338,7 @@ class SweepResult:
             if len(versions) > 1:
                 names = format_truncated_list(row.name for row in rows)
                 listed = "; ".join(map(printable, versions.values()))
-                yield f"{names}: the runs mix versions of the server, which was not to vary: {listed}"
+                yield f"{names}: the runs report several versions of the server, which was not to vary: {listed}"
 
     def _native_vs_python_client_warnings(self) -> Iterator[Problem]:
         for rivals in group_by_workload_and_size([row for row in self.rows if row.figures]):
