@@ -1,0 +1,174 @@
+"""Runs whole jobs in virtual time, against a simulated store that logs every request."""
+
+import asyncio
+import selectors
+import threading
+from concurrent.futures import Future
+from dataclasses import dataclass, field
+from random import Random
+from typing import NamedTuple
+
+import pytest
+
+import ycsbpy
+from ycsbpy.clock import SystemClock
+
+SECOND = 10**9
+WALL_START_S = 1_700_000_000
+
+
+class Outage(NamedTuple):
+    """A time in which a ``share`` of the requests ``hang``, ``fail``, or fail if they write (``read-only``)."""
+
+    start: float
+    end: float
+    effect: str = "hang"
+    share: float = 1.0
+
+
+class Request(NamedTuple):
+    """An entry of the store's log. ``work`` is the time that the request would have taken on an idle, healthy store."""
+
+    key: bytes
+    arrived: float
+    ended: float
+    work: float
+    is_write: bool
+    is_ok: bool
+
+
+@dataclass
+class Store(ycsbpy.Driver):
+    """A store that admits ``capacity`` requests a second, in their order. Times are seconds since the phase began.
+
+    A request's work takes ``latency`` on average, of which the share ``jitter`` is exponentially distributed.
+    """
+
+    capacity: float = 1e6
+    latency: float = 0.01
+    jitter: float = 0.0
+    outages: tuple = ()
+    timeout: float = 60.0
+    seed: int = 0
+    log: list = field(default_factory=list, repr=False)
+
+    name = "simulated"
+
+    def __post_init__(self):
+        self._random, self._free_at, self._count = Random(self.seed), 0.0, 0
+
+    @classmethod
+    def from_config(cls, config):
+        raise NotImplementedError
+
+    async def open(self): ...
+
+    async def close(self): ...
+
+    async def read(self, table, key, fields):
+        return await self._serve(key, is_write=False)
+
+    async def insert(self, table, key, values):
+        return await self._serve(key, is_write=True)
+
+    update = insert
+
+    async def delete(self, table, key):
+        return await self._serve(key, is_write=True)
+
+    async def _serve(self, key, *, is_write):
+        arrived = asyncio.get_running_loop().time()
+        self._count += 1
+        place = self._count * 0.618034 % 1  # spread evenly, so that chance leaves no gaps in a partial outage
+        work = self.latency * (1 - self.jitter + self.jitter * self._random.expovariate(1))
+        admitted = max(arrived, self._free_at)
+        self._free_at = admitted + 1 / self.capacity
+        ended, error = admitted + work, None
+        for outage in self.outages:
+            if place >= outage.share or not outage.start <= ended < outage.end:
+                continue
+            if outage.effect == "hang":
+                ended = outage.end + work
+                if outage.share == 1:
+                    self._free_at = max(self._free_at, outage.end) + 1 / self.capacity
+                    ended = max(ended, self._free_at)
+            elif outage.effect == "fail" or is_write:
+                error = "connection_lost"
+        if ended > arrived + self.timeout:
+            ended, error = arrived + self.timeout, "timeout"
+        await asyncio.sleep(ended - arrived)
+        self.log.append(Request(key, arrived, ended, work, is_write, error is None))
+        return ycsbpy.Result(ycsbpy.Outcome.FAILED, error=error) if error else ycsbpy.Result(ycsbpy.Outcome.OK, row={})
+
+
+class _JumpingSelector(selectors.SelectSelector):
+    """Lets the time pass that the event loop would wait."""
+
+    now_ns = 0
+
+    def select(self, timeout=None):
+        assert timeout is not None, "all tasks wait, and none of them for the clock"
+        self.now_ns += round(timeout * SECOND)
+        return []
+
+
+class _VirtualLoop(asyncio.SelectorEventLoop):
+    """An event loop whose time begins at 0, and stands still while anything runs. Work for threads is done at once."""
+
+    def __init__(self):
+        self.clock = _JumpingSelector()
+        super().__init__(self.clock)
+
+    def time(self):
+        return self.clock.now_ns / SECOND
+
+    def run_in_executor(self, executor, function, *arguments):
+        done = Future()
+        try:
+            done.set_result(function(*arguments))
+        except Exception as error:  # noqa: BLE001  the caller gets it
+            done.set_exception(error)
+        return asyncio.wrap_future(done, loop=self)
+
+
+def run_in_virtual_time(main):
+    """Run a coroutine in which ycsbpy's clock and the wall clock follow the event loop, and Python takes no time."""
+    loop, start_thread = _VirtualLoop(), threading.Thread.start
+
+    async def sleep_until_ns(_, deadline_ns):
+        while (left_ns := deadline_ns - now_ns()) > 0:  # noqa: ASYNC110  the loop's timers may be a nanosecond early
+            await asyncio.sleep(max(left_ns, 2) / SECOND)
+
+    def now_ns():
+        return SECOND + loop.clock.now_ns
+
+    def start_and_finish(thread):
+        start_thread(thread)
+        if thread.name == "during":
+            thread.join()
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(SystemClock, "now_ns", staticmethod(now_ns))
+        patch.setattr(SystemClock, "sleep_until_ns", sleep_until_ns)
+        patch.setattr("time.time_ns", lambda: WALL_START_S * SECOND + loop.clock.now_ns)
+        patch.setattr("time.time", lambda: WALL_START_S + loop.time())
+        patch.setattr("time.process_time_ns", lambda: 0)
+        patch.setattr(threading.Thread, "start", start_and_finish)
+        patch.setattr("ycsbpy.runner.python_delays.EventLoopDelayDetector.detect_client_bottleneck", lambda *_: None)
+        patch.setattr("ycsbpy.jobs.offline_checks._check_auto_clients", lambda *_: None)  # it admits only TiKV
+        try:
+            return loop.run_until_complete(main)
+        finally:
+            loop.close()
+
+
+def simulate(store, command="run", **arguments):
+    """Return the summary of ``ycsbpy.run`` or ``ycsbpy.load`` with workload A on a simulated store."""
+    job = ycsbpy.load_async if command == "load" else ycsbpy.run_async
+    settings = {"recordcount": 1000, "fieldcount": 1, "fieldlength": 1, "seed": store.seed, **arguments}
+    return run_in_virtual_time(job("workloada", driver=store, **settings))
+
+
+def exit_code(summary):
+    """Return the exit code that the command line has for this result: that of its worst problem."""
+    return summary.problems[0].exit_code if summary.problems else 0
