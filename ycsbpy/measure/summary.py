@@ -33,6 +33,7 @@ from ycsbpy.measure.server_info import RegionCounts, WriteCheck  # noqa: TC001  
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.sql_throughput import count_queries
 from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage
+from ycsbpy.measure.target_lag import TargetLag, measure_target_lag
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
@@ -417,25 +418,19 @@ class Summary(_WithReport):
     def target_share(self) -> float | None:
         """The achieved throughput as a fraction of the target rate; ``None`` without a target.
 
-        The final wait for outstanding responses is excluded from the run's duration, because it would make every run
-        look slightly too slow. That wait is estimated as the mean latency of the last operations.
+        The final wait for responses does not count if the store is merely slow, but it does if a backlog caused it.
         """
-        if not self.due_rate or not self.elapsed_ns:
-            return None
-        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._unused_batch_slots
-        responses = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._unused_batch_slots)
-        if self.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
-            due = min(due, max(responses, self.due_rate * self.seconds))
-        last = [part.service for window in self.windows[-2:] for part in window.series.values()]
-        mean_ns = sum(counts.sum_ns for counts in last) / max(1, sum(counts.total for counts in last))
-        return responses / max(due, self.due_rate * (self.elapsed_ns - mean_ns) / NS_PER_SECOND)
+        lag = self._target_lag(counts_failures=False)
+        return None if lag is None else lag.share
+
+    def _target_lag(self, *, counts_failures: bool) -> TargetLag | None:
+        return measure_target_lag(self, self._unused_batch_slots, counts_failures=counts_failures)
 
     @property
     def last_service_ns(self) -> int:
         """The highest latency, from sending to response, in the phase's last two measurement intervals.
 
-        A phase waits for its last responses. It can therefore end up to this much later than scheduled, even if it kept
-        up with the target rate.
+        A phase waits for its last responses, so it can end up to this much later than scheduled.
         """
         last = (part.service.max_ns for window in self.windows[-2:] for part in window.series.values())
         return max(last, default=0)
