@@ -479,17 +479,11 @@ def target_rate_missed_warning(summary: Summary, cause: ProblemCause, reason: st
 
 def _detect_missed_target_rate(summary: Summary, live_problems: Sequence[Problem] = ()) -> Problem | None:
     """Return a warning, including the likely cause, if a rate-limited phase did not reach its target rate."""
-    outcomes, total = summary.accounting, summary.series.get(TOTAL)
-    if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:
+    lag = summary._target_lag(counts_failures=True)  # noqa: SLF001  ours
+    if lag is None or TOTAL not in summary.series:
         return None
-    record_ns = NS_PER_SECOND / summary.due_rate
-    if outcomes.dropped:
-        late_ns = outcomes.dropped * summary.batch * record_ns
-        if summary.records_by_kind:  # dropped batches may be smaller than ``batch``
-            late_ns = min(late_ns, summary.elapsed_ns - outcomes.ok * records_per_call(summary) * record_ns)
-    else:
-        late_ns = summary.elapsed_ns - outcomes.done * records_per_call(summary) * record_ns - summary.last_service_ns
-    if late_ns < max(MAX_SCHEDULE_LAG_NS, MAX_SCHEDULE_LAG_FRACTION * summary.elapsed_ns):
+    late_ns = lag.late_ns
+    if late_ns < MAX_SCHEDULE_LAG_NS or lag.share > 1 - MAX_SCHEDULE_LAG_FRACTION:
         return None
     if absent := next(
         (
@@ -558,7 +552,9 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
         return ProblemCause.PYTHON_TOO_SLOW, "Python was the bottleneck"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
-    late_by_themselves = all_ns / summary.clients < late_ns / 2  # the lag far exceeds the time spent on requests
+    waited_ns = sum(part.latencies().sum_ns for name, part in summary.series.items() if name != TOTAL) - all_ns
+    # The lag far exceeds the time spent on requests. Clients that were never needed spend none.
+    late_by_themselves = all_ns / summary.clients < late_ns / 2 and (summary.accounting.dropped or waited_ns > all_ns)
     if is_client_bound(summary) and not has_measured_cause:
         return (
             ProblemCause.CLIENT_CPU,
