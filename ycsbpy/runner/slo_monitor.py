@@ -39,6 +39,7 @@ class SloMonitor:
         self._stop = stop
         self._target_at = target_at
         self._last_met_ns = 0
+        self._ended = 0
 
     def on_phase_start(self, started_wall_ns: int) -> None:
         """Do nothing. ``HistogramSink`` requires this method."""
@@ -48,7 +49,8 @@ class SloMonitor:
     ) -> None:
         """Evaluate the SLOs on one time window, and abort the phase if they have been missed for too long."""
         seconds = (end_ns - start_ns) / NS_PER_SECOND
-        if seconds <= 0:
+        self._ended += sum(part.count for name, part in series.items() if name != TOTAL)
+        if seconds <= 0 or self._has_sent_all(end_ns):
             return
         batch = mean_planned_batch_size(series, self._plan.load_step_sizes, self._plan.batch_size)
         found = series[TOTAL].count * batch if TOTAL in series else 0
@@ -69,6 +71,15 @@ class SloMonitor:
             self._plan.slo_abort_after_s and end_ns - self._last_met_ns >= self._plan.slo_abort_after_s * NS_PER_SECOND
         ):
             self._abort(missed[0])
+
+    def _has_sent_all(self, at_ns: int) -> bool:
+        """Whether the phase only waits for its last responses, so that a second without any misses no SLO."""
+        plan = self._plan
+        if plan.time_limit_s and at_ns > (plan.time_limit_s + 0.5) * NS_PER_SECOND:
+            return True
+        if plan.shard_operation_count is None or plan.shard_operation_count - self._ended > plan.clients:
+            return False
+        return not plan.target_rate or at_ns > ((plan.max_operations or 0) / plan.target_rate + 0.5) * NS_PER_SECOND
 
     def _abort(self, verdict: Verdict) -> None:
         if self._stop.reason:
