@@ -352,7 +352,8 @@ class _BenchmarkPhaseExecutor:
         deadline_ns, planned = self._dispenser.deadline_ns, self._plan.shard_operation_count
         if deadline_ns is not None and now > deadline_ns + NS_PER_SECOND // 10:
             return False
-        return not self._state.stop.reason and (not planned or self._dispenser.operations_begun < planned)
+        is_due = now <= self._state.origin_ns + self._schedule_duration_ns() + NS_PER_SECOND // 10
+        return not self._state.stop.reason and (not planned or self._dispenser.operations_begun < planned or is_due)
 
     def _record_counts_by_load_function(self) -> Mapping[str, int]:
         return self._state.workload._ycsbpy_loaded_record_counts()  # noqa: SLF001  ours
