@@ -182,7 +182,8 @@ def find_stalls(summary: Summary) -> list[_Stall]:
     scenario_ns = sum(counts.own_ns for name, counts in summary.calls.items() if has_slow_scenario_code(summary, name))
     index, stalls = get_time_series_cache(summary.windows), []
     for start_ns, end_ns in index.response_gaps.overlapping(0, index.ends_ns[-1]):
-        if end_ns - start_ns < min_stall_ns:
+        is_after_sending = start_ns > index.ends_ns[index.sending_window_count - 1] - MIN_GAP_NS and start_ns > 0
+        if end_ns - start_ns < min_stall_ns or (is_after_sending and summary.stopped_by):  # it only waited for a few
             continue
         # Idle clients and immediate errors leave gaps too, but no long latencies.
         span = index.windows_between(start_ns, end_ns + MIN_GAP_NS)
