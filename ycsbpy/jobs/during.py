@@ -248,7 +248,8 @@ class DuringRun:
         latest = range(index.window_at(self._now_s - steady_s - 0.5), len(index.ends_ns))
         if not index.has_responses[-1] or normal.downtime.down_windows(latest[-1:]):
             return ""  # an outage has a limit of its own
-        if normal.has_backlog(latest[0]) and index.mean_waits_ns[-1] >= index.mean_waits_ns[latest[0]]:
+        earlier_ns = max(index.mean_waits_ns[one] for one in latest[:2])  # the first after a stall shows only a part
+        if normal.has_backlog(latest[0]) and index.mean_waits_ns[-1] >= earlier_ns:
             return "the clients' backlog does not shrink: the database no longer sustains the target rate"
         half = len(latest) // 2
         is_failing = all(any(map(normal.has_new_errors, part)) for part in (latest[:half], latest[half:]))
