@@ -37,6 +37,8 @@ CALM_S = 10.0
 _MIN_BACKLOG_NS = 100_000_000
 _MIN_RATE_WITHOUT_GAPS = 10
 _DEEP_SHARE = 2 / 3
+_CLEAR_DIP_SHARE = 0.8
+_MAX_HANG_WINDOWS = 120
 _MIN_FAILED_SHARE = 0.1
 _MAX_BLIP_WINDOWS = 3
 _MAX_BLIP_DOWNTIME_S = 1.0
@@ -47,14 +49,19 @@ _SEARCHED_SECONDS = 600
 class NormalLevel:
     """How the clients behaved in the ``steady`` windows, as the reference for other windows.
 
+    Without such windows, as when an outage begins in the first seconds, the run's first quiet stretch serves.
     Without ``has_one_rate``, the run changes its rate on purpose, and only a standstill counts as low throughput.
     """
 
     def __init__(self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True) -> None:
         self._index = index
-        self.downtime = DowntimeMeter(index, steady if has_one_rate else range(0))
+        steady = steady or _find_quiet_windows(index)
+        self.downtime = DowntimeMeter(index, steady if has_one_rate else None)
+        self.rate = index.mean_rate(steady)
+        """The normal number of successful operations per second; 0 if it is unknown."""
         rates = [index.rate(number) for number in steady]
-        self._rate, self._noise = index.mean_rate(steady), Noise.of(rates if has_one_rate else ())
+        self._noise = Noise.of(rates if has_one_rate else ())
+        self._has_one_rate = has_one_rate
         lowest = min(rates, default=0.0)
         self._surely_low_rate = 0.0 if lowest < _MIN_RATE_WITHOUT_GAPS else lowest / 4 if has_one_rate else 1.0
         self._backlog_ns = max([_MIN_BACKLOG_NS, *(2 * index.mean_waits_ns[number] for number in steady)])
@@ -95,7 +102,7 @@ class NormalLevel:
     def is_mild_dip(self, span: range) -> bool:
         """Whether a disturbed span only lost up to half of the throughput, as a noisy machine sometimes does."""
         return not self.downtime.down_windows(span) and not any(
-            self._index.rate(number) < self._rate / 2 or self._is_delayed(number) or self.has_new_errors(number)
+            self._index.rate(number) < self.rate / 2 or self._is_delayed(number) or self.has_new_errors(number)
             for number in span
         )
 
@@ -131,9 +138,9 @@ class NormalLevel:
         index, total = self._index, 0.0
         for dip in self._find_dips(span):
             inner = dip[1:-1]
-            depth = self._rate - (index.mean_rate(inner) if inner else min(map(index.rate, dip)))
+            depth = self.rate - (index.mean_rate(inner) if inner else min(map(index.rate, dip)))
             seconds = index.seconds(inner) + sum(
-                index.seconds(range(edge, edge + 1)) * min(1.0, (self._rate - index.rate(edge)) / depth)
+                index.seconds(range(edge, edge + 1)) * min(1.0, (self.rate - index.rate(edge)) / depth)
                 for edge in {dip[0], dip[-1]}
             )
             if not index.has_responses[dip[-1]] and dip.stop in span:
@@ -159,7 +166,7 @@ class NormalLevel:
         span = range(span.start, min(span.stop, index.whole_window_count))
         return [
             self._without_chance_edges(dip, span)
-            for dip in _consecutive(span, lambda number: index.rate(number) < LOW_SHARE * self._rate)
+            for dip in _consecutive(span, lambda number: index.rate(number) < LOW_SHARE * self.rate)
             if self._is_beyond_noise(dip, span) or min(map(index.rate, dip)) < self._surely_low_rate
         ]
 
@@ -168,7 +175,7 @@ class NormalLevel:
 
         One second stays on each side, because an outage begins and ends in the middle of a second.
         """
-        deep = [number for number in dip if self._index.rate(number) < _DEEP_SHARE * self._rate]
+        deep = [number for number in dip if self._index.rate(number) < _DEEP_SHARE * self.rate]
         if not deep:
             return dip
         head = range(dip.start, max(dip.start, deep[0] - 1))
@@ -178,10 +185,40 @@ class NormalLevel:
         return range(start, stop)
 
     def _is_beyond_noise(self, dip: range, searched: range) -> bool:
+        """Whether chance cannot explain a dip. Errors or hanging operations vouch for one that the noise would hide."""
         if not dip:
             return False
-        margin = self._noise.margin(len(dip), max(_SEARCHED_SECONDS, len(searched)))
-        return self._rate - self._index.mean_rate(dip) > margin
+        rate = self._index.mean_rate(dip)
+        if self.rate - rate > self._noise.margin(len(dip), max(_SEARCHED_SECONDS, len(searched))):
+            return True
+        if not self._has_one_rate or len(dip) < 2 or rate > _CLEAR_DIP_SHARE * self.rate:
+            return False
+        hung = _find_hung_windows(self._index, dip, max(NS_PER_SECOND, self._slow_ns))
+        return 2 * sum(number in hung or self.has_new_errors(number) for number in dip) > len(dip)
+
+
+def _find_hung_windows(index: TimeSeriesCache, span: range, slow_ns: float) -> set[int]:
+    """Return the windows of a span in which an operation was waiting that took longer than ``slow_ns``."""
+    found: set[int] = set()
+    for number in range(span.start, min(span.stop + _MAX_HANG_WINDOWS, len(index.ends_ns))):
+        if (longest_ns := index.max_latencies_ns[number]) > slow_ns:
+            first = index.window_at((index.ends_ns[number] - longest_ns) / NS_PER_SECOND)
+            found.update(range(max(first, span.start), min(number + 1, span.stop)))
+    return found
+
+
+def _find_quiet_windows(index: TimeSeriesCache) -> range:
+    """Return the longest stretch of the run's beginning without errors, slow operations or a gap in the responses."""
+    searched = range(min(index.whole_window_count, round(2 * DEFAULT_STEADY_S)) if index.ends_ns else 0)
+    longest_ns = [index.max_latencies_ns[number] for number in searched if index.has_responses[number]]
+    if not longest_ns:
+        return range(0)
+    disturbed = _find_hung_windows(index, searched, max(_MIN_BACKLOG_NS, 3 * min(longest_ns)))
+    disturbed.update(number for number in searched if index.failures[number])
+    for start_ns, end_ns in index.response_gaps.overlapping(0, index.ends_ns[searched[-1]]):
+        if end_ns - start_ns > MIN_DELAY_NS:
+            disturbed.update(index.windows_between(start_ns, end_ns))
+    return max(_consecutive(searched, lambda number: number not in disturbed), key=len, default=range(0))
 
 
 def steady_windows_before(index: TimeSeriesCache, number: int, steady_s: float, earliest: int = 1) -> range:

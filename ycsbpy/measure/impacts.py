@@ -43,12 +43,14 @@ class Period:
     - ``rate``: successful operations per second.
     - ``p50_ns``, ``p99_ns``, ``mean_ns``: their latency; 0 if none succeeded.
     - ``errors``: the operations that failed or have an unknown outcome.
-    - ``worst_rate``, ``worst_p99_ns``: the lowest rate and the highest p99 over ten seconds.
+    - ``worst_rate``, ``worst_p99_ns``: the lowest rate and the highest p99 over ten seconds. For "during", the ten
+      seconds of the rate may begin before the period; for other periods that are shorter, these are their own figures.
     - ``changes``: the relative change from the period before, by field, such as ``{"rate": -0.2}``. A change within
       the noise is 0. A field is missing if it cannot be compared.
     - ``max_ns``: the longest latency of any operation, also of one that timed out.
     - ``downtime_s``: the sum of the stretches without a success, for the worst of the operations that were frequent
       before; ``None`` if it is unknown. ``down_operation`` names that operation, or is ``TOTAL`` for all.
+    - ``lowest_rate``: the rate in the worst second; ``None`` in reports before version 0.12.0.
     """
 
     start_s: float
@@ -64,6 +66,7 @@ class Period:
     max_ns: int = 0
     downtime_s: float | None = None
     down_operation: str = TOTAL
+    lowest_rate: float | None = None
 
     @property
     def seconds(self) -> float:

@@ -34,6 +34,15 @@ __all__ = ["has_one_rate", "judge_period", "measure_impacts", "windows_of_operat
 _WORST_S = 10
 _MIN_RATE_CHANGE = 0.01
 _PERCENTILES = {"p50_ns": 50, "p99_ns": 99}
+_COMPARED_FIGURES = {
+    "rate": ("rate", None),
+    "p50_ns": ("p50_ns", None),
+    "p99_ns": ("p99_ns", None),
+    "worst_rate": ("rate", _WORST_S),
+    "worst_p99_ns": ("p99_ns", _WORST_S),
+    "lowest_rate": ("rate", 1),
+}
+"""For each figure of a period: the metric whose noise it has, and the seconds that it covers, if not all."""
 
 
 def has_one_rate(summary: Summary) -> bool:
@@ -117,7 +126,10 @@ class _ImpactMeter:
             low_s=self._normal.low_seconds(during),
             notes=tuple(dict.fromkeys(notes)),
         )
-        return self._with_periods(timed, during, after), end
+        timed = self._with_periods(timed, during, after)
+        if timed.after and timed.after.changes.get("rate", 0) < LOW_SHARE - 1 and not end.others:
+            timed = replace(timed, recovered_s=None)  # no single dip stood out from the noise, but the level does
+        return timed, end
 
     def measure_outages(self, spans: Sequence[range], limit: int) -> Iterator[Impact]:
         """Yield an outage for each disturbed span."""
@@ -132,7 +144,7 @@ class _ImpactMeter:
                 # The signs of an outage can come a second after its last success.
                 starts_early = name == "during" and impact.kind == "outage" and span.start > 0
                 downtime = self._normal.downtime.measure(range(span.start - starts_early, span.stop))
-                periods[name] = _MeasuredPeriod(summary, span, downtime, looks_back=name == "during")
+                periods[name] = _MeasuredPeriod(summary, span, downtime, self._worst_rate(span, name))
         before, *others = map(periods.get, PERIOD_NAMES)
         if before and has_one_rate(summary):
             for other in filter(None, others):
@@ -144,6 +156,32 @@ class _ImpactMeter:
             requests = {one: (before.store_shares.get(one, 0.0), latest.store_shares.get(one, 0.0)) for one in stores}
         return replace(impact, before=first, during=second, after=third, requests=requests)
 
+    def _worst_rate(self, span: range, name: str) -> float:
+        """Return the lowest rate of the ten seconds that end in a period.
+
+        Those of "during" may begin before it, or an open loop would hide a short stall by catching up. That time counts
+        at the normal rate, so that the figure depends neither on the steady period's length nor on earlier outages.
+        """
+        index, rates = self._index, []
+        whole = _whole_windows(index, span)
+        normal = self._normal.rate or self._normal.downtime.normal_rate
+        if not self._before and self._summary.target:  # the seconds after an outage may be catching up
+            normal = min(normal or math.inf, self._summary.target / self._summary.batch)
+        for last in whole:
+            start = index.window_at(index.ends_ns[last] / NS_PER_SECOND - _WORST_S + 0.5)
+            inside = range(max(start, span.start), last + 1)
+            seconds = index.seconds(inside)
+            if seconds >= _WORST_S - 0.5:
+                rates.append(index.mean_rate(inside))
+            elif name == "during" and normal:
+                rates.append((index.mean_rate(inside) * seconds + normal * (_WORST_S - seconds)) / _WORST_S)
+        return min(rates, default=index.mean_rate(whole))
+
+
+def _whole_windows(index: TimeSeriesCache, span: range) -> range:
+    """Return a period without a last window that is too short for a rate, unless it has no other."""
+    return range(span.start, min(span.stop, max(span.start + 1, index.whole_window_count)))
+
 
 def _with_last_responses(index: TimeSeriesCache, span: range) -> range:
     """Extend the run's last period by the windows in which it only waited, so that no late error is left out."""
@@ -153,14 +191,9 @@ def _with_last_responses(index: TimeSeriesCache, span: range) -> range:
 class _MeasuredPeriod:
     """A period with the values of its single seconds, which show its noise. Latencies are kept as logarithms."""
 
-    def __init__(self, summary: Summary, span: range, downtime: Downtime, *, looks_back: bool) -> None:
-        """Read the windows of ``span``.
-
-        With ``looks_back``, the worst ten seconds may begin before the period. Otherwise, an open loop would hide a
-        short stall at its start by catching up.
-        """
+    def __init__(self, summary: Summary, span: range, downtime: Downtime, worst_rate: float) -> None:
         index = get_time_series_cache(summary.windows)
-        whole = range(span.start, min(span.stop, max(span.start + 1, index.whole_window_count)))
+        whole = _whole_windows(index, span)
         self.values = {"rate": [summary.batch * index.rate(number) for number in whole], "p50_ns": [], "p99_ns": []}
         block_count = max(1, min(len(span), int(index.seconds(span) + 0.5) // _WORST_S))
         edges = [span.start + len(span) * number // block_count for number in range(block_count + 1)]
@@ -174,10 +207,6 @@ class _MeasuredPeriod:
                     self.values[name].append(math.log1p(latencies.value_at_percentile(rank)))
             block = _add_windows(windows)
             total, worst_p99_ns = total.until(block), max(worst_p99_ns, block.glance().p99_ns)
-        stretches = (
-            range(index.window_at(index.ends_ns[last] / NS_PER_SECOND - _WORST_S + 0.5), last + 1) for last in whole
-        )
-        rates = (index.mean_rate(one) for one in stretches if looks_back or one.start >= span.start)
         rate, glance = index.mean_rate(whole), total.glance()
         self.store_shares = {store: count / requests.total() for store, count in requests.items() if count}
         self.period = Period(
@@ -188,20 +217,20 @@ class _MeasuredPeriod:
             p99_ns=glance.p99_ns,
             mean_ns=glance.mean_ns,
             errors=glance.failed,
-            worst_rate=summary.batch * min([rate, *rates]),
+            worst_rate=summary.batch * worst_rate,
             worst_p99_ns=max(worst_p99_ns, glance.p99_ns),
             max_ns=round(max(index.max_latencies_ns[span.start : edges[-1]])),
             downtime_s=downtime.seconds,
             down_operation=downtime.operation,
+            lowest_rate=min(self.values["rate"]),
         )
 
     def compare_with(self, before: _MeasuredPeriod, after: _MeasuredPeriod, *, has_fixed_rate: bool) -> None:
         """Add the changes from ``before`` to this period. The seconds of ``before`` and ``after`` show the noise."""
         changes, length = {}, len(self.values["rate"])
         stood_still = bool(self.period.downtime_s) or (before.period.worst_rate >= 1 and 0 in self.values["rate"])
-        for name in ("rate", "p50_ns", "p99_ns", "worst_rate", "worst_p99_ns"):
-            metric = name.removeprefix("worst_")
-            seconds = length if name == metric else min(length, _WORST_S)
+        for name, (metric, stretch_s) in _COMPARED_FIGURES.items():
+            seconds = min(length, stretch_s or length)
             first, second = (Noise.of(one.values[metric]).margin(seconds, length) for one in (before, after))
             margin = math.sqrt(fmean((first**2, min(second, 2 * first) ** 2)))  # the operation may have added noise
             old, new = getattr(before.period, name), getattr(self.period, name)

@@ -78,18 +78,24 @@ def _as_operations(
 
 def _join_outages(summary: Summary, signs: Sequence[_Outage]) -> list[_Outage]:
     """Join the signs of outages that are close in time. Stores that fail one after the other stay apart."""
+    index = get_time_series_cache(summary.windows)
+    last_start_ns = min(summary.elapsed_ns, index.ends_ns[index.sending_window_count - 1])
+
+    def has_begun_in_run(outage: _Outage) -> bool:
+        """In the first second, something must have worked, and the trouble must end. Otherwise it was always so."""
+        is_early = outage.start_ns == 0 and index.has_responses[0] and outage.end_ns < last_start_ns - _SAME_OUTAGE_NS
+        return bool(is_early) or 0 < outage.start_ns < last_start_ns
+
     outages: list[_Outage] = []
     for sign in sorted(signs):
         last = outages[-1] if outages else None
         is_other_store = last and last.stores and sign.stores - last.stores
-        calm_ns = CALM_S * NS_PER_SECOND if last and last.start_ns > 0 else _SAME_OUTAGE_NS
+        calm_ns = CALM_S * NS_PER_SECOND if last and has_begun_in_run(last) else _SAME_OUTAGE_NS
         if last and sign.start_ns <= last.end_ns + (0 if is_other_store else calm_ns):
             last.end_ns, last.stores = max(last.end_ns, sign.end_ns), last.stores | sign.stores
         else:
             outages.append(sign)
-    index = get_time_series_cache(summary.windows)
-    last_start_ns = min(summary.elapsed_ns, index.ends_ns[index.sending_window_count - 1])
-    return [outage for outage in outages if 0 < outage.start_ns < last_start_ns]
+    return list(filter(has_begun_in_run, outages))
 
 
 def _signs_of_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_conflicts: bool) -> list[_Outage]:
