@@ -189,7 +189,7 @@ def test_a_pause_with_a_timeout_is_described_as_it_was(error, is_restart):
     errors += (ErrorCount("READ", "FAILED", "connection_lost", 1, "closed, because another call got no response"),)
     (impact,) = account(replace(record(ended, 14), problems=(lost,), errors=errors), command(5, 0), steady_s=4).impacts
     assert (RESTART_NOTE in impact.notes, impact.during.max_ns) == (is_restart, 3 * SECOND)
-    assert not any("worst" in row[0] for row in build_period_table(impact))
+    assert "worst 10 s: p99" not in [row[0] for row in build_period_table(impact)]
 
 
 def planted_run(rng, fault, start, length):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.impacts import LOW_SHARE
+from ycsbpy.measure.impacts import LOW_SHARE, MIN_DELAY_NS
 from ycsbpy.measure.recovery import describe_replicas
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.formatting.text_table import format_text_table, format_titled_lines, wrap_text
@@ -32,6 +32,7 @@ _ROWS = {
     "rate": "ops/s",
     "p50_ns": "p50",
     "p99_ns": "p99",
+    "lowest_rate": "worst second: ops/s",
     "worst_rate": "worst 10 s: ops/s",
     "worst_p99_ns": "worst 10 s: p99",
 }
@@ -88,8 +89,8 @@ def describe_cost(impact: Impact) -> str:
     if during and down_s:
         subject = "nothing" if during.down_operation == TOTAL else f"no {during.down_operation}"
         parts.append(f"{subject} succeeded for {format_seconds(down_s)}")
-    if impact.low_s > (down_s and down_s + _MAX_RAMP_S):
-        parts.append(f"the throughput was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}")
+    if dip := _describe_dip(impact, down_s):
+        parts.append(dip)
     if during and during.errors:
         parts.append(f"{format_count(during.errors, 'error')} occurred")
     if impact.before and during and during.changes.get("p99_ns", 0) > 0:
@@ -99,6 +100,18 @@ def describe_cost(impact: Impact) -> str:
     parts.append(_describe_recovery(impact))
     text = f"{', '.join(parts[:-1])}, and {parts[-1]}" if parts[1:] else parts[0]
     return " ".join(f"{sentence[0].upper()}{sentence[1:]}." for sentence in (impact.client_limit, text) if sentence)
+
+
+def _describe_dip(impact: Impact, down_s: float) -> str:
+    """Say how long and how far the throughput fell, unless the downtime says it all."""
+    during, normal = impact.during, impact.before or impact.after
+    is_standstill = down_s and during and during.down_operation == TOTAL
+    facts = []
+    if impact.low_s > (down_s and down_s + _MAX_RAMP_S):
+        facts.append(f"was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}")
+    if impact.low_s and not is_standstill and during and during.lowest_rate is not None and normal and normal.rate:
+        facts.append(f"fell to {during.lowest_rate / normal.rate:.0%} in its worst second")
+    return f"the throughput {' and '.join(facts)}" if facts else ""
 
 
 def format_impact_title(impact: Impact, origin_wall_ns: int) -> str:
@@ -111,17 +124,23 @@ def build_period_table(impact: Impact, unit: str = "ops") -> list[list[str]]:
     """Return a header and a row for each metric. Each period has a column, and one for its change from before."""
     columns = [["", "length", *(title.replace("ops", unit) for title in _ROWS.values()), *_ROWS_WITHOUT_CHANGE]]
     for name, period in impact.periods.items():
-        values = (_format_metric(period, metric) for metric in _ROWS)
+        shown = [metric for metric in _ROWS if _has_metric(name, period, metric)]
+        values = (_format_metric(period, metric) if metric in shown else "-" for metric in _ROWS)
         columns.append([name, format_elapsed_hms(round(period.seconds)), *values, *_format_extremes(period)])
         if impact.before and period.changes:
-            changes = (_format_change(impact.before, period, metric) for metric in _ROWS)
+            changes = (_format_change(impact.before, period, metric) if metric in shown else "-" for metric in _ROWS)
             columns.append(["change", "", *changes, *("" for _ in _ROWS_WITHOUT_CHANGE)])
     rows = map(list, zip(*columns, strict=True))
     return [row for row in rows if not (row[0].startswith("worst") and set(row[1:]) == {"-"})]
 
 
-def _is_too_short(period: Period, metric: str) -> bool:
-    return metric.startswith("worst") and round(period.seconds) < 10
+def _has_metric(name: str, period: Period, metric: str) -> bool:
+    """Whether a period has a figure. Of the short ones, only "during" has ten seconds, and not in older reports."""
+    if metric == "lowest_rate":
+        return period.lowest_rate is not None
+    if metric == "worst_rate" and name == "during" and period.lowest_rate is not None:
+        return True
+    return not metric.startswith("worst") or round(period.seconds) >= 10
 
 
 def _format_extremes(period: Period) -> tuple[str, str, str]:
@@ -132,14 +151,12 @@ def _format_extremes(period: Period) -> tuple[str, str, str]:
 
 
 def _format_metric(period: Period, metric: str) -> str:
-    if _is_too_short(period, metric):
-        return "-"
     value = getattr(period, metric)
     return format_rate(value) if metric.endswith("rate") else format_latency(value) if value else "-"
 
 
 def _format_change(before: Period, period: Period, metric: str) -> str:
-    if (change := period.changes.get(metric)) is None or _is_too_short(period, metric):
+    if (change := period.changes.get(metric)) is None:
         return "-"
     if not change:  # a large difference that the noise hides must not read as no difference
         low, high = sorted(getattr(one, metric) for one in (before, period))
@@ -174,15 +191,42 @@ def _format_time(verb: str, seconds: float | None) -> str:
 
 
 def _describe_recovery(impact: Impact) -> str:
-    if impact.recovered_s is None:
-        return (
-            f"the clients {'did not return to their earlier level' if impact.has_ended else 'were not seen to recover'}"
-        )
-    if impact.recovered_s:
+    level = _describe_lower_level(impact)
+    if impact.recovered_s == 0:
+        return _describe_calm(impact, level)
+    if impact.recovered_s is not None and level:
+        return f"the disturbance ended within {format_seconds(impact.recovered_s)}, but {level}"
+    if impact.recovered_s is not None:
         return f"the clients recovered within {format_seconds(impact.recovered_s)}"
-    if impact.before and impact.during and impact.during.worst_rate < LOW_SHARE * impact.before.worst_rate:
+    if impact.has_ended:
+        return "the clients did not return to their earlier level" + (level and f": {level}")
+    if _was_disturbed(impact):
+        return "the clients were not seen to recover"
+    return "the clients had no stall, error or dip until the measurement ended"
+
+
+def _describe_lower_level(impact: Impact) -> str:
+    before, after = impact.before, impact.after
+    if before and after and after.rate < LOW_SHARE * before.rate:
+        return f"the throughput afterwards was {after.rate / before.rate:.0%} of that before"
+    return ""
+
+
+def _describe_calm(impact: Impact, lower_level: str) -> str:
+    before, during = impact.before, impact.during
+    if lower_level:
+        return f"the clients had no stall or backlog, but {lower_level}"
+    if before and during and min(during.rate, during.worst_rate) < LOW_SHARE * before.worst_rate:
         return "the clients had no stall or backlog, but noise may hide a dip in the throughput"
     return "the clients had no stall, backlog or dip beyond the noise"
+
+
+def _was_disturbed(impact: Impact) -> bool:
+    """Whether there was anything to recover from."""
+    before, during = impact.before, impact.during
+    if impact.kind == "outage" or impact.low_s or before is None or during is None:
+        return True
+    return bool(during.downtime_s or during.errors or during.max_ns > max(MIN_DELAY_NS, 3 * before.max_ns))
 
 
 def _describe_shares(shares: Mapping[int, tuple[float, float]]) -> str:
