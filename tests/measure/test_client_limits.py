@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from simulated_store import Outage, Store, simulate
 from simulated_timelines import ORIGIN_S, SECOND, TimeLine, command, counts_of, queue
 
 from ycsbpy.jobs.command_config import read_command_config
@@ -77,3 +78,14 @@ def test_each_database_names_the_properties_that_set_its_timeouts(database):
     names = make_database(database, read_command_config(database, [])).timeouts()
     settings = [f"{name}=7" if name == "pg.connect_timeout" else f"{name}=7s" for name in names]
     assert set(make_database(database, read_command_config(database, [], settings)).timeouts().values()) == {7}
+
+
+@pytest.mark.parametrize(("clients", "have_all_waited"), [(200, True), (9287, False)])
+def test_clients_that_were_never_needed_have_not_waited(clients, have_all_waited):
+    """A third of the requests hang for 15 s, and all of them for half a second."""
+    store = Store(outages=(Outage(12, 27, share=1 / 3), Outage(13, 13.5)))
+    summary = simulate(store, threadcount=clients, target=150, duration=30)
+    (impact,) = summary.impacts
+    probed = replace(summary, impacts=(replace(impact, probes_succeeded=True),))
+    (impact,) = with_client_limits(probed, {}).impacts
+    assert ("clients were waiting" in impact.client_limit) == have_all_waited

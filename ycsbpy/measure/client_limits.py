@@ -52,6 +52,8 @@ def _describe_limit(summary: Summary, impact: Impact, timeouts: Mapping[str, flo
     hung = [one for one in span if index.max_service_ns[one] >= _MIN_HANG_S * NS_PER_SECOND]
     waited_s = sum(index.total_service_ns[one] for one in hung) / NS_PER_SECOND
     have_all_waited = waited_s >= _MIN_BUSY_SHARE * summary.clients * during.downtime_s
+    if summary.target:  # a few long waits add up to as much, so operations must also have lacked a client
+        have_all_waited = have_all_waited and _were_clients_exhausted(summary, during)
     clients = "the only client was" if summary.clients == 1 else f"all {summary.clients:,} clients were"
     remedy = _describe_remedy(summary, timeouts)
     if have_all_waited:
@@ -67,6 +69,12 @@ def _describe_limit(summary: Summary, impact: Impact, timeouts: Mapping[str, flo
         return ""
     text = "probes succeeded during the downtime, so the database was not down for everyone"
     return f"{text}, but {clients} waiting; {remedy}" if have_all_waited else text
+
+
+def _were_clients_exhausted(summary: Summary, during: Period) -> bool:
+    """Whether an open loop had more operations due within its longest latency than it had clients."""
+    rate = max((rate for _, rate in summary.targets), default=summary.target or 0) / summary.batch
+    return rate * during.max_ns / NS_PER_SECOND >= summary.clients
 
 
 def _describe_remedy(summary: Summary, timeouts: Mapping[str, float]) -> str:
