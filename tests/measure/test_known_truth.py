@@ -1,16 +1,18 @@
 """Whole jobs on a simulated store, whose figures and verdicts must agree with that store's own log.
 
-The truth is computed here from the log alone. Nothing of ycsbpy is used but ``run``, ``load`` and their results.
+The truth is computed here from the log alone. ``draw_example(seed)`` shows the settings of a failed example.
 """
 
 import math
 from bisect import bisect_left, bisect_right
-from dataclasses import dataclass
-from itertools import pairwise
+from dataclasses import dataclass, replace
+from itertools import accumulate, pairwise
 from random import Random
 
 import pytest
 from simulated_store import SECOND, Outage, Store, exit_code, simulate
+
+from ycsbpy.measure.client_limits import with_client_limits
 
 
 @dataclass
@@ -55,8 +57,9 @@ def draw_example(seed):
         settings["slo"] = "rate>=97%"
     outages = []
     effect, share = rng.choice([("hang", 1), ("hang", 1), ("fail", 1), ("hang", 0.4), ("fail", 0.4), ("read-only", 1)])
+    freeze = 0.4 if effect == "hang" and share < 1 and target else 0.0
     for _ in range(rng.choice([0, 1, 1, 1, 2, 3] if kind != "during" else [0, 1, 1, 1])):
-        outages.append(Outage(first, first + rng.choice(lengths), effect, share))
+        outages.append(Outage(first, first + rng.choice(lengths), effect, share, freeze))
         first = outages[-1].end + rng.choice([2.5, 14])
     store = Store(capacity, latency, rng.choice([0, 0.3]), tuple(outages), rng.choice([2, 60, 60]), seed)
     return Example(store, "load" if kind == "load" else "run", {"threadcount": clients, **settings}, normal_rate)
@@ -101,6 +104,10 @@ class Truth:
     def worst(self, seconds):
         last = math.floor(self.last_sent + (0.1 if self.target else 0))
         return min(self.throughput(end - seconds, end) for end in range(1, last + 1))
+
+    def most_in_flight(self):
+        changes = sorted([*((one.arrived, 1) for one in self.log), *((one.ended, -1) for one in self.log)])
+        return max(accumulate(change for _, change in changes))
 
     def last_disturbed(self):
         """Return when the last request ended that failed, hung, or was part of catching up."""
@@ -196,6 +203,15 @@ def check_recovery(truth, summary, outage_end, *, is_regular):
     assert outage_end - 1 <= recovered <= latest, "recovery"
 
 
+def check_blame(truth, summary):
+    """The clients can be blamed only if all were waiting. Only probes or TiKV's stores make ycsbpy say so."""
+    if truth.example.command == "load" and truth.failures:
+        return  # a client also waits between its retries
+    probed = replace(summary, impacts=tuple(replace(one, probes_succeeded=True) for one in summary.impacts))
+    if any("waiting" in one.client_limit for one in with_client_limits(probed, {}).impacts):
+        assert truth.most_in_flight() >= 0.8 * summary.clients, "blame on the clients"
+
+
 def check_exit_code(truth, summary):
     codes = {5} if any(not one.met for one in summary.objectives) else set()
     if truth.example.command == "run":
@@ -209,6 +225,7 @@ def check_example(seed):
     example = draw_example(seed)
     summary = simulate(example.store, example.command, **example.settings)
     truth, store = Truth(example), example.store
+    check_blame(truth, summary)
     seems_slow = store.outages and store.outages[0].start < min(one.ended for one in truth.log)
     if truth.target and not seems_slow:  # a stall before the first response looks like the store's latency
         check_share_of_target(truth, summary)

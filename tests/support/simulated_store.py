@@ -24,6 +24,8 @@ class Outage(NamedTuple):
     end: float
     effect: str = "hang"
     share: float = 1.0
+    freeze: float = 0.0
+    """The seconds at its start in which all requests hang, as during an election."""
 
 
 class Request(NamedTuple):
@@ -85,6 +87,8 @@ class Store(ycsbpy.Driver):
         self._free_at = admitted + 1 / self.capacity
         ended, error = admitted + work, None
         for outage in self.outages:
+            if outage.start <= ended < outage.start + outage.freeze:
+                ended = outage.start + outage.freeze
             if place >= outage.share or not outage.start <= ended < outage.end:
                 continue
             if outage.effect == "hang":

@@ -28,6 +28,7 @@ _MIN_BUSY_SHARE = 0.8
 _MIN_FAILURE_SHARE = 0.1
 """A store with a smaller share of the failed requests has only redirected some."""
 _MIN_HANG_S = 0.5
+_MIN_MEAN_WAIT_NS = 10_000_000
 _TIMEOUT_TOLERANCE_S = 0.3
 _TIMEOUT_TOLERANCE_SHARE = 0.02
 
@@ -53,7 +54,7 @@ def _describe_limit(summary: Summary, impact: Impact, timeouts: Mapping[str, flo
     waited_s = sum(index.total_service_ns[one] for one in hung) / NS_PER_SECOND
     have_all_waited = waited_s >= _MIN_BUSY_SHARE * summary.clients * during.downtime_s
     if summary.target:  # a few long waits add up to as much, so operations must also have lacked a client
-        have_all_waited = have_all_waited and _were_clients_exhausted(summary, during)
+        have_all_waited = have_all_waited and _were_clients_exhausted(summary, during, span)
     clients = "the only client was" if summary.clients == 1 else f"all {summary.clients:,} clients were"
     remedy = _describe_remedy(summary, timeouts)
     if have_all_waited:
@@ -71,10 +72,11 @@ def _describe_limit(summary: Summary, impact: Impact, timeouts: Mapping[str, flo
     return f"{text}, but {clients} waiting; {remedy}" if have_all_waited else text
 
 
-def _were_clients_exhausted(summary: Summary, during: Period) -> bool:
-    """Whether an open loop had more operations due within its longest latency than it had clients."""
+def _were_clients_exhausted(summary: Summary, during: Period, span: range) -> bool:
+    """Whether an open loop's operations were sent late, and enough of them were due at once to occupy all clients."""
+    waits_ns = get_time_series_cache(summary.windows).mean_waits_ns[span.start : span.stop]
     rate = max((rate for _, rate in summary.targets), default=summary.target or 0) / summary.batch
-    return rate * during.max_ns / NS_PER_SECOND >= summary.clients
+    return max(waits_ns) >= _MIN_MEAN_WAIT_NS and rate * during.max_ns / NS_PER_SECOND >= summary.clients
 
 
 def _describe_remedy(summary: Summary, timeouts: Mapping[str, float]) -> str:
