@@ -44,6 +44,12 @@ def test_a_downtime_lasts_until_the_last_waiting_operations_succeed():
     assert (impact.during.downtime_s, impact.recovered_s) == (pytest.approx(7, abs=0.1), None)
 
 
+def test_a_stall_in_a_run_with_stages_has_a_downtime_and_a_planned_pause_has_none():
+    store = Store(outages=(Outage(3.3, 6.9),))
+    (impact,) = simulate(store, threadcount=8, stages="0s:100,10s:200,0s:0,3s:0,0s:100,4s:100").impacts
+    assert impact.during.downtime_s == pytest.approx(3.6, abs=0.1)
+
+
 @pytest.mark.parametrize("clients", [1, 400])
 def test_slow_operations_that_end_in_bursts_are_no_outage(clients):
     assert not simulate(Store(latency=1.7), threadcount=clients, duration=12).impacts

@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.disturbance import DisturbanceEnd, NormalLevel, find_end_of_disturbance, steady_windows_before
-from ycsbpy.measure.downtime import MIN_FREQUENT_RATE, shortest_downtime_ns
+from ycsbpy.measure.downtime import MIN_FREQUENT_RATE, Downtime, shortest_downtime_ns
 from ycsbpy.measure.impacts import BUCKET_WIDTH, DEFAULT_STEADY_S, LOW_SHARE, PERIOD_NAMES, Impact, Period
 from ycsbpy.measure.objectives import TimeSpanMetrics, Verdict
+from ycsbpy.measure.stalls import find_stalls
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
@@ -24,7 +25,6 @@ from ycsbpy.wording import format_count, format_elapsed_hms, format_seconds
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from ycsbpy.measure.downtime import Downtime
     from ycsbpy.measure.objectives import PeriodObjective
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.window_index import TimeSeriesCache
@@ -144,6 +144,8 @@ class _ImpactMeter:
                 # The signs of an outage can come a second after its last success.
                 starts_early = name == "during" and impact.kind == "outage" and span.start > 0
                 downtime = self._normal.downtime.measure(range(span.start - starts_early, span.stop))
+                if not has_one_rate(summary):
+                    downtime = _stalled_time(summary, span)
                 periods[name] = _MeasuredPeriod(summary, span, downtime, self._worst_rate(span, name))
         before, *others = map(periods.get, PERIOD_NAMES)
         if before and has_one_rate(summary):
@@ -176,6 +178,14 @@ class _ImpactMeter:
             elif name == "during" and normal:
                 rates.append((index.mean_rate(inside) * seconds + normal * (_WORST_S - seconds)) / _WORST_S)
         return min(rates, default=index.mean_rate(whole))
+
+
+def _stalled_time(summary: Summary, span: range) -> Downtime:
+    """Return the downtime of a phase whose rate varies. A gap may be planned there, unless operations waited in it."""
+    index = get_time_series_cache(summary.windows)
+    start_ns, end_ns = index.starts_ns[span[0]], index.ends_ns[_with_last_responses(index, span)[-1]]
+    stalled_ns = sum(max(0, min(end_ns, one.end_ns) - max(start_ns, one.start_ns)) for one in find_stalls(summary))
+    return Downtime(stalled_ns / NS_PER_SECOND or None)
 
 
 def _whole_windows(index: TimeSeriesCache, span: range) -> range:
