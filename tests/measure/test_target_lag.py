@@ -84,6 +84,7 @@ def test_a_comparison_knows_that_a_run_fell_behind():
     assert exit_code(simulate(Store(174.5), baseline=old, fail_on="rate -10%", **run)) == 5
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("clients", ["auto", 5000])
 def test_a_capacity_search_stays_below_what_the_store_manages(clients):
     store = Store(174.5)

@@ -46,7 +46,7 @@ def shortest_downtime_ns(rate: float) -> float:
 class DowntimeMeter:
     """Measures the downtime in any windows, for the operations that were frequent in the ``steady`` ones.
 
-    A run can be too short, or disturbed too early, to have a steady window. Its time outside the gaps then serves.
+    A run can be too short, or disturbed too early, to have a steady period. Its time outside the gaps then serves.
     With ``None``, the run has no steady rate, and the downtime is unknown.
     """
 
@@ -56,7 +56,7 @@ class DowntimeMeter:
         self._shortest_ns = 0.0
         if steady:
             self._find_frequent_operations(steady)
-        elif steady is not None and index.success_gaps:
+        if steady is not None and len(steady) <= _NEARBY_WINDOWS and not self._rates and index.success_gaps:
             self._find_frequent_operations_between_gaps()
 
     def _find_frequent_operations(self, steady: range) -> None:
