@@ -33,7 +33,6 @@ from ycsbpy.measure.server_info import RegionCounts, WriteCheck  # noqa: TC001  
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.sql_throughput import count_queries
 from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage
-from ycsbpy.measure.target_lag import TargetLag, measure_target_lag
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
@@ -45,6 +44,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.recovery import Recovery
+    from ycsbpy.measure.target_lag import TargetLag
     from ycsbpy.measure.windows import Window
 
 __all__ = [
@@ -424,7 +424,12 @@ class Summary(_WithReport):
         return None if lag is None else lag.share
 
     def _target_lag(self, *, counts_failures: bool) -> TargetLag | None:
-        return measure_target_lag(self, self._unused_batch_slots, counts_failures=counts_failures)
+        if not self.due_rate or not self.elapsed_ns:
+            return None
+        from ycsbpy.measure.target_lag import measure_target_lag
+
+        counts = to_raw_phase_counts(self)
+        return measure_target_lag(counts, self.due_rate, self._unused_batch_slots, counts_failures=counts_failures)
 
     @property
     def last_service_ns(self) -> int:

@@ -17,7 +17,8 @@ from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ycsbpy.measure.summary import Series, Summary
+    from ycsbpy.measure.count_types import Series
+    from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.windows import Window, WindowSeries
 
 __all__ = ["TargetLag", "measure_target_lag"]
@@ -50,31 +51,29 @@ class TargetLag(NamedTuple):
         return (self.due - self.served) / self.rate * NS_PER_SECOND
 
 
-def measure_target_lag(summary: Summary, unused_slots: int, *, counts_failures: bool) -> TargetLag | None:
-    """Return how far a phase was behind its target rate; ``None`` without one.
+def measure_target_lag(phase: PhaseCounts, rate: float, unused_slots: int, *, counts_failures: bool) -> TargetLag:
+    """Return how far a phase was behind a schedule of ``rate`` records a second.
 
     ``unused_slots`` is the room left in its batches. With ``counts_failures``, a failed operation is served too.
     """
-    rate, outcomes = summary.due_rate, summary.accounting
-    if not rate or not summary.elapsed_ns:
-        return None
+    outcomes = phase.accounting
     ended = outcomes.done if counts_failures else outcomes.ok + outcomes.not_found
-    served = max(0, ended * summary.batch - unused_slots)
-    due: float = (outcomes.done + outcomes.dropped) * summary.batch - unused_slots
-    if summary.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
-        due = min(due, max(served, rate * summary.seconds))
-    fastest_ns = min((part.service.min_ns for part in _responses(summary.series) if part.count), default=0)
+    served = max(0, ended * phase.batch - unused_slots)
+    due: float = (outcomes.done + outcomes.dropped) * phase.batch - unused_slots
+    if phase.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
+        due = min(due, max(served, rate * phase.elapsed_ns / NS_PER_SECOND))
+    fastest_ns = min((part.service.min_ns for part in _responses(phase.series) if part.count), default=0)
 
     def lag_at(at_ns: float, later_operations: int) -> TargetLag:
         in_time = served * (1 - later_operations / max(1, ended))
         return TargetLag(in_time, max(due, rate * (at_ns - fastest_ns) / NS_PER_SECOND), rate)
 
-    candidates = [lag_at(summary.elapsed_ns, 0)]
-    if summary.windows and summary.windows[0].has_histograms:
+    candidates = [lag_at(phase.elapsed_ns, 0)]
+    if phase.windows and phase.windows[0].has_histograms:
         end_ns = due / rate * NS_PER_SECOND
-        usual_ns = _longest_usual_latency_ns(summary.windows, end_ns) or 2 * fastest_ns
-        for at_ns, count in _count_late_operations(summary.windows, end_ns, usual_ns, counts_failures=counts_failures):
-            if count > summary.clients:  # some of them were not sent yet
+        usual_ns = _longest_usual_latency_ns(phase.windows, end_ns) or 2 * fastest_ns
+        for at_ns, count in _count_late_operations(phase.windows, end_ns, usual_ns, counts_failures=counts_failures):
+            if count > phase.clients:  # some of them were not sent yet
                 break
             candidates.append(lag_at(at_ns, count))
     return max(candidates, key=lambda lag: lag.share)
