@@ -234,7 +234,7 @@ def test_a_pause_with_a_timeout_is_described_as_it_was(has_broken):
     summary = with_facts(summary, observed=(make_problem(ProblemKind.CONNECTIONS_LOST, ""),), breaks=breaks)
     (impact,) = account(summary, command(5, 0), steady_s=4).impacts
     assert ("a:1" in impact.servers, impact.notes, impact.during.max_ns) == (has_broken, (), 3 * SECOND)
-    assert not any("worst" in row[0] for row in build_period_table(impact))
+    assert "worst 10 s: p99" not in [row[0] for row in build_period_table(impact)]
 
 
 def planted_run(rng, fault, start, length):

@@ -413,17 +413,10 @@ def has_missed_target(summary: Summary) -> bool:
 
 
 def _lag_behind_target_ns(summary: Summary) -> float:
-    outcomes, total = summary.accounting, summary.series.get(TOTAL)
-    if not summary.target or not summary.due_rate or total is None or not summary.elapsed_ns:
+    lag = summary._target_lag(counts_failures=True)  # noqa: SLF001  ours
+    if lag is None or TOTAL not in summary.series:
         return 0
-    record_ns = NS_PER_SECOND / summary.due_rate
-    if outcomes.dropped:
-        late_ns = outcomes.dropped * summary.batch * record_ns
-        if summary.records_by_kind:  # dropped batches may be smaller than ``batch``
-            late_ns = min(late_ns, summary.elapsed_ns - outcomes.ok * records_per_call(summary) * record_ns)
-    else:
-        late_ns = summary.elapsed_ns - outcomes.done * records_per_call(summary) * record_ns - summary.last_service_ns
-    return 0 if late_ns < max(MAX_SCHEDULE_LAG_NS, MAX_SCHEDULE_LAG_FRACTION * summary.elapsed_ns) else late_ns
+    return 0 if lag.late_ns < MAX_SCHEDULE_LAG_NS or lag.share > 1 - MAX_SCHEDULE_LAG_FRACTION else lag.late_ns
 
 
 def _detect_missed_target_rate(summary: Summary, *, was_baseline_faster: bool = False) -> Problem | None:
@@ -517,7 +510,9 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
         return ProblemCause.PYTHON_TOO_SLOW, "Python was the bottleneck"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
-    late_by_themselves = all_ns / summary.clients < late_ns / 2  # the lag far exceeds the time spent on requests
+    waited_ns = sum(part.latencies().sum_ns for name, part in summary.series.items() if name != TOTAL) - all_ns
+    # The lag far exceeds the time spent on requests. Clients that were never needed spend none.
+    late_by_themselves = all_ns / summary.clients < late_ns / 2 and (summary.accounting.dropped or waited_ns > all_ns)
     if is_client_bound(summary) and not has_measured_cause:
         return (
             ProblemCause.CLIENT_CPU,
