@@ -1,5 +1,6 @@
 """A phase holds only operations that it will send, in bounded memory, and hands out those same operations."""
 
+import asyncio
 import itertools
 from types import SimpleNamespace
 
@@ -35,7 +36,7 @@ def clock(monkeypatch):
 
 def hold(workload, count, **plan):
     held = HeldWorkload(workload, SimpleNamespace(observe=lambda _: None))
-    held.hold_first_operations(PhasePlan(Phase.RUN, count, **plan))
+    asyncio.run(held.hold_first_operations(PhasePlan(Phase.RUN, count, **plan)))
     return held
 
 

@@ -1,17 +1,19 @@
 """Draws the first operations of a phase early, so that the table can be prepared for them, and then hands them out.
 
 ``draw`` may advance counters, consume input or write files. So it is never called on trial: the clients send the very
-operations that were held.
+operations that were held. It may also use objects that belong to its thread, so the same thread goes on calling it.
 """
 
 from __future__ import annotations
 
 import time
 from copy import copy
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Operation, OpKind, Phase
+from ycsbpy.runner.drawing_thread import DrawingThread
 from ycsbpy.runner.engine_choice import why_workload_needs_db_results
 from ycsbpy.runner.pacing import UNLIMITED_COUNT, count_due_operations
 from ycsbpy.workload.table_override import inherit_table_override
@@ -46,22 +48,36 @@ class HeldWorkload:
         self._holds_insert = False
         self._may_hold_more = True
         self._of_first_thread = self._copy_for_thread() if uses_threads else None
+        self._ycsbpy_drawing_thread = DrawingThread() if uses_threads else None
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.workload, name)
 
-    def hold_first_operations(self, plan: PhasePlan) -> None:
-        """Draw and hold operations. A second call, with a longer plan, goes on where the first has stopped."""
+    async def hold_first_operations(self, plan: PhasePlan) -> None:
+        """Draw and hold operations: on the thread of the first client if clients have threads, or else on this one."""
+        if self._ycsbpy_drawing_thread is None:
+            self._hold_operations(plan)
+        else:
+            await self._ycsbpy_drawing_thread.call(partial(self._hold_operations, plan))
+
+    def close(self) -> None:
+        """Stop drawing, and end the thread unless a client has taken it over."""
+        self._may_hold_more = False
+        if self._ycsbpy_drawing_thread is not None:
+            self._ycsbpy_drawing_thread.end_after(lambda: None)
+
+    def _hold_operations(self, plan: PhasePlan) -> None:
         may_end_early = plan.time_limit_s is not None or plan.max_operations is None
+        # A client's thread draws each operation after the one before is done, so a key may depend on the table's rows.
+        ends_at_insert = may_end_early or self._ycsbpy_drawing_thread is not None
         limit = _MAX_OPERATIONS
         if why_workload_needs_db_results(self.workload) or (self.workload.appends_from and plan.phase == Phase.WARMUP):
             limit = 1  # the first operation follows no result, and is certain to be sent
         deadline_s = None
         for number in _record_numbers(plan):
-            if not self._may_hold_more or len(self._held) >= limit or (may_end_early and self._holds_insert):
+            if not self._may_hold_more or len(self._held) >= limit or (ends_at_insert and self._holds_insert):
                 return
-            if number not in self._held:
-                self._hold(plan, number, is_last=limit == 1)
+            self._hold(plan, number, is_last=limit == 1)
             deadline_s = deadline_s or time.monotonic() + _MAX_SECONDS  # the first call may fill the user's caches
             if self._held_bytes >= _MAX_BYTES or time.monotonic() > deadline_s:
                 self._may_hold_more = False
@@ -115,11 +131,13 @@ class HeldWorkload:
         return held
 
     def for_thread(self) -> HeldWorkload:
-        """Return a thread's instance. The first thread gets the one that has drawn the held operations."""
+        """Return a thread's instance. The first gets the instance and the thread that drew the held operations."""
         own = self._copy_for_thread() if self._of_first_thread is None else self._of_first_thread
-        self._of_first_thread = None
         other = HeldWorkload(own, self._ycsbpy_column_watch)
         other._held = self._held
+        if self._of_first_thread is not None:
+            other._ycsbpy_drawing_thread = self._ycsbpy_drawing_thread
+        self._of_first_thread = None
         return other
 
     def _copy_for_thread(self) -> Workload:

@@ -10,6 +10,7 @@ import asyncio
 import threading
 import time
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -63,7 +64,6 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
     )
     clients = [_BlockingBenchmarkClient(phase, workload) for workload in copies]
     shared = _ClientThreadCoordinator(phase, len(clients), all_ended)
-    threads = [threading.Thread(target=client.run, args=(shared,), daemon=True) for client in clients]
 
     def end(reason: str, *, at_once: bool) -> None:
         phase.dispenser.stop(reason, phase.clock.now_ns())
@@ -74,7 +74,7 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
             client.abandon_call(shared)
 
     with phase.stop.listening(lambda: end(phase.stop.reason, at_once=phase.stop.forced)), shared.delays:
-        _start_threads(threads, shared, phase)
+        _start_threads(clients, shared, phase)
         try:
             await done
         except asyncio.CancelledError:
@@ -88,17 +88,19 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
     return FinalClientStats(ended_ns, client_bottleneck_detector=shared.delays)
 
 
-def _start_threads(threads: list[threading.Thread], shared: _ClientThreadCoordinator, phase: PhaseState) -> None:
+def _start_threads(
+    clients: list[_BlockingBenchmarkClient], shared: _ClientThreadCoordinator, phase: PhaseState
+) -> None:
     """Start the clients' threads. If the system refuses one, end the phase with an error."""
-    for started, thread in enumerate(threads):
+    for started, client in enumerate(clients):
         try:
-            thread.start()
+            thread = client.start(shared)
         except RuntimeError:
             error = _ThreadLimitError(
                 f"each client of a blocking driver needs a thread, but the system has started only {started:,} of "
-                f"{len(threads):,}; lower --threads, or raise the limits on processes and memory (ulimit -u, -v)"
+                f"{len(clients):,}; lower --threads, or raise the limits on processes and memory (ulimit -u, -v)"
             )
-            for _ in threads[started:]:
+            for _ in clients[started:]:
                 shared.on_thread_exit(error)
             return
         # The first thread's workload has drawn the first operation in advance, and must get its result.
@@ -158,6 +160,15 @@ class _BlockingBenchmarkClient:
         self._in_flight: list[tuple[Operation, int, int]] = []
         """The operation in flight, if any, with its due time and its start. Whoever pops it, this thread or
         ``abandon_call``, records its result."""
+
+    def start(self, shared: _ClientThreadCoordinator) -> threading.Thread:
+        """Run on the thread that has drawn from this client's workload, or else on a new one."""
+        drawing_thread = self.workload._ycsbpy_drawing_thread  # noqa: SLF001  ours
+        if drawing_thread is not None:
+            return drawing_thread.end_after(partial(self.run, shared))
+        thread = threading.Thread(target=self.run, args=(shared,), daemon=True)
+        thread.start()
+        return thread
 
     def run(self, shared: _ClientThreadCoordinator) -> None:
         error: BaseException | None = None

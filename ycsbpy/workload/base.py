@@ -17,6 +17,7 @@ from ycsbpy.ops import KIND_NAMES
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+    from threading import Thread
     from typing import Self
 
     from ycsbpy._native.workload import IntegrityChecker, OperationSource
@@ -56,6 +57,12 @@ class ColumnWatch(Protocol):
     def observe(self, operation: Operation) -> None: ...
 
     async def alter_during_phase(self) -> None: ...
+
+
+class RunningThread(Protocol):
+    """A thread that can take on a client. Only ycsbpy uses this."""
+
+    def end_after(self, function: Callable[[], None]) -> Thread: ...
 
 
 class Workload(ABC):
@@ -128,6 +135,8 @@ class Workload(ABC):
     """The operation whose rate per minute is reported as tpmC."""
     _ycsbpy_column_watch: ColumnWatch | None = None
     """Set during a phase whose operations may need further columns."""
+    _ycsbpy_drawing_thread: RunningThread | None = None
+    """The thread that has already called this instance's ``draw``, and so must run its client."""
     _ycsbpy_generates_ops_lazily: bool = False
     """Whether each operation is generated just before it is sent, rather than in advance.
 
