@@ -8,13 +8,22 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.transient_errors import DatabaseCallError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
-__all__ = ["UNLIMITED_LENGTH", "ColumnCatalog", "TableColumns", "WorkloadColumns"]
+__all__ = ["UNLIMITED_LENGTH", "ColumnCatalog", "LockWaitError", "TableColumns", "WorkloadColumns"]
 
 UNLIMITED_LENGTH = sys.maxsize
+
+
+class LockWaitError(DatabaseCallError):
+    """A statement on a whole table has given up its wait for another session's lock."""
+
+    def __init__(self, seconds: float) -> None:
+        text = f"another session has held a lock on the table for {seconds:g} s, as an open transaction does"
+        super().__init__(text, "table_locked")
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,7 +31,9 @@ class WorkloadColumns:
     """What a user's ``Workload`` needs from a table, as far as that is known yet."""
 
     fields: Sequence[str]
-    """The columns of a new table."""
+    """The fields of the workload's records."""
+    spare_fields: Sequence[str]
+    """Further columns of a new table: those of the table that ``dropdata`` replaces, which a run may need."""
     length: int
     """The length of new columns, unless ``fieldlength`` is greater."""
     needed_lengths: Mapping[str, int]
@@ -30,9 +41,13 @@ class WorkloadColumns:
     earlier_fields: Sequence[str]
     """The fields that earlier jobs have written. They belong to a record if the table still has them."""
     reads_other_columns: bool
-    """Whether all text columns of an existing table belong to a record."""
+    """Whether all text columns of an existing table belong to a record, so that an insert replaces them too."""
+    reads_whole_rows: bool
+    """Whether a read of all fields returns all text columns, also those that do not belong to a record."""
     may_grow: bool
     """Whether later operations may need more, because the class has not declared its fields."""
+    report_missing: Callable[[Sequence[str]], None]
+    """Gets the fields that a read names and the table lacks, on any thread. The read's result omits them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +57,8 @@ class TableColumns:
     lengths: Mapping[str, int]
     """The number of characters that each column holds, by its name in lower case. Empty if the table is missing, or
     the user may not see its columns."""
+    fields: Sequence[str] = ()
+    """The names of the columns that can hold a field, as a read returns them if no workload spells them otherwise."""
     is_created_by_ycsbpy: bool = False
     has_legacy_definition: bool = False
     """Whether the columns are defined as by the releases that stored no list of a table's fields."""
@@ -50,6 +67,10 @@ class TableColumns:
 class ColumnCatalog(Catalog):
     """A catalog whose tables need a column for each field."""
 
+    limits_lock_waits = False
+    """Whether statements on a whole table raise ``LockWaitError`` instead of waiting long. This is for users' classes,
+    whose own connections may hold the lock."""
+
     @abstractmethod
     def expect_columns(self, table: str, columns: WorkloadColumns) -> None:
         """Use these columns instead of YCSB's from now on, in statements, checks and new tables. Nothing is written."""
@@ -57,6 +78,11 @@ class ColumnCatalog(Catalog):
     @abstractmethod
     async def read_columns(self, table: str) -> TableColumns:
         """Read a table's current columns from the database."""
+
+    @abstractmethod
+    async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
+        """Drop an empty table that does not suit the expected columns, but only if this catalog has just created it,
+        or has emptied it for ``dropdata``. Return warnings about what is lost with it."""
 
     @abstractmethod
     async def add_columns(self, table: str, names: Sequence[str]) -> None:

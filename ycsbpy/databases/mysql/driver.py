@@ -6,7 +6,9 @@ import asyncio
 import copy
 import re
 from collections import Counter
+from contextlib import asynccontextmanager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Self
 
@@ -64,14 +66,14 @@ from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     import socket
-    from collections.abc import Awaitable, Mapping, Sequence
+    from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.sql.job_checks import SqlPreflightChecker
-    from ycsbpy.databases.sql.layout import TableName
+    from ycsbpy.databases.sql.layout import TableLayout, TableName
     from ycsbpy.drivers.capabilities import JobToValidate
 
 __all__ = ["MysqlDriver"]
@@ -330,6 +332,7 @@ class _MysqlDialect(Dialect):
         self._default_engine = variables.get("default_storage_engine", "InnoDB")
         if self.is_tidb:
             self.set_display_name("TiDB")
+            self.has_ddl_lock_timeout = False
             self.what_truncate_also_discards = "Regions from SPLIT TABLE"
             self._key_clustering = replace(
                 self._key_clustering, is_clustered_by_default=variables.get("tidb_enable_clustered_index") == "ON"
@@ -371,7 +374,7 @@ class _MysqlDialect(Dialect):
         columns = {}
         for name, kind, nullable, _, default, extra, *_ in rows:
             is_required = nullable == "NO" and default is None and not extra
-            spelling = "" if name.isupper() else name  # go-ycsb writes FIELD0 for field0
+            spelling = "" if re.fullmatch("FIELD[0-9]+", name) else name  # go-ycsb writes FIELD0 for field0
             columns[name.lower()] = _parse_column_type(kind, is_required=is_required)._replace(spelling=spelling)
         return columns
 
@@ -475,30 +478,80 @@ class _MysqlDialect(Dialect):
     ) -> None:
         """Create the YCSB table, with VARCHAR fields as in go-ycsb, or LONGTEXT fields if the row would be too wide."""
         key_option = self._key_clustering.sql_clause + OWNER_CLAUSE
-        needs_moving = not self._fields_fit_in_innodb_row(len(fields), length + 1)
-        as_in_go = self.create_table_sql(table, fields, f"VARCHAR({length})", key_option)
-        if (length > _INNODB_INLINE_VARCHAR_BYTES or not needs_moving) and await _try_definition(connection, as_in_go):
-            return
-        long_type = "LONGTEXT"
-        if needs_moving and length <= _INNODB_ALWAYS_INLINE_BYTES:
-            long_type += " CHARACTER SET utf16"  # doubles the size, so that values can be stored off-page
-        definition = self.create_table_sql(table, fields, long_type, key_option)
-        if await _try_definition(connection, definition):
-            return
-        await _set_strict_mode(connection, "OFF", len(fields))
-        await connection.execute_unprepared(definition)
+        make_sql = partial(self.create_table_sql, table, fields, key_option=key_option)
+        if not await self._try_varchar(connection, make_sql, len(fields), length):
+            await self._use_longtext(connection, make_sql, len(fields), length)
 
-    async def add_columns(self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int) -> None:
-        if not await _try_definition(connection, self.alter_table_sql(table, "ADD", names, f"VARCHAR({length})")):
-            await connection.execute_unprepared(self.alter_table_sql(table, "ADD", names, "LONGTEXT"))
+    async def _try_varchar(
+        self, connection: SqlConnection, make_sql: Callable[[str], str], count: int, length: int
+    ) -> bool:
+        """Define columns as VARCHAR, if that suits a table of ``count`` fields. ``make_sql`` takes the type."""
+        if length <= _INNODB_INLINE_VARCHAR_BYTES and not self._fields_fit_in_innodb_row(count, length + 1):
+            return False
+        return await _try_definition(connection, make_sql(f"VARCHAR({length})"))
+
+    async def _use_longtext(
+        self, connection: SqlConnection, make_sql: Callable[[str], str], count: int, length: int
+    ) -> None:
+        long_type = "LONGTEXT"
+        if length <= _INNODB_ALWAYS_INLINE_BYTES and not self._fields_fit_in_innodb_row(count, length + 1):
+            long_type += " CHARACTER SET utf16"  # doubles the size, so that values can be stored off-page
+        if not await _try_definition(connection, make_sql(long_type)):
+            await _set_strict_mode(connection, "OFF", count)
+            await connection.execute_unprepared(make_sql(long_type))
+
+    @asynccontextmanager
+    async def limit_lock_waits(self, connection: SqlConnection, seconds: int) -> AsyncIterator[None]:
+        ((usual,),) = await query_text_rows(connection, "SELECT @@SESSION.lock_wait_timeout")
+        restore = f"SET SESSION lock_wait_timeout = {int(usual)}"
+        await connection.execute_unprepared(f"SET SESSION lock_wait_timeout = {seconds}")
+        try:
+            yield
+        except (MySQLError, NotSupportedError):
+            if connection.is_open():
+                await connection.execute_unprepared(restore)
+            raise
+        await connection.execute_unprepared(restore)
+
+    async def add_columns(
+        self, connection: SqlConnection, table: TableLayout, names: Sequence[str], length: int
+    ) -> None:
+        actions = dict.fromkeys(names, "ADD")
+        count = len(table.columns) - 1 + len(names)
+        if not await self._try_varchar(connection, partial(self.alter_table_sql, table.name, actions), count, length):
+            await self._alter_to_longtext(connection, table, actions, count, length)
 
     async def widen_columns(
-        self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int
+        self, connection: SqlConnection, table: TableLayout, names: Sequence[str], length: int
     ) -> None:
         """Widen the columns in place, which cannot shrink them except on TiDB, or else make them LONGTEXT."""
-        in_place = self.alter_table_sql(table, "MODIFY", names, f"VARCHAR({length})") + ", ALGORITHM=INPLACE"
-        if self.is_tidb or not await _try_definition(connection, in_place):
-            await connection.execute_unprepared(self.alter_table_sql(table, "MODIFY", names, "LONGTEXT"))
+        actions = dict.fromkeys(names, "MODIFY")
+        count = len(table.columns) - 1
+
+        def in_place(value_type: str) -> str:
+            return self.alter_table_sql(table.name, actions, value_type) + ", ALGORITHM=INPLACE"
+
+        if self.is_tidb or not await self._try_varchar(connection, in_place, count, length):
+            await self._alter_to_longtext(connection, table, actions, count, length)
+
+    async def _alter_to_longtext(
+        self, connection: SqlConnection, table: TableLayout, actions: Mapping[str, str], count: int, length: int
+    ) -> None:
+        """Give columns the type LONGTEXT. If the other VARCHAR columns leave no room in the row, convert them too,
+        although that copies the table."""
+        changed = {name.lower() for name in actions}
+        others = {
+            column.spelling or name: column.max_length or 0
+            for name, column in table.columns.items()
+            if column.type.startswith("varchar") and not column.is_required and name not in changed
+        }
+        inline = [size + 1 for size in others.values() if size <= _INNODB_INLINE_VARCHAR_BYTES]
+        row_bytes = sum(inline) + (count - len(inline)) * (_INNODB_ALWAYS_INLINE_BYTES + 1)
+        has_room = self._fields_fit_in_innodb_row(count, row_bytes // count + 1)
+        if has_room and await _try_definition(connection, self.alter_table_sql(table.name, actions, "LONGTEXT")):
+            return
+        make_sql = partial(self.alter_table_sql, table.name, {**dict.fromkeys(others, "MODIFY"), **actions})
+        await self._use_longtext(connection, make_sql, count, length)
 
 
 async def _fetch_and_store_session_id(connection: MysqlConnection, identity_query: str) -> None:

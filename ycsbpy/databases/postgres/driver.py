@@ -7,7 +7,7 @@ import re
 import secrets
 import string
 import struct
-from contextlib import nullcontext, suppress
+from contextlib import asynccontextmanager, nullcontext, suppress
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
@@ -48,7 +48,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.config.property_class import Property
@@ -56,7 +56,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.postgres.login import ConnectAttempt
-    from ycsbpy.databases.sql.layout import TableName
+    from ycsbpy.databases.sql.layout import TableLayout, TableName
     from ycsbpy.drivers.capabilities import JobToValidate
 
 __all__ = ["PostgresDialect", "PostgresDriver"]
@@ -265,6 +265,7 @@ class PostgresDialect(Dialect):
         self._is_cockroach = version.startswith(b"CockroachDB")
         self._has_pages = not self._is_cockroach and b"-YB-" not in version
         if self._is_cockroach:
+            self.has_ddl_lock_timeout = False
             self.max_statement_bytes = 16 * 2**20
         return product_and_version(sanitize_for_output(version.decode(errors="replace")))
 
@@ -341,20 +342,42 @@ class PostgresDialect(Dialect):
     async def create_table(
         self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
     ) -> None:
-        await connection.execute_unprepared(self.create_table_sql(table, fields, _text_type(length)))
-        with suppress(asyncpg.PostgresError):  # a compatible server may have no comments
-            await connection.execute_unprepared(
-                f"COMMENT ON COLUMN {self.qualified_name(table)}.{KEY_COLUMN} IS '{OWNER_COMMENT}'"
-            )
+        create = self.create_table_sql(table, fields, _text_type(length))
+        comment = f"COMMENT ON COLUMN {self.qualified_name(table)}.{KEY_COLUMN} IS '{OWNER_COMMENT}'"
+        try:
+            await connection.execute_unprepared(f"{create}; {comment}")  # so that no other shard finds it unmarked
+        except asyncpg.PostgresError:
+            await connection.execute_unprepared(create)
+            with suppress(asyncpg.PostgresError):  # a compatible server may have no comments
+                await connection.execute_unprepared(comment)
 
-    async def add_columns(self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int) -> None:
-        await connection.execute_unprepared(self.alter_table_sql(table, "ADD", names, _text_type(length)))
+    @asynccontextmanager
+    async def limit_lock_waits(self, connection: SqlConnection, seconds: int) -> AsyncIterator[None]:
+        """Use a transaction, because a pooler would pass a session's setting on to other clients."""
+        await connection.begin()
+        try:
+            await connection.execute_unprepared(f"SET LOCAL lock_timeout = '{seconds}s'")
+            yield
+        except asyncpg.PostgresError:
+            if connection.is_open():
+                await connection.end_transaction("ROLLBACK")
+            raise
+        await connection.end_transaction("COMMIT")
+
+    async def add_columns(
+        self, connection: SqlConnection, table: TableLayout, names: Sequence[str], length: int
+    ) -> None:
+        await connection.execute_unprepared(
+            self.alter_table_sql(table.name, dict.fromkeys(names, "ADD"), _text_type(length))
+        )
 
     async def widen_columns(
-        self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int
+        self, connection: SqlConnection, table: TableLayout, names: Sequence[str], length: int
     ) -> None:
         """Remove the columns' limit, which rewrites no row."""
-        await connection.execute_unprepared(self.alter_table_sql(table, "ALTER", names, "TYPE VARCHAR"))
+        await connection.execute_unprepared(
+            self.alter_table_sql(table.name, dict.fromkeys(names, "ALTER"), "TYPE VARCHAR")
+        )
 
     def sql_to_hide_length(self, column: str) -> str:
         return f"{column}::varchar"

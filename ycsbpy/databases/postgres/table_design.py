@@ -41,13 +41,16 @@ relacl IS NOT NULL OR EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid
     AS "grants",
 pg_get_userbyid(relowner) <> current_user AS "its owner",
 obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments",
+EXISTS (SELECT FROM pg_catalog.pg_depend JOIN pg_catalog.pg_rewrite AS r ON r.oid = objid
+    WHERE classid = 'pg_catalog.pg_rewrite'::regclass AND refclassid = 'pg_catalog.pg_class'::regclass
+    AND refobjid = t.oid AND ev_class <> t.oid) AS "views",
 col_description(t.oid, 1) AS key_comment,
 (SELECT collname FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_collation AS c ON c.oid = attcollation
     WHERE attrelid = t.oid AND attnum = 1) AS key_collation
 FROM pg_catalog.pg_class AS t WHERE t.oid = $1::text::regclass) AS facts"""
 """The query for a table's partitions, indexes and other customisations, as JSON. Boolean columns have readable names,
 such as "row security", because reports print these names."""
-_NON_PERFORMANCE_TABLE_OPTIONS = ("grants", "its owner", "comments")
+_NON_PERFORMANCE_TABLE_OPTIONS = ("grants", "its owner", "comments", "views")
 _PARTITION_METHOD_BY_CODE = {"h": "hash", "l": "list", "r": "range"}
 
 

@@ -14,8 +14,9 @@ from ycsbpy.databases.sql.layout import KeyIndexInfo, TableDdlOptions, TableLayo
 from ycsbpy.databases.sql.optional_queries import BestEffortQueryRunner
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.drivers.catalog import UNMEASURED_S
-from ycsbpy.drivers.columns import UNLIMITED_LENGTH, ColumnCatalog, TableColumns, WorkloadColumns
+from ycsbpy.drivers.columns import UNLIMITED_LENGTH, ColumnCatalog, LockWaitError, TableColumns, WorkloadColumns
 from ycsbpy.drivers.leader_reads import force_leader_reads
+from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
 
@@ -34,6 +35,10 @@ T = TypeVar("T")
 
 _CONCURRENT_CREATE_ERRORS = ("unique_violation", "duplicate_table", "duplicate_object")
 """The errors from PostgreSQL's CREATE TABLE IF NOT EXISTS when two commands create the table concurrently."""
+_LOCK_TIMEOUT_S = 20
+_LOCK_TIMEOUT_ERRORS = ("lock_not_available", "lock_wait_timeout")
+_DDL_TIMEOUT_S = 3600
+"""Limits a whole statement on the servers that cannot limit its wait for a lock."""
 _FALLBACK_DDL_OPTIONS = TableDdlOptions(
     privileges_and_comments=("any partitions, indexes or options (they could not be read)",)
 )
@@ -72,6 +77,8 @@ class SqlTableAdmin(ColumnCatalog):
         self._recreate_reasons: dict[str, str] = {}
         """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only
         truncated."""
+        self._created: dict[str, TableLayout] = {}
+        """The tables that this object has created, as they were then. The server's defaults may have added grants."""
         self.optional_queries = BestEffortQueryRunner(dialect, calls, admin_pool)
         self.check_new_table: Callable[[TableName], Awaitable[None]] | None = None
         """Is called before ycsbpy creates a table, and raises ``ClusterError`` if that would do harm."""
@@ -138,7 +145,7 @@ class SqlTableAdmin(ColumnCatalog):
             fields = self.fields_of_new_table
             create = partial(self._dialect.create_table, table=layout.name, fields=fields, length=self.value_length)
             await self.run_admin_call(create, *_CONCURRENT_CREATE_ERRORS)
-            await self.refresh_table_definition(table)
+            self._created[table] = await self.refresh_table_definition(table)
         self.check_columns(table, writes=True)
         await self.choose_insert_or_upsert(table)
 
@@ -150,7 +157,8 @@ class SqlTableAdmin(ColumnCatalog):
         if not layout.exists:
             return []
         if not layout.is_key_value_table:
-            _check_is_ycsb_table(layout, selection, set(map(self._dialect.fold_column_case, self.fields_of_new_table)))
+            fields = self._statements.fields if self._workload_columns is None else self._workload_columns.fields
+            _check_is_ycsb_table(layout, selection, set(map(self._dialect.fold_column_case, fields)))
         children = await self.child_tables([self._dialect.qualified_name(layout.name)])
         remarks = (
             [f"that includes the rows of {', '.join(printable(name, 300) for name in children)}"] if children else []
@@ -174,9 +182,7 @@ class SqlTableAdmin(ColumnCatalog):
         """Truncate the table before a load, or drop it if ``why_replaced`` gives a reason. Return messages about the
         indexes, partitions and other options that are kept or lost."""
         layout, lost_with_rows = self._statements.layout(table), self._dialect.what_truncate_also_discards
-        parts = printable(
-            ", ".join((*layout.non_default_ddl_options, *layout.ddl_options.privileges_and_comments)), 400
-        )
+        parts = _describe_customisations(layout)
         remarks = []
         if why_replaced:
             await self._run_command_on_table("DROP TABLE IF EXISTS", table)
@@ -199,7 +205,7 @@ class SqlTableAdmin(ColumnCatalog):
 
     def expect_columns(self, table: str, columns: WorkloadColumns) -> None:
         self._workload_columns = columns
-        self.fields_of_new_table = columns.fields
+        self.fields_of_new_table = (*columns.fields, *columns.spare_fields)
         self.value_length = max(self.value_length, columns.length)
         self._use_layout(table, self._statements.layout(table))
 
@@ -217,9 +223,24 @@ class SqlTableAdmin(ColumnCatalog):
         have_one_type = len({column.type for column in columns.values()}) == 1
         return TableColumns(
             {name.lower(): column.max_length or UNLIMITED_LENGTH for name, column in columns.items()},
+            fields=list(self._text_columns(layout).values()),
             is_created_by_ycsbpy=options.has_owner_comment,
             has_legacy_definition=has_legacy_key and are_optional_texts and have_one_type,
         )
+
+    async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
+        layout = await self.refresh_table_definition(table)
+        if table in self._created:
+            if layout == self._created[table] and layout.columns and not self._columns_match_workload(layout):
+                await self._run_command_on_table("DROP TABLE IF EXISTS", table)
+            return []
+        was_truncated = self._recreate_reasons.get(table) == ""
+        if not was_truncated or self.decide_whether_to_truncate(table, max_key_bytes=0):
+            return []
+        await self._run_command_on_table("DROP TABLE IF EXISTS", table)
+        if parts := _describe_customisations(layout):
+            return [f"lost with the table: {parts}; it could not stay, because {self._recreate_reasons[table]}"]
+        return []
 
     async def add_columns(self, table: str, names: Sequence[str]) -> None:
         await self._alter(self._dialect.add_columns, table, names)
@@ -228,10 +249,10 @@ class SqlTableAdmin(ColumnCatalog):
         await self._alter(self._dialect.widen_columns, table, names)
 
     async def _alter(self, change: Callable[..., Awaitable[None]], table: str, names: Sequence[str]) -> None:
-        name = await self._resolve_name_cached(table)
+        layout = self._statements.layout(table)
         if self.check_alteration is not None:
-            await self.check_alteration(name)
-        await self.run_with_long_timeout(lambda connection: change(connection, name, names, self.value_length))
+            await self.check_alteration(layout.name)
+        await self._run_ddl(lambda connection: change(connection, layout, names, self.value_length))
 
     @property
     def knows_fields(self) -> bool:
@@ -265,8 +286,11 @@ class SqlTableAdmin(ColumnCatalog):
 
     def _columns_match_workload(self, layout: TableLayout) -> bool:
         workload = self._workload_columns
-        if workload is not None and workload.may_grow and not layout.ddl_options.has_owner_comment:
-            return False  # a run could not add its columns
+        if workload is not None and workload.may_grow:
+            if not layout.ddl_options.has_owner_comment:
+                return False  # a run could not add its columns
+            if workload.spare_fields and not self.knows_fields:
+                return True  # a class has made these columns, and the first operations will show if they still fit
         lengths = {KEY_COLUMN: MAX_KEY_LENGTH} | dict.fromkeys(self.fields_of_new_table, self.value_length)
         wanted = {self._dialect.fold_column_case(name): length for name, length in lengths.items()}
         return wanted == {name: column.max_length for name, column in layout.columns.items()}
@@ -279,22 +303,34 @@ class SqlTableAdmin(ColumnCatalog):
         return layout
 
     def _use_layout(self, table: str, layout: TableLayout) -> None:
-        if self._workload_columns is not None:
-            self._statements.set_fields(self._fields_of_record(layout, self._workload_columns))
-            self._statements.columns_may_widen = self._workload_columns.may_grow
-        self._statements.set_layout(table, layout)
+        statements = self._statements
+        workload = self._workload_columns
+        if workload is not None:
+            statements.set_fields(self._fields_of_record(layout, workload, with_others=workload.reads_other_columns))
+            if workload.reads_whole_rows:
+                statements.row_fields[table] = tuple(self._fields_of_record(layout, workload, with_others=True))
+            statements.columns_may_widen = workload.may_grow
+            statements.report_missing = workload.report_missing
+        statements.set_layout(table, layout)
 
-    def _fields_of_record(self, layout: TableLayout, workload: WorkloadColumns) -> Sequence[str]:
+    def _fields_of_record(self, layout: TableLayout, workload: WorkloadColumns, *, with_others: bool) -> Sequence[str]:
         """Return those of a table's columns that belong to a workload's records, as the workload spells them."""
         fold = self._dialect.fold_column_case
         fields = {fold(name): name for name in (*workload.fields, *workload.earlier_fields)}
         fields = {column: name for column, name in fields.items() if column in layout.columns}
         fields |= {fold(name): name for name in workload.needed_lengths if fold(name) in fields}
-        if workload.reads_other_columns or not fields:
-            for name, column in layout.columns.items():
-                if column.holds_text and name == fold(name) and name != KEY_COLUMN.lower():
-                    fields.setdefault(name, column.spelling or name)
+        if with_others or not fields:
+            for column, name in self._text_columns(layout).items():
+                fields.setdefault(column, name)
         return list(fields.values()) or workload.fields
+
+    def _text_columns(self, layout: TableLayout) -> dict[str, str]:
+        """Return the spelling of each column that can hold a field, by its normalised name."""
+        return {
+            name: column.spelling or name
+            for name, column in layout.columns.items()
+            if column.holds_text and name == self._dialect.fold_column_case(name) and name != KEY_COLUMN.lower()
+        }
 
     def cached_table_definition(self, table: str) -> TableLayout:
         """Return a table's definition (columns, key and options), as cached by the last
@@ -433,9 +469,27 @@ class SqlTableAdmin(ColumnCatalog):
         return self._dialect.qualified_name(TableName(NOTES, name.schema)), self._dialect.fold_case(name.name)
 
     async def _run_command_on_table(self, command: str, table: str) -> None:
-        await self.execute_with_long_timeout(
-            f"{command} {self._dialect.qualified_name(await self._resolve_name_cached(table))}"
-        )
+        sql = f"{command} {self._dialect.qualified_name(await self._resolve_name_cached(table))}"
+        await self._run_ddl(lambda connection: connection.execute_unprepared(sql))
+
+    async def _run_ddl(self, work: Callable[[SqlConnection], Awaitable[None]]) -> None:
+        """Run statements that lock a whole table. Their work may take long, but see ``limits_lock_waits``."""
+
+        async def with_lock_timeout(connection: SqlConnection) -> None:
+            async with self._dialect.limit_lock_waits(connection, _LOCK_TIMEOUT_S):
+                await work(connection)
+
+        try:
+            if not self.limits_lock_waits:
+                await self.run_with_long_timeout(work)
+            elif self._dialect.has_ddl_lock_timeout:
+                await self.run_with_long_timeout(with_lock_timeout)
+            else:
+                await self._calls.run_admin_call(self._clients, work, seconds=_DDL_TIMEOUT_S)
+        except DatabaseCallError as error:
+            if self.limits_lock_waits and error.error_name in _LOCK_TIMEOUT_ERRORS:
+                raise LockWaitError(_LOCK_TIMEOUT_S) from error
+            raise
 
     async def execute_with_long_timeout(self, sql: str) -> None:
         """Run a statement that may process a whole table, with a very long timeout."""
@@ -460,6 +514,10 @@ class SqlTableAdmin(ColumnCatalog):
 
         with force_leader_reads():
             return await self._calls.run_admin_call(self._admin_pool, attempt)
+
+
+def _describe_customisations(layout: TableLayout) -> str:
+    return printable(", ".join((*layout.non_default_ddl_options, *layout.ddl_options.privileges_and_comments)), 400)
 
 
 def _check_is_ycsb_table(layout: TableLayout, selection: Selection, workload_fields: set[str]) -> None:

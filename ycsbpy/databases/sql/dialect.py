@@ -22,9 +22,10 @@ from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
+    from contextlib import AbstractAsyncContextManager
 
-    from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions, TableName
+    from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions, TableLayout, TableName
     from ycsbpy.databases.sql.settings import SqlConnectionSettings
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.ops import Result
@@ -167,6 +168,8 @@ class Dialect(Connector[SqlConnection]):
     worker_index_and_count = UNSHARDED
     is_benchmark_run_phase = False
     has_pooler = False
+    has_ddl_lock_timeout = True
+    """Whether the server supports ``limit_lock_waits``."""
     server_is_read_only = False
     """Whether the server is known to refuse all writes."""
     max_statement_bytes = 2**30 - 2**20
@@ -401,17 +404,24 @@ class Dialect(Connector[SqlConnection]):
         """Create a table of records with ``OWNER_COMMENT``, unless it exists."""
 
     @abstractmethod
-    async def add_columns(self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int) -> None:
+    def limit_lock_waits(self, connection: SqlConnection, seconds: int) -> AbstractAsyncContextManager[None]:
+        """Make the statements within the context fail if they wait this long for a lock on a table."""
+
+    @abstractmethod
+    async def add_columns(
+        self, connection: SqlConnection, table: TableLayout, names: Sequence[str], length: int
+    ) -> None:
         """Add text columns for at least ``length`` characters."""
 
     @abstractmethod
     async def widen_columns(
-        self, connection: SqlConnection, table: TableName, names: Sequence[str], length: int
+        self, connection: SqlConnection, table: TableLayout, names: Sequence[str], length: int
     ) -> None:
         """Widen text columns to at least ``length`` characters. A column that is already wider must not shrink."""
 
-    def alter_table_sql(self, table: TableName, action: str, names: Sequence[str], definition: str) -> str:
-        changes = ", ".join(f"{action} COLUMN {self.quoted(name)} {definition}" for name in names)
+    def alter_table_sql(self, table: TableName, actions: Mapping[str, str], definition: str) -> str:
+        """Return the statement that gives columns one definition, each with its action, such as ``ADD``."""
+        changes = ", ".join(f"{action} COLUMN {self.quoted(name)} {definition}" for name, action in actions.items())
         return f"ALTER TABLE {self.qualified_name(table)} {changes}"
 
     def sql_to_hide_length(self, column: str) -> str:

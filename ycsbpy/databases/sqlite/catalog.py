@@ -24,6 +24,9 @@ __all__ = ["SqliteCatalog", "error_name", "quote"]
 _KEY_DEFINITION = "`YCSB_KEY` VARCHAR(64) PRIMARY KEY"
 """SQLite stores a table's definition as it was written, so this spelling marks the tables that ycsbpy has created."""
 _FIELD_DEFINITIONS_PATTERN = re.compile(r"(, `([^`]|``)+` VARCHAR\(\d+\))+\)")
+_SPELLING_OF_GO_YCSB = re.compile(r"^FIELD(?=[0-9]+$)")
+_SPELLING_OF_EARLIER_RELEASES = re.compile(r"(?<![a-z])FIELD")
+"""They stored each "field" in a name as "FIELD". After a small letter, it may also be the user's own spelling."""
 
 
 def error_name(error: sqlite3.Error) -> str:
@@ -43,22 +46,47 @@ class SqliteCatalog(ColumnCatalog):
 
     def __init__(self, pool: ConnectionPool, fields: Sequence[str], field_length: int) -> None:
         self._pool = pool
+        self._ycsb_fields = frozenset(fields)
         self._fields = fields
         self._field_length = field_length
         self._required_fields = fields
+        self._workload_columns: WorkloadColumns | None = None
+        self._readable: dict[str, set[str]] = {}
+        """The names that a query may select from each table of a user's workload, in lower case."""
+        self._created: dict[str, str] = {}
+        """The schema of each table that this object has created."""
+        self._stored_spelling = _SPELLING_OF_GO_YCSB
         self._spellings = {"YCSB_KEY": ""} | {name.upper(): name for name in fields}
         self.field_names = lru_cache(lambda columns: [self._field_of(name) for name, *_ in columns])
         """Returns the field of each column in a cursor's description; an empty string for the key."""
 
     def _field_of(self, column: str) -> str:
-        """Return a column's name as the workload spells it. Like go-ycsb, we store "field" in a name as "FIELD"."""
-        as_before_creation = column if column.replace("FIELD", "").isupper() else column.replace("FIELD", "field")
-        return self._spellings.get(column.upper(), as_before_creation)
+        """Return a column's name as the workload spells it."""
+        return self._spellings.get(column.upper(), self._unconverted_name(column))
+
+    def _unconverted_name(self, column: str) -> str:
+        return column if column.replace("FIELD", "").isupper() else self._stored_spelling.sub("field", column)
 
     def _definition_of(self, field: str) -> str:
-        return f"{quote(field.replace('field', 'FIELD'))} VARCHAR({self._field_length})"
+        column = field.replace("field", "FIELD") if field in self._ycsb_fields else field  # as in go-ycsb
+        return f"{quote(column)} VARCHAR({self._field_length})"
+
+    def _definition_of_table(self) -> str:
+        spare = () if self._workload_columns is None else self._workload_columns.spare_fields
+        return f"({', '.join([_KEY_DEFINITION, *map(self._definition_of, [*self._fields, *spare])])})"
+
+    def without_missing_fields(self, table: str, fields: Sequence[str]) -> Sequence[str]:
+        """Return the fields that a read can select. If a user's workload names others, report them."""
+        if self._workload_columns is None or not (readable := self._readable.get(table)):
+            return fields
+        missing = [name for name in fields if name.lower() not in readable]
+        if not missing:
+            return fields
+        self._workload_columns.report_missing(missing)
+        return [name for name in fields if name not in missing]
 
     def expect_columns(self, table: str, columns: WorkloadColumns) -> None:
+        self._workload_columns = columns
         self._fields = columns.fields
         self._field_length = max(self._field_length, columns.length)
         self._required_fields = ()  # the job checks them, and may add them
@@ -66,16 +94,32 @@ class SqliteCatalog(ColumnCatalog):
         self.field_names.cache_clear()
 
     async def read_columns(self, table: str) -> TableColumns:
-        columns = await self._columns(table)
-        if "ycsb_key" not in columns:
+        columns = [name.decode() for (name,) in await self._query("SELECT name FROM pragma_table_xinfo(?)", table)]
+        fields = [name for name in columns if name.upper() != "YCSB_KEY"]
+        if fields == columns:
+            self._readable.pop(table, None)
             return TableColumns({})
+        self._readable[table] = {"rowid", "oid", "_rowid_", *map(str.lower, columns)}
         rows = await self._query("SELECT sql FROM sqlite_master WHERE name = ? COLLATE NOCASE", table)
-        _, key, fields = b"".join(sql for (sql,) in rows).decode().partition(f"` ({_KEY_DEFINITION}")
+        _, key, definitions = b"".join(sql for (sql,) in rows).decode().partition(f"` ({_KEY_DEFINITION}")
+        self._stored_spelling = _SPELLING_OF_EARLIER_RELEASES if key else _SPELLING_OF_GO_YCSB
         return TableColumns(
-            {name: UNLIMITED_LENGTH for name in columns if name != "ycsb_key"},  # SQLite enforces no length
+            {name.lower(): UNLIMITED_LENGTH for name in fields},  # SQLite enforces no length
+            fields=list(map(self._unconverted_name, fields)),
             is_created_by_ycsbpy=bool(key),
-            has_legacy_definition=_FIELD_DEFINITIONS_PATTERN.fullmatch(fields) is not None,
+            has_legacy_definition=_FIELD_DEFINITIONS_PATTERN.fullmatch(definitions) is not None,
         )
+
+    async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
+        created = self._created.get(table)
+        if created == await self._schema_of(table) and not created.endswith(self._definition_of_table()):
+            await self._query(f"DROP TABLE {quote(table)}")
+        return []
+
+    async def _schema_of(self, table: str) -> str:
+        """Return the statements that define a table, its indexes and its triggers."""
+        rows = await self._query("SELECT sql FROM sqlite_master WHERE tbl_name = ? COLLATE NOCASE", table)
+        return "; ".join(sql.decode() for (sql,) in rows if sql)
 
     async def add_columns(self, table: str, names: Sequence[str]) -> None:
         for name in names:
@@ -100,8 +144,9 @@ class SqliteCatalog(ColumnCatalog):
         return not (await self._columns(table) and await self._query(f"SELECT 1 FROM {quote(table)} LIMIT 1"))
 
     async def create(self, table: str) -> None:
-        columns = ", ".join([_KEY_DEFINITION, *map(self._definition_of, self._fields)])
-        await self._query(f"CREATE TABLE IF NOT EXISTS {quote(table)} ({columns})")
+        if not await self._columns(table):
+            await self._query(f"CREATE TABLE IF NOT EXISTS {quote(table)} {self._definition_of_table()}")
+            self._created[table] = await self._schema_of(table)
         existing = await self._columns(table)
         required = ["YCSB_KEY", *(name.replace("field", "FIELD") for name in self._required_fields)]
         if missing := [name for name in required if name.lower() not in existing]:
