@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.runner.first_operations import HeldWorkload
 from ycsbpy.tables.columns import ColumnManager
+from ycsbpy.tables.heartbeat import writers_with_heartbeat
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.workload.registry import declared_fields
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Awaitable, Callable
 
     from ycsbpy.drivers.columns import ColumnCatalog
     from ycsbpy.jobs.job import Job
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
-    from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -27,7 +28,11 @@ __all__ = ["JobColumns"]
 
 
 class JobColumns:
-    """Prepares the table for each phase: for the declared ``Fields``, or else for the phase's first operations."""
+    """Prepares the table for each phase: for the declared ``Fields``, or else for the phase's first operations.
+
+    ``draw`` may look at the table, so it is first called when the table has been dropped and created. The columns of a
+    new table are provisional until then.
+    """
 
     def __init__(
         self,
@@ -42,44 +47,66 @@ class JobColumns:
             table, catalog, job.config, declared, is_run=job.command == "run", notify=notify, warn=warn
         )
         self._job = job
+        self._table = table
         self._holds_operations = declared is None and job.may_write
-        self._uses_threads = isinstance(table.driver, SyncDriver)
-        self._of_first_phase: HeldWorkload | None = None
+        self._check_server: Callable[[], Awaitable[None]] | None = None
 
-    async def plan_first_phase(self, workload: Workload, start: PhaseStartBarrier | None) -> None:
-        """Find the first phase's columns before anything is written. Raises ``UsageError`` if the table lacks one
-        and may not be altered."""
-        if self._holds_operations:
-            plan = phase_plans(self._job, load_first=False)[0]
-            if self._job.capacity_search is not None:  # its first step is not planned yet, so hold one operation
-                plan = replace(plan, max_operations=plan.shard.count * plan.batch_size)
-            self._of_first_phase = await self._hold(plan, workload, start)
-            self.manager.update_driver()
+    async def open(self) -> None:
+        """Read the table's columns. Nothing is written."""
+        await self.manager.open(drops_table=self._job.drops_table)
+
+    def validate(self) -> None:
+        """Raise ``UsageError`` if the table lacks a declared column, and may not be altered."""
         if self._job.may_write and not self._job.drops_table:
             self.manager.check_may_alter()
 
+    async def take_over_table(self, check_server: Callable[[], Awaitable[None]]) -> None:
+        """Call this once the table exists. ``check_server`` repeats the job's checks when the columns are known."""
+        await self.manager.record_columns()
+        self._check_server = check_server
+
     async def run_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Prepare the table for a phase, and run it."""
-        prepared = await request.stop.unless_requested(self._prepare(request))
-        return await run(prepared or request)
+        if not self._holds_operations:
+            if self._job.may_write:
+                await request.stop.unless_requested(self._alter(request.start_barrier))
+            return await run(request)
+        uses_threads = isinstance(self._table.driver, SyncDriver)
+        with closing(HeldWorkload(request.workload, self.manager, uses_threads=uses_threads)) as held:
+            await request.stop.unless_requested(self._prepare(held, request))
+            return await run(request if request.stop.reason else replace(request, workload=cast("Workload", held)))
 
-    async def _prepare(self, request: RunPhaseArguments) -> RunPhaseArguments:
-        if self._holds_operations:
-            held = await self._hold(request.plan, request.workload, request.start_barrier)
-            request = replace(request, workload=cast("Workload", held))
-        if self._job.may_write:
-            await self.manager.alter_before_phase()
-        return request
-
-    async def _hold(self, plan: PhasePlan, workload: Workload, start: PhaseStartBarrier | None) -> HeldWorkload:
-        held = self._of_first_phase
-        if held is not None and held.workload is workload:
-            self._of_first_phase = None
-        else:
-            held = HeldWorkload(workload, self.manager, uses_threads=self._uses_threads)
-        held.hold_first_operations(plan)
-        if start is not None:  # all workers must agree on the columns
-            for lengths in await start.all_gather(self.manager.needed_lengths.copy()):
+    async def _prepare(self, held: HeldWorkload, request: RunPhaseArguments) -> None:
+        await held.hold_first_operations(request.plan)
+        if request.start_barrier is not None:  # all workers must agree on the columns
+            for lengths in await request.start_barrier.all_gather(self.manager.needed_lengths.copy()):
                 for name, length in lengths.items() if isinstance(lengths, dict) else ():
                     self.manager.require(name, length)
-        return held
+        if self._check_server is not None:
+            self.manager.update_driver()
+            if await self._is_only_load():
+                await self.manager.drop_if_unsuitable()
+            await self._check_server()
+            await self._table.catalog.create(self._table.name)
+            self._check_server = None
+        await self._alter(request.start_barrier)
+
+    async def _is_only_load(self) -> bool:
+        """Return whether this is a load that has the table to itself."""
+        job = self._job
+        if job.command != "load" or not job.settings.shard.is_unsharded:
+            return False
+        await self._table.refresh_metadata()
+        if writers := writers_with_heartbeat(self._table):
+            return len(writers) == 1
+        own = ShardLoadRange.from_config(job.config)  # without heartbeats, another range may be loading unseen
+        return (own.first, own.end) == (0, own.recordcount)
+
+    async def _alter(self, start: PhaseStartBarrier | None) -> None:
+        """Alter the table. The first worker goes ahead, because the others would wait in vain for its lock."""
+        if self._job.settings.shard.index == 0:
+            await self.manager.alter_before_phase()
+        if start is not None:
+            await start.wait_for_all_workers_ready()
+        if self._job.settings.shard.index != 0:
+            await self.manager.alter_before_phase()

@@ -3,43 +3,46 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import threading
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.columns import TableColumns, WorkloadColumns
+from ycsbpy.drivers.columns import ColumnCatalog, LockWaitError, TableColumns, WorkloadColumns
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.tables.field_lists import record_fields, recorded_fields
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.columns import ColumnCatalog
     from ycsbpy.ops import Operation
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Fields
 
-__all__ = ["ColumnManager"]
+__all__ = ["ColumnManager", "are_all_columns_ours"]
 
 _NO_COLUMN = -1
 """The length of a missing column, which is too short even for an empty value."""
 # Constants, because a union would be built anew for each operation.
 _VALUES_TYPES = (dict, Mapping)
 _VALUE_TYPES = (bytes, bytearray)
-_FIELDS_TYPES = (tuple, list, set, frozenset)
 _SHOW_PROGRESS_AFTER_S = 5.0
 _TIMEOUT_DURING_PHASE_S = 60
+_MAX_MISSING_FIELD_WARNINGS = 5
 _ADVICE = 'to get all columns before the clock starts, declare them: fields = ycsbpy.Fields("a", "b", length=200)'
+_ADVICE_AFTER_FAILURE = (
+    'declare all columns, so that the load creates them: fields = ycsbpy.Fields("a", "b", length=200)'
+)
 
 
 class ColumnManager:
     """Collects the fields of a job's operations, and adds or widens the table's columns for them.
 
-    Client threads may call ``observe``. All other methods belong to the event loop.
+    Client threads may call ``observe`` and ``report_missing``. All other methods belong to the event loop.
     """
 
     def __init__(
@@ -60,7 +63,12 @@ class ColumnManager:
         self._is_run = is_run
         self._notify = notify
         self._warn = warn
+        self._loop = asyncio.get_running_loop()
         self._earlier_fields = recorded_fields(table)
+        self._fields_before_drop: Sequence[str] = ()
+        self._columns_before_drop: set[str] = set()
+        self._missing_fields: set[str] = set()
+        self._missing_field_warnings = 0
         self._existing = TableColumns({})
         self._needs_lock = threading.Lock()
         self._alter_lock = asyncio.Lock()
@@ -73,7 +81,7 @@ class ColumnManager:
     # -- collecting what is needed
 
     def observe(self, operation: Operation) -> None:
-        """Note the fields that an operation writes or names. The driver reports whatever is invalid in it."""
+        """Note the fields that an operation writes. The driver reports whatever is invalid in it."""
         needed = self.needed_lengths
         values = getattr(operation, "values", None)
         if values is not None and isinstance(values, _VALUES_TYPES):
@@ -82,11 +90,17 @@ class ColumnManager:
                     self.require(name, 0)
                 elif len(value) > needed.get(name, _NO_COLUMN):
                     self.require(name, len(value.decode(errors="replace")))
-        fields = getattr(operation, "fields", None)
-        if fields is not None and isinstance(fields, _FIELDS_TYPES):
-            for name in fields:
-                if name not in needed and self._length_of(str(name)) == _NO_COLUMN:
-                    self.require(name, 0)
+
+    def report_missing(self, names: Sequence[str]) -> None:
+        """Warn that reads name these fields, which the table lacks."""
+        if self._missing_field_warnings >= _MAX_MISSING_FIELD_WARNINGS:
+            return
+        new = [name for name in names if name not in self._missing_fields]
+        if new:
+            self._missing_fields.update(new)
+            self._missing_field_warnings += 1
+            warning = f"reads name {_describe_columns(new)}, which {self._table} lacks, and get no value there"
+            self._loop.call_soon_threadsafe(self._warn, warning)
 
     def require(self, name: object, length: int) -> None:
         """Note that a field needs a column of this many characters."""
@@ -107,6 +121,21 @@ class ColumnManager:
 
     # -- without writing
 
+    async def open(self, *, drops_table: bool = False) -> None:
+        """Read the table as the job finds it, and set up the driver for it."""
+        self._catalog.limits_lock_waits = True
+        existing = self._existing = await self._catalog.read_columns(self._table.name)
+        if self._declared is None:
+            numbered = re.compile(f"{re.escape(self._config.text('fieldnameprefix'))}[0-9]+", re.IGNORECASE)
+            own_fields = [name for name in existing.fields if not numbered.fullmatch(name)]
+            if self._table.uses_metadata and not self._earlier_fields and are_all_columns_ours(self._table, existing):
+                self._earlier_fields = own_fields
+            if drops_table:
+                spellings = {name.lower(): name for name in self._earlier_fields}
+                self._fields_before_drop = [spellings.get(name.lower(), name) for name in own_fields]
+                self._columns_before_drop = set(existing.lengths)
+        self.update_driver()
+
     async def refresh(self) -> None:
         """Read the table's columns, and update the driver."""
         self._existing = await self._catalog.read_columns(self._table.name)
@@ -121,13 +150,24 @@ class ColumnManager:
         is_ycsb_table = not has_own_names and _NO_COLUMN not in map(self._length_of, ycsb_fields)
         columns = WorkloadColumns(
             fields=list(needed) if has_own_names else ycsb_fields,
+            spare_fields=self._spare_fields(),
             length=self._length_of_new_columns(max(needed.values(), default=0)),
             needed_lengths=needed,
             earlier_fields=() if has_declared_names else self._earlier_fields,
             reads_other_columns=self._is_run and not has_declared_names and not is_ycsb_table,
+            reads_whole_rows=not has_declared_names,
             may_grow=self._declared is None,
+            report_missing=self.report_missing,
         )
         self._catalog.expect_columns(self._table.name, columns)
+
+    def _spare_fields(self) -> list[str]:
+        """Return the other columns of the table before ``dropdata``. If it had all that the load writes, it seems to
+        be this workload's, and a run may write them."""
+        needed = {name.lower() for name in self.needed_lengths.copy()}
+        if not needed <= self._columns_before_drop:
+            return []
+        return [name for name in self._fields_before_drop if name.lower() not in needed]
 
     def _length_of_new_columns(self, longest: int) -> int:
         """Return a length that leaves room for longer values than those seen so far; 0 if ``fieldlength`` does."""
@@ -156,10 +196,35 @@ class ColumnManager:
 
     # -- altering the table
 
+    async def drop_if_unsuitable(self) -> None:
+        """Drop a table that this job has created or emptied, if its first operations need other columns."""
+        self.update_driver()
+        if not self.needed_lengths or not await self._table.is_empty():  # ``draw`` may have written to it
+            return
+        try:
+            with report_elapsed_time(self._notify, f"replacing {self._table}:", _SHOW_PROGRESS_AFTER_S):
+                for warning in await self._catalog.drop_if_unsuitable(self._table.name):
+                    self._warn(warning)
+        except ClusterError as error:
+            await self.refresh()
+            unmet = self._unmet_needs()
+            if unmet and (isinstance(error, LockWaitError) or not self._existing.is_created_by_ycsbpy):
+                raise self._make_error(unmet, f"cannot be replaced: {error}") from error
+            self._warn(f"{self._table} keeps its columns, because it cannot be replaced: {error}")
+
+    async def record_columns(self) -> None:
+        """Read the table's columns, and store which are the workload's. ``dropdata`` has deleted the earlier list."""
+        await self.refresh()
+        spare = self._spare_fields() if self._existing.is_created_by_ycsbpy else []
+        kept = [name for name in (*self._earlier_fields, *spare) if self._length_of(name) != _NO_COLUMN]
+        await record_fields(self._table, kept)
+
     async def alter_before_phase(self) -> None:
         """Add and widen columns before the clock starts. Raises ``UsageError`` or ``ClusterError``."""
         if not self._has_given_up:
-            await self._alter("before the clock started")
+            await self.record_columns()
+            is_new = bool(self._unmet_needs()) and await self._table.is_empty()
+            await self._alter("before the clock started", self._notify if is_new else self._warn)
 
     async def alter_during_phase(self) -> None:
         """Add and widen columns while the clients wait. If that fails, warn, and let their operations fail."""
@@ -168,7 +233,8 @@ class ColumnManager:
                 return
             try:
                 async with asyncio.timeout(_TIMEOUT_DURING_PHASE_S):
-                    await self._alter("for a later operation, so the timing may include this")
+                    await self.refresh()
+                    await self._alter("for a later operation, so the timing may include this", self._warn)
             except (UsageError, ClusterError) as error:
                 self._give_up(str(error))
             except TimeoutError:
@@ -180,21 +246,19 @@ class ColumnManager:
         self.is_change_pending = False
         self._warn(reason)
 
-    async def _alter(self, when: str) -> None:
-        await self.refresh()
+    async def _alter(self, when: str, announce: Callable[[str], None]) -> None:
         while True:
             self.check_may_alter()
             unmet = self._unmet_needs()
-            kept = [name for name in self._earlier_fields if self._length_of(name) != _NO_COLUMN]
-            await record_fields(self._table, [*kept, *self.needed_lengths])  # dropdata may have emptied the metadata
+            await record_fields(self._table, self.needed_lengths.copy())
             if unmet:
-                await self._alter_once(unmet, when)
+                await self._alter_once(unmet, when, announce)
             with self._needs_lock:
                 self.is_change_pending = bool(self._unmet_needs())
             if not self.is_change_pending:
                 return
 
-    async def _alter_once(self, unmet: Mapping[str, int], when: str) -> None:
+    async def _alter_once(self, unmet: Mapping[str, int], when: str, announce: Callable[[str], None]) -> None:
         """Add the missing columns, or else widen the short ones. A failure is harmless if another process was first."""
         self.update_driver()
         before = self._existing
@@ -211,7 +275,20 @@ class ColumnManager:
             failure = str(error)
         await self.refresh()
         if self._existing == before:
-            raise ClusterError(f"{self._describe_lack(unmet)}, and cannot be altered: {failure or 'nothing changed'}")
+            raise self._make_error(unmet, f"cannot be altered: {failure or 'nothing changed'}")
         if not failure:
-            noun = "column" if len(names) == 1 else "columns"
-            self._warn(f"{verb} the {noun} {printable(', '.join(names), 200)} in {self._table} {when}")
+            announce(f"{verb} {_describe_columns(names)} in {self._table} {when}")
+
+    def _make_error(self, unmet: Mapping[str, int], failure: str) -> ClusterError:
+        advice = _ADVICE_AFTER_FAILURE if self._declared is None else "a new table gets all columns of Fields at once"
+        return ClusterError(f"{self._describe_lack(unmet)}, and {failure}; {advice}")
+
+
+def are_all_columns_ours(table: BenchmarkTable, columns: TableColumns) -> bool:
+    """Return whether ycsbpy has created a table without listing its fields, so that all count as a workload's."""
+    return columns.has_legacy_definition or (columns.is_created_by_ycsbpy and not table.metadata)
+
+
+def _describe_columns(names: Sequence[str]) -> str:
+    noun = "column" if len(names) == 1 else "columns"
+    return f"the {noun} {printable(', '.join(names), 200)}"

@@ -26,13 +26,14 @@ _KEY_PREFIX = "fields-"
 
 
 def recorded_fields(table: BenchmarkTable) -> list[str]:
-    """Return the fields in the metadata that has been read."""
+    """Return the fields in the metadata that has been read. A name in lower case may be only the server's spelling of
+    another, so these come first."""
     fields: list[str] = []
     for key in sorted(table.metadata):
         entry = table.parse_metadata_entry(key, _FORMAT) if key.startswith(_KEY_PREFIX) else None
         if entry is not None and isinstance(entry.get("fields"), list):
             fields += map(str, entry["fields"])
-    return fields
+    return sorted(fields, key=lambda name: name != name.lower())
 
 
 async def record_fields(table: BenchmarkTable, fields: Iterable[str]) -> None:

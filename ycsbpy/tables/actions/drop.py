@@ -16,6 +16,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
+from ycsbpy.tables.columns import are_all_columns_ours
 from ycsbpy.tables.field_lists import recorded_fields
 from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
@@ -175,14 +176,16 @@ class TableDropper:
         recorded = recorded_fields(table)
         if workload is None or is_defined_by_ycsbpy(workload.draw) or not isinstance(table.catalog, ColumnCatalog):
             return recorded
+        table.catalog.limits_lock_waits = True
         declared = declared_fields(workload)
         if declared is not None:
             return [*recorded, *declared.names]
         columns = await table.catalog.read_columns(table.name)
-        was_loaded_without_metadata = columns.is_created_by_ycsbpy and not table.metadata
-        if columns.has_legacy_definition or was_loaded_without_metadata:
+        if are_all_columns_ours(table, columns) or (self._is_before_load and await table.is_empty()):
             return columns.lengths
-        return columns.lengths if self._is_before_load and await table.is_empty() else recorded
+        if self._is_before_load and not columns.is_created_by_ycsbpy:  # the user has made it for this class
+            return columns.fields
+        return recorded
 
     async def _can_drop_atomically(self) -> bool:
         """Return whether the drop cannot be left half done, because the table is empty or is dropped atomically.

@@ -1,11 +1,13 @@
 """On every SQL database, a ``Workload`` class gets its columns from the operations that are really sent."""
 
 import itertools
+import json
 import sqlite3
 import subprocess
 import sys
+import threading
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 import pytest
@@ -18,6 +20,7 @@ from ycsbpy import Fields, Operation, OpKind, Phase, Property
 from ycsbpy.config import Kind
 from ycsbpy.errors import UsageError
 from ycsbpy.runner import first_operations
+from ycsbpy.tables.heartbeat import HEARTBEAT_FORMAT, WriterProcessInfo
 
 
 @dataclass
@@ -261,3 +264,54 @@ def test_a_sweep_lengthens_the_values_in_a_class_s_own_table(server, where, is_d
     result = ycsbpy.sweep(Sized, vary={"carts.size": [5, 500]}, operationcount=5, quiet=True, **where)
     assert result.exit_code == 0
     assert server.sql(f"SELECT min(length(items)) FROM {Sized.table}") == "500"
+
+
+def test_the_first_operations_are_drawn_on_the_thread_that_goes_on(server, where):
+    class PerThread(Carts):
+        batches = True
+
+        def for_thread(self):
+            instances.append(PerThread())
+            return instances[-1]
+
+        def draw(self, phase, number):
+            self.calls.append(threading.current_thread())
+            return Operation(number, OpKind.UPDATE, "k1", values={"note": "new"})
+
+        def draw_as(self, kind, phase, number):
+            return self.draw(phase, number)
+
+    instances = [PerThread()]
+    ycsbpy.load(Carts, **where)
+    ycsbpy.run(instances[0], operationcount=1200, threads=3, **where | {"batch.size": 50})
+    assert sum(len(instance.calls) for instance in instances) == 1200
+    assert max(len(set(instance.calls)) for instance in instances) == 1
+
+
+def test_a_load_does_not_replace_a_table_that_another_load_uses(server, table, where):
+    class Waits(Carts):
+        def draw(self, phase, number):
+            if number == 0:
+                server.sql(f"INSERT INTO ycsbpy_notes VALUES ('{table}', 'user-0', '{other}')")
+            return super().draw(phase, number)
+
+    other = json.dumps({**HEARTBEAT_FORMAT.version_field, **asdict(WriterProcessInfo("load"))})
+    assert ycsbpy.load(Waits(), **where).accounting.ok == 20
+    assert server.sql(f"SELECT count(my_field) - count(field0) FROM {table}") == "20"
+
+
+@pytest.mark.parametrize("declared", [None, Fields("ownerName", "my_field")], ids=["drawn", "declared"])
+def test_reads_of_a_missing_field_get_one_warning(server, where, declared):
+    class Misspells(Carts):
+        fields = declared
+
+        def draw(self, phase, number):
+            kind = OpKind.SCAN if number % 2 else OpKind.READ
+            return Operation(number, kind, "k1", fields=["ownr", "my_field"][: 1 + number % 3], scan_length=2)
+
+    ycsbpy.load(Carts, **where)
+    run = ycsbpy.run(Misspells, operationcount=12, threads=2, **where)
+    assert (run.accounting.ok, [problem.text.count("ownr") for problem in run.problems if "ownr" in problem.text]) == (
+        12,
+        [1],
+    )

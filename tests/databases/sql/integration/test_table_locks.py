@@ -1,0 +1,89 @@
+"""A job with a ``Workload`` class gives up if the user's own transaction keeps it from changing the table."""
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+
+import asyncmy
+import asyncpg
+import pytest
+from mysql_family import MySQL
+from servers import MariaDB, PostgreSQL
+from shared_servers import on
+
+import ycsbpy
+from ycsbpy import Operation, OpKind, Phase
+from ycsbpy.errors import ClusterError
+
+pytestmark = [
+    pytest.mark.long,
+    on(PostgreSQL, MariaDB, MySQL),
+    pytest.mark.in_ci_with(server=[PostgreSQL, MariaDB]),
+]
+
+
+@pytest.fixture
+def where(server, table, monkeypatch):
+    monkeypatch.setattr("ycsbpy.databases.sql.catalog._LOCK_TIMEOUT_S", 1)
+    return {"database": server.database, "properties": server.properties, "table": table, "recordcount": 3}
+
+
+@pytest.fixture
+def open_transaction(server, table):
+    """A function that reads the table in a transaction, which stays open until the test ends."""
+    connections = []
+
+    async def read():
+        if server.database == "pg":
+            connections.append(await asyncpg.connect(f"postgres://root@{server.address}/postgres"))
+            await connections[-1].execute(f"BEGIN; SELECT count(*) FROM {table}")
+        else:
+            connections.append(await asyncmy.connect(host="127.0.0.1", port=server.port, user="root", db="test"))
+            await connections[-1].query(f"SELECT count(*) FROM {table}")
+
+    with ThreadPoolExecutor(1) as thread:
+        loop = asyncio.new_event_loop()
+        yield lambda: thread.submit(loop.run_until_complete, read()).result()
+        for connection in connections:
+            loop.run_until_complete(connection.close() if server.database == "pg" else connection.ensure_closed())
+        loop.close()
+
+
+class Notes(ycsbpy.Workload):
+    def draw(self, phase, number):
+        if phase == Phase.LOAD:
+            return Operation(number, OpKind.INSERT, f"k{number}", values={"owner": "ann"})
+        return Operation(number, OpKind.UPDATE, "k1", values={"note" if number else "owner": "new"})
+
+
+class LateNotes(Notes):
+    def completed(self, phase, operation, result):
+        pass
+
+
+def test_each_change_of_a_locked_table_ends(server, table, where, open_transaction):
+    ycsbpy.load(Notes, **where)
+    open_transaction()
+    with pytest.raises(ClusterError, match=r"no column note.* a lock .*Fields"):
+        ycsbpy.run(Notes, operationcount=3, **where)
+    late = ycsbpy.run(LateNotes, operationcount=3, threads=1, **where)
+    assert (late.accounting.ok, "a lock" in str(late.problems)) == (1, True)
+    with pytest.raises(ClusterError, match=r"a lock .*stays as it was"):
+        ycsbpy.load(Notes, dropdata=True, **where)
+    with pytest.raises(ClusterError, match=r"a lock .*stays as it was"):
+        ycsbpy.drop(Notes, **where)
+    assert server.sql(f"SELECT count(owner) FROM {table}") == "3"
+
+
+@pytest.mark.parametrize("field", ["field0", "owner"])
+def test_a_transaction_of_draw_fails_a_load_only_if_the_new_table_lacks_a_column(where, open_transaction, field):
+    class Counts(ycsbpy.Workload):
+        def draw(self, phase, number):
+            if number == 0:
+                open_transaction()
+            return Operation(number, OpKind.INSERT, f"k{number}", values={field: "x" * 80})
+
+    if field == "field0":
+        assert ycsbpy.load(Counts, **where).accounting.ok == 3
+    else:
+        with pytest.raises(ClusterError, match=r"no column owner.* a lock .*Fields"):
+            ycsbpy.load(Counts, **where)
