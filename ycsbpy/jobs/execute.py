@@ -28,7 +28,6 @@ from ycsbpy.jobs.server_checks import (
     JobConnection,
     connect_job_to_database,
     find_or_start_database,
-    validate_columns,
     validate_job_against_server,
 )
 from ycsbpy.jobs.watchers import (
@@ -172,7 +171,7 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
     """Prepare the table and run the benchmark. Nothing is written to the database before this call."""
     set_seed_for_field_values(running.job, resources.workload)
     if running.columns is not None:
-        await running.stop.unless_requested(validate_columns(running, running.columns, database, resources))
+        running.columns.validate()
     running.job = with_server_monitoring(running.job, database, resources.driver)
     with _open_output_files(running, database) as files:
         async with database.record_cluster_events(running), create_table_and_mark_in_use(running, database, resources):

@@ -40,7 +40,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.workload_columns import JobColumns
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -49,7 +48,6 @@ __all__ = [
     "connect_job_to_database",
     "find_or_start_database",
     "make_heartbeat_info",
-    "validate_columns",
     "validate_job_against_server",
 ]
 
@@ -148,7 +146,7 @@ async def _build_job_connection(running: RunningJob, database: DatabaseUnderTest
             from ycsbpy.jobs.workload_columns import JobColumns
 
             running.columns = JobColumns(job, table, table.catalog, running.notify, running.warn_once)
-            await running.columns.manager.refresh()
+            await running.columns.open()
     return JobConnection(driver, table, job.workload, is_new)
 
 
@@ -186,19 +184,6 @@ async def validate_job_against_server(
     if table is not None and job.command == "load" and database.capabilities.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
-
-
-async def validate_columns(
-    running: RunningJob, columns: JobColumns, database: DatabaseUnderTest, resources: JobConnection
-) -> None:
-    """Find the columns of a user's workload, and repeat the server's checks with them.
-
-    This comes after all other checks, because it draws operations, which may use up the user's keys.
-    """
-    await columns.plan_first_phase(resources.workload, running.start_barrier)
-    if database.capabilities.check_server_can_run_job is not None:
-        intent = to_job_to_validate(running.job, running.warn_once, is_new=resources.database_starts_empty)
-        await database.capabilities.check_server_can_run_job(resources.driver, intent)
 
 
 async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:
