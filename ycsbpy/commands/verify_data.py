@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.commands.verify_batches import plan_fast_reads
 from ycsbpy.config.settings import WorkloadSettings
+from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connect_driver
@@ -19,9 +20,18 @@ from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths
 from ycsbpy.tables.actions.record_range import RecordsToVerify
 from ycsbpy.tables.checks.before_run import check_load_complete, check_workload_data
+from ycsbpy.tables.columns import ColumnManager
+from ycsbpy.tables.lifecycle.factory import open_table
 from ycsbpy.wording import format_count
 from ycsbpy.workload.gaps import MissingRecordRanges
-from ycsbpy.workload.registry import BANK_TRANSFER_WORKLOAD_NAME, CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
+from ycsbpy.workload.legacy import is_defined_by_ycsbpy
+from ycsbpy.workload.registry import (
+    BANK_TRANSFER_WORKLOAD_NAME,
+    CORE_WORKLOAD_NAMES,
+    ConfigWithWorkload,
+    declared_fields,
+    make_workload,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -29,6 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.report.document import Document
+    from ycsbpy.workload.base import Workload
 
 __all__ = [
     "FULL_TABLE_READ_PROPERTIES",
@@ -199,12 +210,29 @@ def verify_workload_invariants(
         async with connect_driver(database, config, notify, may_start=False, existing_driver=driver) as opened:
             if driver is None and not opened.keeps_data:
                 raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
+            if driver is None and not is_defined_by_ycsbpy(workload.draw):
+                await _read_columns_of_class(opened, config, workload, notify)
             if workload.describes_table:
                 await check_load_complete(opened, config)
             return await check_workload_data(opened, config, workload, notify)
 
     with force_leader_reads():
         return run_blocking(check())
+
+
+async def _read_columns_of_class(driver: DriverBase, config: Config, workload: Workload, notify: Notify) -> None:
+    """Make an SQL driver read the columns of a user's class, as it does in a run."""
+    table = open_table(driver, config, workload.table)
+    if table is None or not isinstance(table.catalog, ColumnCatalog):
+        return
+    with suppress(ClusterError):  # it only has the spelling of the fields
+        await table.refresh_metadata()
+
+    def warn(line: str) -> None:
+        notify(f"warning: {line}")
+
+    declared = declared_fields(workload)
+    await ColumnManager(table, table.catalog, config, declared, is_run=True, notify=notify, warn=warn).open()
 
 
 def _config_for_full_read(config: Config) -> Config:
