@@ -65,7 +65,8 @@ class ColumnManager:
         self._warn = warn
         self._loop = asyncio.get_running_loop()
         self._earlier_fields = recorded_fields(table)
-        self._fields_before_drop: Sequence[str] = ()
+        self._adopted_columns: Sequence[str] = ()
+        """The columns, besides YCSB's, that count as the workload's although the metadata may not list them."""
         self._columns_before_drop: set[str] = set()
         self._missing_fields: set[str] = set()
         self._missing_field_warnings = 0
@@ -114,6 +115,9 @@ class ColumnManager:
     def _length_of(self, name: str) -> int:
         return self._existing.lengths.get(name.lower(), _NO_COLUMN)
 
+    def _has_column(self, name: str) -> bool:
+        return self._length_of(name) != _NO_COLUMN
+
     def _unmet_needs(self) -> dict[str, int]:
         if not self._existing.lengths:  # the columns are unknown, so the operations will show what fails
             return {}
@@ -125,15 +129,13 @@ class ColumnManager:
         """Read the table as the job finds it, and set up the driver for it."""
         self._catalog.limits_lock_waits = True
         existing = self._existing = await self._catalog.read_columns(self._table.name)
-        if self._declared is None:
+        if self._declared is None and (drops_table or are_all_columns_ours(self._table, existing)):
             numbered = re.compile(f"{re.escape(self._config.text('fieldnameprefix'))}[0-9]+", re.IGNORECASE)
-            own_fields = [name for name in existing.fields if not numbered.fullmatch(name)]
-            if self._table.uses_metadata and not self._earlier_fields and are_all_columns_ours(self._table, existing):
-                self._earlier_fields = own_fields
-            if drops_table:
-                spellings = {name.lower(): name for name in self._earlier_fields}
-                self._fields_before_drop = [spellings.get(name.lower(), name) for name in own_fields]
-                self._columns_before_drop = set(existing.lengths)
+            spellings = {name.lower(): name for name in self._earlier_fields}
+            own_names = [name for name in existing.fields if not numbered.fullmatch(name)]
+            self._adopted_columns = [spellings.get(name.lower(), name) for name in own_names]
+        if drops_table:
+            self._columns_before_drop = set(existing.lengths)
         self.update_driver()
 
     async def refresh(self) -> None:
@@ -147,14 +149,15 @@ class ColumnManager:
         ycsb_fields = field_names(self._config)
         has_declared_names = self._declared is not None and bool(self._declared.names)
         has_own_names = has_declared_names or not needed.keys() <= set(ycsb_fields)
-        is_ycsb_table = not has_own_names and _NO_COLUMN not in map(self._length_of, ycsb_fields)
+        is_ycsb_table = not has_own_names and all(map(self._has_column, ycsb_fields))
+        may_have_foreign_columns = is_ycsb_table and not self._existing.has_legacy_definition
         columns = WorkloadColumns(
             fields=list(needed) if has_own_names else ycsb_fields,
             spare_fields=self._spare_fields(),
             length=self._length_of_new_columns(max(needed.values(), default=0)),
             needed_lengths=needed,
             earlier_fields=() if has_declared_names else self._earlier_fields,
-            reads_other_columns=self._is_run and not has_declared_names and not is_ycsb_table,
+            reads_other_columns=self._is_run and not has_declared_names and not may_have_foreign_columns,
             reads_whole_rows=not has_declared_names,
             may_grow=self._declared is None,
             report_missing=self.report_missing,
@@ -165,9 +168,9 @@ class ColumnManager:
         """Return the other columns of the table before ``dropdata``. If it had all that the load writes, it seems to
         be this workload's, and a run may write them."""
         needed = {name.lower() for name in self.needed_lengths.copy()}
-        if not needed <= self._columns_before_drop:
+        if not self._columns_before_drop or not needed <= self._columns_before_drop:
             return []
-        return [name for name in self._fields_before_drop if name.lower() not in needed]
+        return [name for name in self._adopted_columns if name.lower() not in needed]
 
     def _length_of_new_columns(self, longest: int) -> int:
         """Return a length that leaves room for longer values than those seen so far; 0 if ``fieldlength`` does."""
@@ -215,16 +218,19 @@ class ColumnManager:
     async def record_columns(self) -> None:
         """Read the table's columns, and store which are the workload's. ``dropdata`` has deleted the earlier list."""
         await self.refresh()
-        spare = self._spare_fields() if self._existing.is_created_by_ycsbpy else []
-        kept = [name for name in (*self._earlier_fields, *spare) if self._length_of(name) != _NO_COLUMN]
-        await record_fields(self._table, kept)
+        await record_fields(self._table, filter(self._has_column, self._earlier_fields))
+        if self._existing.is_created_by_ycsbpy:
+            await record_fields(self._table, filter(self._has_column, self._adopted_columns), "columns")
 
     async def alter_before_phase(self) -> None:
         """Add and widen columns before the clock starts. Raises ``UsageError`` or ``ClusterError``."""
         if not self._has_given_up:
             await self.record_columns()
             is_new = bool(self._unmet_needs()) and await self._table.is_empty()
-            await self._alter("before the clock started", self._notify if is_new else self._warn)
+            when = "before the clock started"
+            if self._declared is None and self._is_run:
+                when += "; if the class declares Fields, its load creates all columns"
+            await self._alter(when, self._notify if is_new else self._warn)
 
     async def alter_during_phase(self) -> None:
         """Add and widen columns while the clients wait. If that fails, warn, and let their operations fail."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import zlib
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import VersionedFormat
@@ -25,23 +25,25 @@ _FORMAT = VersionedFormat("list of fields", version_key="format")
 _KEY_PREFIX = "fields-"
 
 
-def recorded_fields(table: BenchmarkTable) -> list[str]:
-    """Return the fields in the metadata that has been read. A name in lower case may be only the server's spelling of
-    another, so these come first."""
+def recorded_fields(table: BenchmarkTable, member: Literal["fields", "columns"] = "fields") -> list[str]:
+    """Return the names in the metadata that has been read: the ``fields`` that classes have written, or the ``columns``
+    that were taken over from a table without such a list, and whose spelling in the class is unknown."""
     fields: list[str] = []
     for key in sorted(table.metadata):
         entry = table.parse_metadata_entry(key, _FORMAT) if key.startswith(_KEY_PREFIX) else None
-        if entry is not None and isinstance(entry.get("fields"), list):
-            fields += map(str, entry["fields"])
-    return sorted(fields, key=lambda name: name != name.lower())
+        if entry is not None and isinstance(entry.get(member), list):
+            fields += map(str, entry[member])
+    return fields
 
 
-async def record_fields(table: BenchmarkTable, fields: Iterable[str]) -> None:
-    """Store those fields that the metadata lacks. A job can go on without them, so errors are ignored."""
-    new = sorted(set(fields) - set(recorded_fields(table)))
+async def record_fields(
+    table: BenchmarkTable, fields: Iterable[str], member: Literal["fields", "columns"] = "fields"
+) -> None:
+    """Store those names that the metadata lacks. A job can go on without them, so errors are ignored."""
+    new = sorted(set(fields) - set(recorded_fields(table)) - set(recorded_fields(table, member)))
     if not new or not table.uses_metadata or table.is_read_only or table.is_lost:
         return
-    text = json.dumps({**_FORMAT.version_field, "fields": new})
+    text = json.dumps({**_FORMAT.version_field, member: new})
     key = f"{_KEY_PREFIX}{zlib.crc32(text.encode()):08x}"
     with suppress(ClusterError):
         await table.catalog.write_note(table.name, key, text)

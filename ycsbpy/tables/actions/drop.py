@@ -173,7 +173,7 @@ class TableDropper:
     async def _find_fields_of_classes(self, workload: Workload | type[Workload] | None) -> Iterable[str]:
         """Return the columns that users' ``Workload`` classes have written. No operation is drawn to find them."""
         table = self._table
-        recorded = recorded_fields(table)
+        recorded = [*recorded_fields(table), *recorded_fields(table, "columns")]
         if workload is None or is_defined_by_ycsbpy(workload.draw) or not isinstance(table.catalog, ColumnCatalog):
             return recorded
         table.catalog.limits_lock_waits = True
