@@ -79,6 +79,11 @@ class ColumnCatalog(Catalog):
     async def read_columns(self, table: str) -> TableColumns:
         """Read a table's current columns from the database."""
 
+    async def may_correct_new_table(self, table: str, *, by_dropping: bool) -> bool:
+        """Return false if a table is missing, and the user could not alter it after creating it. With
+        ``by_dropping``, the privilege to drop it is enough too. Nothing is written."""
+        return True
+
     @abstractmethod
     async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
         """Drop an empty table that does not suit the expected columns, but only if this catalog has just created it,

@@ -66,9 +66,10 @@ async def _prepare_table(
         heartbeat = await stack.enter_async_context(
             send_periodic_heartbeats(table, make_heartbeat_info(job), running.report_problem, running.stop)
         )
-        await lifecycle.create_table(table)
-        if running.columns is not None:
-            await running.columns.take_over_table(partial(_repeat_server_checks, running, database, resources))
+        if running.columns is None:
+            await lifecycle.create_table(table)
+        else:
+            await running.columns.create_table(partial(_repeat_server_checks, running, database, resources))
         await stack.enter_async_context(track_deletes(job, driver, table, resources.workload))
         await stack.enter_async_context(track_inserts(job, driver, table, resources.workload))
     if job.command == "load" or resources.database_starts_empty:

@@ -48,6 +48,8 @@ class JobColumns:
         )
         self._job = job
         self._table = table
+        self._catalog = catalog
+        self._is_unsharded_load = job.command == "load" and job.settings.shard.is_unsharded
         self._holds_operations = declared is None and job.may_write
         self._check_server: Callable[[], Awaitable[None]] | None = None
 
@@ -60,9 +62,16 @@ class JobColumns:
         if self._job.may_write and not self._job.drops_table:
             self.manager.check_may_alter()
 
-    async def take_over_table(self, check_server: Callable[[], Awaitable[None]]) -> None:
-        """Call this once the table exists. ``check_server`` repeats the job's checks when the columns are known."""
-        await self.manager.record_columns()
+    async def create_table(self, check_server: Callable[[], Awaitable[None]]) -> None:
+        """Create the table unless it exists. ``check_server`` repeats the job's checks when the columns are known.
+
+        If the user could never correct provisional columns, the table must wait for the first operations.
+        """
+        name = self._table.name
+        by_dropping = self._is_unsharded_load
+        if not self._holds_operations or await self._catalog.may_correct_new_table(name, by_dropping=by_dropping):
+            await self._catalog.create(name)
+            await self.manager.record_columns()
         self._check_server = check_server
 
     async def run_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
@@ -87,19 +96,18 @@ class JobColumns:
             if await self._is_only_load():
                 await self.manager.drop_if_unsuitable()
             await self._check_server()
-            await self._table.catalog.create(self._table.name)
+            await self._catalog.create(self._table.name)
             self._check_server = None
         await self._alter(request.start_barrier)
 
     async def _is_only_load(self) -> bool:
         """Return whether this is a load that has the table to itself."""
-        job = self._job
-        if job.command != "load" or not job.settings.shard.is_unsharded:
+        if not self._is_unsharded_load:
             return False
         await self._table.refresh_metadata()
         if writers := writers_with_heartbeat(self._table):
             return len(writers) == 1
-        own = ShardLoadRange.from_config(job.config)  # without heartbeats, another range may be loading unseen
+        own = ShardLoadRange.from_config(self._job.config)  # without heartbeats, another range may be loading unseen
         return (own.first, own.end) == (0, own.recordcount)
 
     async def _alter(self, start: PhaseStartBarrier | None) -> None:

@@ -228,6 +228,11 @@ class SqlTableAdmin(ColumnCatalog):
             has_legacy_definition=has_legacy_key and are_optional_texts and have_one_type,
         )
 
+    async def may_correct_new_table(self, table: str, *, by_dropping: bool) -> bool:
+        layout = await self.refresh_table_definition(table)
+        query = partial(self._dialect.may_correct_new_table, table=layout.name, by_dropping=by_dropping)
+        return layout.exists or await self.optional_queries.try_query("the user's privileges", query) is not False
+
     async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
         layout = await self.refresh_table_definition(table)
         if table in self._created:

@@ -397,6 +397,10 @@ class Dialect(Connector[SqlConnection]):
     async def may_create_table(self, connection: SqlConnection, table: TableName) -> bool:
         """Return false if the user certainly lacks the privilege to create the table. Nothing is written."""
 
+    async def may_correct_new_table(self, connection: SqlConnection, table: TableName, *, by_dropping: bool) -> bool:
+        """Return whether the user could alter, or else drop, a table that is still missing. An owner always can."""
+        return True
+
     @abstractmethod
     async def create_table(
         self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
