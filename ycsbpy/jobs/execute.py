@@ -29,7 +29,6 @@ from ycsbpy.jobs.server_checks import (
     JobConnection,
     connect_job_to_database,
     find_or_start_database,
-    validate_columns,
     validate_job_against_server,
 )
 from ycsbpy.jobs.watchers import list_watchers, serve_live_metrics_over_http
@@ -170,7 +169,7 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
     """Prepare the table and run the benchmark. Nothing is written to the database before this call."""
     set_seed_for_field_values(running.job, resources.workload)
     if running.columns is not None:
-        await running.stop.unless_requested(validate_columns(running, running.columns, database, resources))
+        running.columns.validate()
     with _open_output_files(running, database) as files:
         async with database.record_cluster_events(running), create_table_and_mark_in_use(running, database, resources):
             running.watchers = list_watchers(running, database, resources.driver)
