@@ -23,6 +23,21 @@ def test_the_worst_ten_seconds_are_ten_seconds(steady, loop):
     assert exit_code(summary) == 0
 
 
+def test_a_run_does_not_end_while_a_part_of_the_operations_hang():
+    store = Store(outages=(Outage(13.4, 28.4, share=0.4),))
+    summary = with_command(store, 12, threadcount=1000, target=100, arrivals="poisson")
+    (impact,) = summary.impacts
+    assert impact.recovered_s == pytest.approx(28.4 - 13, abs=1)
+    assert impact.after.start_s >= 28.4
+
+
+def test_operations_that_never_stop_hanging_fail_the_run():
+    store = Store(outages=(Outage(4.4, 999, share=0.2),), timeout=999)
+    summary = with_command(store, 3, threadcount=1000, target=50, arrivals="poisson")
+    assert exit_code(summary) == 1
+    assert "not_settled" in [problem.kind for problem in summary.problems]
+
+
 @pytest.mark.parametrize("command", ["load", "run"])
 @pytest.mark.parametrize("start", [0.3, 0.9, 1.3, 2.3, 7.3])
 def test_an_outage_has_the_same_figures_at_any_time(start, command):

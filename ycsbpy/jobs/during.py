@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -62,6 +63,9 @@ class DuringRun:
         self._observer: ProgressObserver = NullObserver()
         self._period = "before"
         self._normal = NormalLevel(self._index, range(0))
+        self._in_flight: list[int] = []
+        """How many operations were in flight at the end of each window."""
+        self._usually_in_flight = 0
         self._change = watcher.begin_change() if watcher else None
         self._steps, self._awaited, self._shown_s = self._run_steps(), "the first steady period was not over", 0.0
 
@@ -107,6 +111,7 @@ class DuringRun:
                 self._running.stop.request(MEASURED)  # a second request abandons the operations in flight
             return
         self._index.add(progress.window, progress._activity)  # noqa: SLF001  ours
+        self._in_flight.append(progress.begun - progress.ended)
         self._awaited = "" if self._gives_up() else next(self._steps, "")
         if not self._awaited:
             self._running.stop.request(MEASURED)
@@ -177,6 +182,7 @@ class DuringRun:
         change, note = self._begin_cluster_change()
         before = steady_windows_before(self._index, len(self._index.ends_ns), self._plan.steady_s)
         self._normal = NormalLevel(self._index, before)
+        self._usually_in_flight = max(self._in_flight[before.start : before.stop], default=0)
         self._period = "during"
         command = UserCommand(action)
         self._commands.append(command)
@@ -228,7 +234,7 @@ class DuringRun:
         while True:
             latest = steady_windows_before(index, len(index.ends_ns), calm_s, after)
             spans = [one for one in normal.find_spans(latest, calm_s) if not normal.is_mild_dip(one)]
-            if all(normal.is_blip(one) and one.stop < latest.stop for one in spans):
+            if all(normal.is_blip(one) and one.stop < latest.stop for one in spans) and not self._are_hanging():
                 return True
             if (self._time_without_success().seconds or 0) < 1:  # a standstill has a limit of its own
                 served_s += index.seconds(latest[-1:])
@@ -236,6 +242,11 @@ class DuringRun:
                 reason = self._why_waiting_is_futile()
                 return not reason or self._fail(ProblemKind.NOT_SETTLED, reason)
             yield "an outage after the command is not over"
+
+    def _are_hanging(self) -> bool:
+        """Whether far more operations are in flight than before the command. No latency shows them until they end."""
+        usual = self._usually_in_flight
+        return self._in_flight[-1] > 2 * usual + 6 * math.sqrt(usual + 1)
 
     def _why_waiting_is_futile(self) -> str:
         """Say why the clients will not recover, although the database serves them; empty if they still may."""
@@ -246,6 +257,8 @@ class DuringRun:
         earlier_ns = max(index.mean_waits_ns[one] for one in latest[:2])  # the first after a stall shows only a part
         if normal.has_backlog(latest[0]) and index.mean_waits_ns[-1] >= earlier_ns:
             return "the clients' backlog does not shrink: the database no longer sustains the target rate"
+        if self._are_hanging() and self._in_flight[-1] > 1.1 * self._in_flight[latest[0]]:
+            return "more and more operations get no response"
         half = len(latest) // 2
         is_failing = all(any(map(normal.has_new_errors, part)) for part in (latest[:half], latest[half:]))
         return "operations keep failing since the command" if is_failing else ""
