@@ -7,7 +7,7 @@ import asyncio
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthError, ServerRoleMismatchError
-from ycsbpy.databases.sql.dialect import NoTlsError
+from ycsbpy.databases.sql.dialect import NoTlsError, NoUsableHostError
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.leader_reads import must_read_from_leader
@@ -79,7 +79,7 @@ class HostSelector:
                     for missing in down if settings.load_balance_hosts else ():
                         current_connection_log().record_excluded_server(f"pg at {missing}", reasons[missing])
                     return connection
-        raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items())) from cause
+        raise NoUsableHostError("; ".join(f"{server}: {reason}" for server, reason in reasons.items())) from cause
 
     def _acceptable_roles(self) -> tuple[str, ...]:
         """Return the server roles that a new connection accepts, such as ``primary`` or ``any``, in order of

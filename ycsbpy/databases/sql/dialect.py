@@ -36,6 +36,7 @@ __all__ = [
     "STATEMENT_CACHE_SIZE",
     "Dialect",
     "NoTlsError",
+    "NoUsableHostError",
     "NotCommittedError",
     "SqlConnection",
     "UnsendableError",
@@ -57,6 +58,10 @@ def proves_write_not_applied(sqlstate: str) -> bool:
     committed.
     """
     return sqlstate.startswith(_NOT_APPLIED_SQLSTATES)
+
+
+class NoUsableHostError(ConnectionError):
+    """None of several hosts could be used. The message has the reason for each."""
 
 
 class NoTlsError(Exception):
@@ -292,6 +297,8 @@ class Dialect(Connector[SqlConnection]):
         return connection.is_open()
 
     def explain_connect_error(self, error: Exception) -> str:
+        if isinstance(error, NoUsableHostError):
+            return self.error_message(error)
         if not isinstance(error, NoTlsError) and (problem := describe_tls_failure(error)):
             return problem
         if isinstance(error.__cause__ or error, ConnectionRefusedError | FileNotFoundError):
