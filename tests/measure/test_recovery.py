@@ -10,10 +10,11 @@ import reportkit
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_RESTORED_TEXT, Recovery, measure_recovery
+from ycsbpy.measure.recovery import Recovery, measure_recovery
 from ycsbpy.measure.summary import ErrorCount, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
 from ycsbpy.observe.events import with_recovery_stats
+from ycsbpy.report.legacy import mark_recoveries_in_legacy_report
 
 SECOND = 1_000_000_000
 START = 5_000 * SECOND
@@ -33,8 +34,8 @@ def windows(*rates: int) -> list[Window]:
     return [window(second, rate) for second, rate in enumerate(rates)]
 
 
-def event(at_s: float, kind: str, text: str = "") -> ClusterEvent:
-    return ClusterEvent(START + round(at_s * SECOND), kind, text)
+def event(at_s: float, kind: str, text: str = "", *, is_recovery: bool = False) -> ClusterEvent:
+    return ClusterEvent(START + round(at_s * SECOND), kind, text, is_recovery=is_recovery)
 
 
 def test_without_a_fault_there_is_nothing_to_recover_from() -> None:
@@ -57,10 +58,10 @@ def test_short_windows_show_that_the_rate_did_not_come_back() -> None:
 def test_a_store_that_does_not_answer_for_a_while() -> None:
     rates = windows(50, 90, 110, 100, 60, 0, 0, 98, 20, 99, 101, 100, 50)
     events = [
-        event(1, "replicas", REPLICAS_RESTORED_TEXT),
+        event(1, "replicas", is_recovery=True),
         event(4.5, "lost"),
         event(6, "replicas", "1"),
-        event(11, "replicas", REPLICAS_RESTORED_TEXT),
+        event(11, "replicas", is_recovery=True),
     ]
     recovery = measure_recovery(rates, START, events)
     assert recovery == Recovery(
@@ -107,7 +108,7 @@ def test_replicas_that_are_still_missing() -> None:
         recovery = measure_recovery(rates, START, [lost, missing])
         assert recovery is not None
         assert recovery.text.endswith("replicas were still missing at the end")
-    later = event(60, "replicas", REPLICAS_RESTORED_TEXT)
+    later = event(60, "replicas", is_recovery=True)
     assert measure_recovery(rates, START, [lost, missing, later]) == recovery
     unknown = measure_recovery(rates, START, [lost])
     assert unknown is not None
@@ -117,8 +118,8 @@ def test_replicas_that_are_still_missing() -> None:
 def test_nobody_looks_for_missing_replicas_any_more() -> None:
     """The table has become too large, or PD does not answer."""
     rates, missing = windows(100, 100, 0, 100, 100), [event(2, "lost"), event(3, "replicas", "1 Region")]
-    silent, back = event(3.5, "pd", "PD does not respond"), event(4, "pd", PD_RECOVERED_TEXT)
-    back_in_an_old_report = event(4, "pd", "PD answers again")
+    silent, back = event(3.5, "pd", "PD does not respond"), event(4, "pd", is_recovery=True)
+    (back_in_an_old_report,) = mark_recoveries_in_legacy_report([event(4, "pd", "PD answers again")])
     for events, is_missing in (([silent], False), ([silent, back], True), ([silent, back_in_an_old_report], True)):
         recovery = measure_recovery(rates, START, [*missing, *events])
         assert recovery is not None

@@ -164,7 +164,7 @@ def _mark_replicas_recovered(document: Document, wall_ns: int) -> Document:
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:
         return document
-    event = ClusterEvent(wall_ns, "replicas", REPLICAS_RESTORED_TEXT)
+    event = ClusterEvent(wall_ns, "replicas", REPLICAS_RESTORED_TEXT, is_recovery=True)
     after_ns = event.wall_ns - phase.started_wall_ns - phase.recovery.first_error_ns
     phase = replace(phase, recovery=replace(phase.recovery, replicas_missing=False, replicas_ns=after_ns))
     return replace(document, phases=(*earlier, phase), events=(*document.events, event))

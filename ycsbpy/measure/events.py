@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from ycsbpy.deprecated import install_deprecated_aliases
+
 __all__ = ["ClusterEvent"]
 
 
@@ -22,6 +24,8 @@ class ClusterEvent:
     - ``pd``: PD stopped or resumed responding.
     - ``ddl``: a schema change in TiDB is running or has ended.
     - ``fault``: ``ycsbpy chaos`` injected a fault.
+
+    ``is_recovery`` marks the events ``replicas`` and ``pd`` after which all is well again.
     """
 
     wall_ns: int
@@ -29,3 +33,7 @@ class ClusterEvent:
     text: str
     store_id: int = 0
     region_id: int = 0
+    is_recovery: bool = False
+
+
+install_deprecated_aliases(__name__)

@@ -17,14 +17,10 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.windows import Window
 
-__all__ = ["PD_RECOVERED_TEXT", "REPLICAS_RESTORED_TEXT", "Recovery", "describe_replicas", "measure_recovery"]
+__all__ = ["REPLICAS_RESTORED_TEXT", "Recovery", "describe_replicas", "measure_recovery"]
 
 REPLICAS_RESTORED_TEXT = "all replicas are complete"
 """The text of the cluster event that marks all missing replicas as restored."""
-PD_RECOVERED_TEXT = "PD responds again"
-"""The text of the cluster event that marks PD as reachable again."""
-_LEGACY_PD_RECOVERED_TEXT = "PD answers again"
-"""The wording of ``PD_RECOVERED_TEXT`` up to ycsbpy 0.6.0. ``ycsbpy merge`` needs it for reports of those versions."""
 _WINDOWS_UNTIL_SLOWDOWN = 6
 """Errors that are too few for an outage are blamed only for a dip within so many windows."""
 
@@ -109,7 +105,7 @@ def measure_recovery(
 
     if not windows:
         return None
-    timed = sorted((event.wall_ns - started_wall_ns, event.kind, event.text) for event in events)
+    timed = sorted((event.wall_ns - started_wall_ns, event.kind, event.is_recovery) for event in events)
     timed = [event for event in timed if event[0] <= windows[-1].end_ns]
     lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and at_ns >= 0]
     index = get_time_series_cache(windows)
@@ -158,18 +154,20 @@ def _impact_at(impacts: Iterable[Impact], at_ns: int) -> Impact | None:
     return max(found, key=lambda one: one.started_wall_ns, default=None)
 
 
-def _measure_time_to_restore_replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
+def _measure_time_to_restore_replicas(
+    events: Iterable[tuple[int, str, bool]], fault_ns: int
+) -> tuple[int | None, bool]:
     """Measure how long the cluster took to restore its replicas after a fault. Return a pair:
 
     - That time in nanoseconds; ``None`` if no recovery was observed.
     - Whether replicas were still missing at the end. False if unknown, as when PD was unreachable or had too many
       Regions to list.
     """
-    changed_ns, state, is_known = -1, REPLICAS_RESTORED_TEXT, True
-    for at_ns, kind, text in events:
+    changed_ns, is_complete, is_known = -1, True, True
+    for at_ns, kind, is_recovery in events:
         if kind == "replicas":
-            changed_ns, state, is_known = at_ns, text, True
+            changed_ns, is_complete, is_known = at_ns, is_recovery, True
         elif kind == "pd":
-            is_known = text in (PD_RECOVERED_TEXT, _LEGACY_PD_RECOVERED_TEXT)
-    complete_ns = changed_ns - fault_ns if state == REPLICAS_RESTORED_TEXT and changed_ns >= fault_ns else None
-    return complete_ns, is_known and state != REPLICAS_RESTORED_TEXT
+            is_known = is_recovery
+    complete_ns = changed_ns - fault_ns if is_complete and changed_ns >= fault_ns else None
+    return complete_ns, is_known and not is_complete

@@ -22,7 +22,7 @@ from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.impacts import MIN_DELAY_NS
 from ycsbpy.measure.progress import CompositeProgressObserver
-from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_RESTORED_TEXT, measure_recovery
+from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT, measure_recovery
 from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.wording import format_count
 
@@ -207,7 +207,7 @@ class ClusterChangeDetector:
         before, self._pd_problem = self._pd_problem, problem
         if bool(before) == bool(problem):
             return []
-        return [ClusterEvent(now_ns, "pd", problem or PD_RECOVERED_TEXT)]
+        return [ClusterEvent(now_ns, "pd", problem or "PD responds again", is_recovery=not problem)]
 
     def detect_store_changes(self, stores: Iterable[StoreFacts], now_ns: int) -> list[ClusterEvent]:
         """Return events for the stores that have joined, left or changed state since the last poll."""
@@ -284,7 +284,7 @@ class ClusterChangeDetector:
             if self._under_replicated
             else REPLICAS_RESTORED_TEXT
         )
-        return [ClusterEvent(now_ns, "replicas", text)]
+        return [ClusterEvent(now_ns, "replicas", text, is_recovery=not self._under_replicated)]
 
 
 def _leader_change_events(moves: dict[int, tuple[int, int]], now_ns: int) -> list[ClusterEvent]:

@@ -46,7 +46,6 @@ from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import added, window_json_lines
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.report.files import check_writable, has_restricted_read_access, write_whole
-from ycsbpy.report.legacy import infer_failures_in_legacy_report
 from ycsbpy.report.summary_json import summary_from_json, summary_to_json, validate_summary
 from ycsbpy.version import __version__
 
@@ -312,6 +311,8 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
     Raises ``ValueError`` for invalid data, and ``UsageError`` for an unknown schema version. ``where`` names the source
     in that error.
     """
+    from ycsbpy.report.legacy import infer_failures_in_legacy_report, mark_recoveries_in_legacy_report
+
     if from_json_value(dict, data).get("tool") != "ycsbpy":
         raise InvalidFieldError('lacks "tool": "ycsbpy"')
     schema = _REPORT_FILE_FORMAT.check_version(data, where)
@@ -323,9 +324,10 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
     if len(stored) > _MAX_PHASES:
         raise InvalidFieldError(f"are too many; the limit is {_MAX_PHASES}", "phases")
     phases = tuple(from_json_value(summary_from_json, phase, "phases", index) for index, phase in enumerate(stored))
-    return dataclass_from_json(
+    document = dataclass_from_json(
         Document, data, **(infer_failures_in_legacy_report(data, phases) if schema == 1 else {"phases": phases})
     )
+    return replace(document, events=mark_recoveries_in_legacy_report(document.events))
 
 
 install_deprecated_aliases(__name__)

@@ -20,11 +20,13 @@ from ycsbpy.wording import format_rate
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
     "classify_errors_in_legacy_report",
     "infer_failures_in_legacy_report",
+    "mark_recoveries_in_legacy_report",
     "unused_settings_in_legacy_report",
     "warn_about_legacy_redis_writes",
 ]
@@ -98,6 +100,12 @@ def classify_errors_in_legacy_report(summary: Summary) -> Summary:
         is_exception = error.kind in summary.calls and is_error_from_python_exception(error.error)
         errors.append(replace(error, is_mistake=is_quoted or is_exception))
     return replace(summary, errors=tuple(errors))
+
+
+def mark_recoveries_in_legacy_report(events: Sequence[ClusterEvent]) -> tuple[ClusterEvent, ...]:
+    """Set ``ClusterEvent.is_recovery``, which reports from before ycsbpy 0.12.0 lack."""
+    texts = ("all replicas are complete", "PD responds again", "PD answers again")
+    return tuple(replace(event, is_recovery=True) if event.text in texts else event for event in events)
 
 
 def warn_about_legacy_redis_writes(drivers: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
