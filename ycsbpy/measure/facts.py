@@ -155,7 +155,7 @@ def observations_among(problems: Iterable[Problem]) -> tuple[Problem, ...]:
 
 def facts_of(summary: Summary) -> PhaseFacts:
     """Return the facts of a phase. For one from a file, they are inferred from its problems."""
-    if (facts := summary._facts) is not None:  # noqa: SLF001  ours
+    if isinstance(facts := summary._facts, PhaseFacts):  # noqa: SLF001  ours
         return facts
     observed = observations_among(summary.problems)
     if summary.write_check is not None:

@@ -269,9 +269,8 @@ def _add_windows(windows: Iterable[Window]) -> Window:
 
 def judge_period(slo: PeriodObjective, impact: Impact | None, summary: Summary) -> Verdict:
     """Evaluate an SLO on its period of one operation. A period that has not ended can miss an SLO, but not meet it."""
-    unknown = Verdict(slo, None, met=False, text=f"{slo} cannot be judged, because the run ended too early")
     if impact is None or impact.before is None or (period := impact.periods.get(slo.period)) is None:
-        return unknown
+        return Verdict(slo, None, met=False, text=f"{slo} cannot be judged, because the run ended too early")
     if slo.figure == "time":
         verdict = slo.judge_value(period.seconds * NS_PER_SECOND)
     elif slo.figure == "downtime":
@@ -286,9 +285,12 @@ def judge_period(slo: PeriodObjective, impact: Impact | None, summary: Summary) 
         series = {**whole.series, **({TOTAL: total} if (total := whole.get()) else {})}
         verdict = slo.judge(TimeSpanMetrics(series, period.rate, None))
         if slo.figure.startswith("p") and verdict.value and abs(verdict.value - slo.limit) < BUCKET_WIDTH * slo.limit:
-            verdict = replace(verdict, text=f"{verdict.text}, but the difference is within a bucket of the histogram")
+            text = f"{verdict.text}, but the difference is within a bucket of the histogram"
+            verdict = Verdict(slo, verdict.value, verdict.met, text)
     if verdict.met and slo.period == "during" and not impact.has_ended:
-        return replace(unknown, text=f"{slo} is not met, because the period had not ended when the run did")
+        return Verdict(
+            slo, None, met=False, text=f"{slo} is not met, because the period had not ended when the run did"
+        )
     return verdict
 
 

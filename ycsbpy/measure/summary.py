@@ -22,7 +22,6 @@ from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator, Series, merge_errors
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
-from ycsbpy.measure.facts import PhaseFacts  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.impacts import Impact, period_rows
 from ycsbpy.measure.load_steps import mean_batch_sizes
@@ -318,7 +317,7 @@ class Summary(_WithReport):
     count as successful."""
     peak_clients: int = 0
     """With ``has_auto_clients``, how many clients have started, in all processes; otherwise, or if unknown, 0."""
-    _facts: PhaseFacts | None = field(default=None, repr=False, compare=False, kw_only=True)
+    _facts: Any = field(default=None, repr=False, compare=False, kw_only=True)
 
     @property
     def findings(self) -> tuple[Finding, ...]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, has_problem
 from ycsbpy.wording import format_count, format_seconds
@@ -10,8 +10,8 @@ from ycsbpy.wording import format_count, format_seconds
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from ycsbpy.measure.impacts import Impact
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.summary import Summary
 
 __all__ = ["VerdictLine", "list_verdict_lines", "select_problems_to_show", "stop_reason"]
 
@@ -24,6 +24,21 @@ _REWORDED_STOP_REASONS = {
     "a refused call": "a rejected call",
     "a mistake in the scenario": "a programming error in the scenario",
 }
+
+
+class _Phase(Protocol):
+    """The part of ``Summary`` that is needed here. ``Summary`` itself uses this module."""
+
+    @property
+    def phase(self) -> str: ...
+    @property
+    def seconds(self) -> float: ...
+    @property
+    def stopped_by(self) -> str: ...
+    @property
+    def problems(self) -> tuple[Problem, ...]: ...
+    @property
+    def impacts(self) -> tuple[Impact, ...]: ...
 
 
 class VerdictLine(NamedTuple):
@@ -47,7 +62,7 @@ def select_problems_to_show(problems: Iterable[Problem]) -> list[Problem]:
 
 
 def list_verdict_lines(
-    summary: Summary | None, problems: Iterable[Problem], warnings: Iterable[str] = ()
+    summary: _Phase | None, problems: Iterable[Problem], warnings: Iterable[str] = ()
 ) -> list[VerdictLine]:
     """Return the verdict, and then the other problems and warnings. Without a problem, it says that the phase ended."""
     lines: list[VerdictLine] = []
@@ -60,7 +75,7 @@ def list_verdict_lines(
     return [*lines, *remarks, *(VerdictLine("warn", "", text) for text in warnings)]
 
 
-def _finished_line(summary: Summary) -> VerdictLine:
+def _finished_line(summary: _Phase) -> VerdictLine:
     title = f"{_PHASE_NAMES[summary.phase]} finished in {format_seconds(summary.seconds)}"
     if summary.stopped_by:
         title += f" ({stop_reason(summary)})"
@@ -69,7 +84,7 @@ def _finished_line(summary: Summary) -> VerdictLine:
     return VerdictLine("good", title)
 
 
-def stop_reason(summary: Summary) -> str:
+def stop_reason(summary: _Phase) -> str:
     """Return why a phase ended early, worded for display. ``stopped_by`` is stored in reports, so it cannot change."""
     if summary.stopped_by == "interrupt" and not has_problem(summary.problems, ProblemKind.INTERRUPTED):
         return "a stop request"
