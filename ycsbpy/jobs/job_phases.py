@@ -20,7 +20,6 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.ordered_load import confirm_load_step, enforce_load_step_order, stop_after_lost_writes
 from ycsbpy.jobs.plans import phase_plans, with_load_steps
 from ycsbpy.jobs.running_job import file_write_problem
-from ycsbpy.jobs.strict_checks import save_write_log
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.progress import CompositeProgressObserver
@@ -30,7 +29,6 @@ from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process, run_wa
 from ycsbpy.runner.run_problems import commonest_error, find_script_errors
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
-from ycsbpy.tables.progress.repair import can_detect_lost_records, plan_repair
 from ycsbpy.tables.scenarios.recovery import ScenarioCheckpointer
 from ycsbpy.tables.scenarios.resume_point import NonIdempotentWriteGuard
 from ycsbpy.wording import format_count
@@ -117,6 +115,8 @@ async def run_phases(
                 await _store_final_checkpoint(running, summary, idempotency_guard)
             await finish_output_files(running, files, summary)
     if job.outputs.write_log and running.phase_summaries and workload.strict_data is not None:
+        from ycsbpy.jobs.strict_checks import save_write_log
+
         running.problems += map(file_write_problem, save_write_log(workload, job.outputs.write_log, began_ns))
 
 
@@ -207,6 +207,8 @@ async def _start_checkpointing(
     job = running.job
     if job.command != "load" or not job.config_matches_workload or table is None:
         return None
+    from ycsbpy.tables.progress.repair import can_detect_lost_records
+
     checkpointer = running.checkpointer = make_data_lifecycle(workload).make_checkpointer(job, table)
     current_connection_log().listeners.append(checkpointer.failover_watch.record_possible_failover)
     if isinstance(checkpointer, ScenarioCheckpointer):
@@ -228,6 +230,8 @@ async def _rewrite_lost_records(
     clock: SystemClock,
 ) -> None:
     """Rewrite previously loaded records that the database has lost, before a load resumes."""
+    from ycsbpy.tables.progress.repair import plan_repair
+
     job = running.job
     repair = await running.stop.unless_requested(plan_repair(job, driver, table, checkpointer, running.notify))
     if repair is None:

@@ -15,7 +15,6 @@ from ycsbpy.jobs.offline_checks import to_job_to_validate
 from ycsbpy.jobs.ordered_load import check_end_of_load, finish_load
 from ycsbpy.jobs.server_checks import make_heartbeat_info
 from ycsbpy.jobs.workload_checks import run_workload_checks
-from ycsbpy.tables.checks.after_load import PostLoadCheck
 from ycsbpy.tables.checks.after_phase import detect_data_loss
 from ycsbpy.tables.heartbeat import Heartbeat, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
@@ -107,6 +106,8 @@ async def _check_data_after_last_phase(
     job, table, summary, stop = running.job, resources.table, running.phase_summaries[-1], running.stop
     problem = await stop.unless_requested(detect_data_loss(job, resources.driver, table, resources.workload, summary))
     if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
+        from ycsbpy.tables.checks.after_load import PostLoadCheck
+
         check = PostLoadCheck(job, resources.driver, table, running.checkpointer, summary)
         await stop.unless_requested(check.run(heartbeat, running.notify))
         problem = check.data_loss_problem()

@@ -21,7 +21,6 @@ from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
 from ycsbpy.measure.window_stats import WindowStats
 from ycsbpy.measure.windows import Window, WindowLog
-from ycsbpy.report.legacy import classify_errors_in_legacy_report
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -76,6 +75,8 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
     if breaks := from_json_value(tuple[ConnectionBreak, ...], data.get("connection_breaks", []), "connection_breaks"):
         summary = with_facts(summary, breaks=breaks)
     if any("is_mistake" not in error for error in data.get("errors", ())):
+        from ycsbpy.report.legacy import classify_errors_in_legacy_report
+
         return classify_errors_in_legacy_report(summary)
     return summary
 

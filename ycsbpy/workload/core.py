@@ -13,7 +13,6 @@ from ycsbpy._native.workload import NONEXISTENT_RECORD_ID_BIT, IntegrityChecker,
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.explain import WorkloadEstimates, estimate_workload_stats
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.insert_tracker import InsertSequenceSettings, InsertTracker
 
@@ -23,6 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.ops import Operation, Result, Row
+    from ycsbpy.workload.explain import WorkloadEstimates
 
 __all__ = ["CoreWorkload"]
 
@@ -139,6 +139,8 @@ class CoreWorkload(Workload):
         return [*names, _READ_ABSENT_KIND_NAME] if self.absent_share and OpKind.READ.name in names else names
 
     def explanation(self) -> WorkloadEstimates:
+        from ycsbpy.workload.explain import estimate_workload_stats
+
         return estimate_workload_stats(self)
 
     def loaded_operations(self) -> int:

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import printable
 from ycsbpy.databases.tikv.data_kind import raw_txn_mismatch_error
-from ycsbpy.databases.tikv.deletion import open_key_deleter
 from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.databases.tikv.storage_api import check_api_version
@@ -120,6 +119,8 @@ class TikvCatalog(Catalog):
     async def forget(self, table: str) -> None:
         """Delete all metadata of a table. Uses range deletes, because transactional deletes leave old versions
         behind."""
+        from ycsbpy.databases.tikv.deletion import open_key_deleter
+
         skip, manifest = len(METADATA_TABLE) + 1, _full_metadata_key(table)
 
         async def select_entries(found: list[bytes]) -> list[bytes]:
@@ -139,6 +140,7 @@ class TikvCatalog(Catalog):
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         from ycsbpy.databases.tikv.compaction import reclaim_space
+        from ycsbpy.databases.tikv.deletion import open_key_deleter
 
         settings, prefix, sizes = self._settings(), _encode_utf8(f"{table}:"), list[int]()
         with _reraise_as_cluster_error():
@@ -191,6 +193,8 @@ async def _reject_mixing_raw_and_txn(table: str, tikv: TikvSettings, prefix: byt
     The check scans the table through the TiKV API that is not configured. A failed scan is ignored, because not every
     cluster allows both APIs.
     """
+    from ycsbpy.databases.tikv.deletion import open_key_deleter
+
     other, is_there = "raw" if tikv.type == "txn" else "txn", False
     with suppress(CallFailed, ClusterError, PropertyError):
         async with open_key_deleter(replace(tikv, type=other, cf="default")) as keys:

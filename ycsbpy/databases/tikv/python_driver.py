@@ -14,7 +14,6 @@ from ycsbpy.databases.tikv.data_kind import reject_mixing_raw_and_txn
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, snake_case
 from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
 from ycsbpy.databases.tikv.pd_client import PdClient, credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
@@ -164,6 +163,8 @@ class TikvPythonDriver(TikvDriver):
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> KeyValueApi:
         """Return the raw or transactional key-value API for a table."""
+        from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
+
         seconds = self.settings.timeout_seconds
         if self._txn_client is None:
             return RawKeyValueApi(self.calls, table, seconds, atomic=atomic)

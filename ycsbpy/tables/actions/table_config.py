@@ -12,7 +12,6 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
 from ycsbpy.tables.actions.record_range import find_end_of_records
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
-from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import (
     CREATED_TABLES_METADATA_KEY,
     DELETES_METADATA_KEY,
@@ -71,6 +70,8 @@ async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: Be
 def fill_config_from_interrupted_load(table: BenchmarkTable, config: Config) -> Config:
     """Fill in ``config`` for resuming a load that was interrupted while creating its tables. The settings are read from
     the metadata that the load saved before it ran any DDL."""
+    from ycsbpy.tables.metadata.created_objects import CreatedObjects
+
     created = CreatedObjects.parse(table.metadata.get(CREATED_TABLES_METADATA_KEY, ""), table.name)
     if created is None or not isinstance(config, ConfigWithWorkload):
         return config
