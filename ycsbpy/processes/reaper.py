@@ -219,11 +219,13 @@ class OrphanProcessReaper:
             remove_if_same_inode(path, identity)
 
     def _send_stop_signals(self) -> None:
-        """Ask each child process to exit, with the signal that was registered for it.
+        """Continue each child process, and ask it to exit with the signal that was registered for it.
 
         If a child leads a Unix session, first record the session's processes, so that they can be killed later. Looking
         them up later would be unsafe, because the OS may by then have reused the session id.
         """
+        for pid, start in self._live_children():
+            signal_process(pid, start, signal.SIGCONT)
         for pid, start in self._live_children():
             signum, group = self.stop_signals.get(pid, (0, False))
             if group:

@@ -1,0 +1,129 @@
+"""Suspends, measures and ends a process together with all that it has started. It needs Linux's ``/proc``."""
+
+from __future__ import annotations
+
+import os
+import signal
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.processes import reaper
+
+if TYPE_CHECKING:
+    from ycsbpy.processes.child import ProcessSupervisor
+
+__all__ = ["ProcessTree", "ResourceUsage"]
+
+# Positions in /proc/PID/stat, counted from the field after the name.
+_PARENT, _SESSION, _START_TIME = 1, 3, 19
+_OWN_TICKS, _REAPED_CHILDREN_TICKS = slice(11, 13), slice(13, 15)
+
+
+class ResourceUsage(NamedTuple):
+    """What the kernel has counted for some processes. ``written_bytes`` are bound for a disk, and not for a socket."""
+
+    cpu_ns: int
+    written_bytes: int
+
+    def since(self, earlier: ResourceUsage) -> ResourceUsage:
+        return ResourceUsage(max(0, self.cpu_ns - earlier.cpu_ns), max(0, self.written_bytes - earlier.written_bytes))
+
+
+class ProcessTree:
+    """A child of this process, and its descendants. Each is registered with the reaper before it gets a signal.
+
+    A process group would not do, because PostgreSQL's backends each start a session of their own.
+    """
+
+    def __init__(self, root: int, supervisor: ProcessSupervisor) -> None:
+        self._root, self._supervisor = root, supervisor
+        self._members = {root: reaper.start_time(root)}
+        """The start time of each process by its id. Parents come before their children."""
+        self._strangers: set[int] = set()
+        supervisor.watch(root)
+
+    def find_new_members(self) -> list[int]:
+        """Update the list of processes, and return the new ones. Only unknown processes are read, so this is cheap."""
+        existing = {int(name) for name in os.listdir(reaper.PROC) if name.isdecimal()}  # noqa: PTH208  it is faster
+        self._strangers &= existing
+        self._members = {pid: start for pid, start in self._members.items() if pid in existing}
+        unknown = {pid: fields for pid in existing - self._strangers - self._members.keys() if (fields := _stat(pid))}
+        found: list[int] = []
+        while children := [pid for pid, fields in unknown.items() if self._is_descendant(fields)]:
+            for pid in children:
+                self._members[pid] = unknown.pop(pid)[_START_TIME].decode()
+                self._supervisor.watch(pid)
+            found += children
+        self._strangers |= unknown.keys()
+        return found
+
+    def _is_descendant(self, fields: list[bytes]) -> bool:
+        is_in_session = int(fields[_SESSION]) == self._root and self._root in self._members
+        return is_in_session or int(fields[_PARENT]) in self._members
+
+    def suspend(self) -> None:
+        """Stop all processes. Parents stop first, because one like ``su`` would react to the stop of its child."""
+        pids = list(self._members)
+        while pids:
+            self._signal(pids, signal.SIGSTOP)
+            pids = self.find_new_members()
+
+    def resume(self) -> None:
+        self._signal(list(reversed(self._members)), signal.SIGCONT)
+
+    def end(self, grace_s: float) -> None:
+        """Continue all processes, ask them to end, and kill those that are left after ``grace_s``."""
+        self.find_new_members()
+        self.resume()
+        self._signal(list(self._members), signal.SIGTERM)
+        deadline = time.monotonic() + grace_s
+        while time.monotonic() < deadline and any(map(reaper.start_time, self._members)):
+            time.sleep(reaper.POLL_INTERVAL_S)
+            self.find_new_members()
+        self._signal(list(self._members), signal.SIGKILL)
+
+    def _signal(self, pids: list[int], number: int) -> None:
+        for pid in pids:
+            if start := self._members[pid]:  # a zombie has none
+                reaper.signal_process(pid, start, number)
+
+    def usage(self) -> ResourceUsage:
+        """Return the sums for all processes, also the ended ones that their parents have waited for."""
+        return ResourceUsage(sum(map(_cpu_ns, self._members)), sum(map(_written_bytes, self._members)))
+
+    def socket_inodes(self) -> set[int]:
+        """Return the numbers of the sockets that the processes have open."""
+        inodes = set()
+        for pid in self._members:
+            with suppress(OSError):
+                for descriptor in (reaper.PROC / str(pid) / "fd").iterdir():
+                    with suppress(OSError):
+                        if (target := str(descriptor.readlink())).startswith("socket:["):
+                            inodes.add(int(target.removeprefix("socket:[").removesuffix("]")))
+        return inodes
+
+
+def _stat(pid: int) -> list[bytes]:
+    try:
+        return (reaper.PROC / str(pid) / "stat").read_bytes().rpartition(b")")[2].split()
+    except OSError:
+        return []
+
+
+def _cpu_ns(pid: int) -> int:
+    fields, tick_ns = _stat(pid), NS_PER_SECOND // os.sysconf("SC_CLK_TCK")
+    try:
+        own_ns = time.clock_gettime_ns(~pid << 3 | 2)  # the clock of clock_getcpuclockid(3), which is finer than ticks
+    except OSError:
+        own_ns = tick_ns * sum(map(int, fields[_OWN_TICKS]))
+    return own_ns + tick_ns * sum(map(int, fields[_REAPED_CHILDREN_TICKS]))
+
+
+def _written_bytes(pid: int) -> int:
+    try:
+        words = (reaper.PROC / str(pid) / "io").read_text().split()
+    except OSError:
+        return 0
+    return int(words[words.index("write_bytes:") + 1])
