@@ -42,7 +42,7 @@ from ycsbpy.config.properties_file import read_properties
 from ycsbpy.config.property_class import AUTO_CLIENTS, Property
 from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_misspelt_kwarg, hint_for_property
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
-from ycsbpy.config.variable_expansion import expand_references, find_references
+from ycsbpy.config.variable_expansion import deferred_variables, expand_references, find_references, substitute
 from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
 
@@ -98,6 +98,8 @@ class Setting:
     rank: Rank
     _is_derived: bool = dataclasses.field(default=False, compare=False, repr=False, kw_only=True)
     """Whether the program set the value through ``with_value``, rather than the user."""
+    _template: str = dataclasses.field(default="", compare=False, repr=False, kw_only=True)
+    """The text as it was written, if it refers to a deferred variable. Reports show this instead of the value."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -259,8 +261,21 @@ class Config:
 
     def _display_value(self, name: str) -> str:
         value = self.value(name)
-        text = "" if value is None else format_value(value)
+        text = self.settings[name]._template or ("" if value is None else format_value(value))  # noqa: SLF001  this module
         return MASK if text and self.properties[name].secret else masked(name, text)
+
+    def _templates(self) -> dict[str, str]:
+        """Return the written text of each property that refers to a deferred variable. Secrets are not masked."""
+        return {name: text for name, setting in self.settings.items() if (text := setting._template)}  # noqa: SLF001
+
+    def _with_variables(self, values: Mapping[str, str]) -> Config:
+        """Return a copy in which the deferred variables have these values."""
+        changed = {}
+        for name, template in self._templates().items():
+            written = _RawSetting(name, substitute(template, values), self.origin(name), self.rank(name))
+            value = _parse_and_validate(self.properties[name], written).value
+            changed[name] = dataclasses.replace(self.settings[name], value=value)
+        return self._with_settings(changed)
 
     def with_warning(self, text: str) -> Config:
         """Return a copy with one more warning."""
@@ -619,7 +634,7 @@ def _build_config(
             if entry.name.endswith(".*"):
                 entry = _instantiate_wildcard_property(entry, item)
                 table[entry.name] = entry
-            settings[entry.name] = _parse_setting(entry, final, warnings)
+            settings[entry.name] = _parse_with_stand_ins(entry, final, warnings)
     if len(warnings) > _MAX_WARNINGS:
         warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
@@ -690,6 +705,13 @@ def _report_unknown_property(
     if not lenient:
         raise error
     return str(error)
+
+
+def _parse_with_stand_ins(entry: Property, item: _RawSetting, warnings: list[str]) -> Setting:
+    if not (stand_ins := deferred_variables(item.text)):
+        return _parse_setting(entry, item, warnings)
+    setting = _parse_setting(entry, dataclasses.replace(item, text=substitute(item.text, stand_ins)), warnings)
+    return dataclasses.replace(setting, _template=str(item.text))
 
 
 def _parse_setting(entry: Property, item: _RawSetting, warnings: list[str]) -> Setting:

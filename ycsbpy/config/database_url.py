@@ -22,7 +22,7 @@ _URL_PATTERN = re.compile(
     r"(?:(?P<user>[^:/?]*)(?::(?P<password>[^/?]*))?@)?(?P<address>[^/?@]*)(?:/(?P<db>[^?@]*))?(?:\?(?P<query>.*))?",
     re.DOTALL,
 )
-_HOST_PORT_PATTERN = re.compile(r"(?:\[(?P<ipv6>[^]]+)\]|(?P<host>[^:,[\]]*))(?::(?P<port>[0-9]*))?")
+_HOST_PORT_PATTERN = re.compile(r"(?:\[(?P<ipv6>[^]]+)\]|(?P<host>[^:,[\]]*))(?::(?P<port>[0-9]*|\$\{SWEEP_PORT\}))?")
 _QUERY_OPTION_PATTERN = re.compile(r"([A-Za-z][\w.-]*)=(.*)", re.DOTALL)
 _PERCENT_ENCODING_HINT = "in a password, write / as %2F, ? as %3F and % as %25"
 

@@ -8,18 +8,45 @@ from __future__ import annotations
 
 import os
 import re
+from contextlib import contextmanager
+from contextvars import ContextVar
+from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
-__all__ = ["expand_references", "find_references"]
+__all__ = ["defer_variables", "deferred_variables", "expand_references", "find_references", "substitute"]
 
 _REFERENCE_PATTERN = re.compile(r"\$\{([^{}]{1,200})\}")
 _MAX_REFERENCES = 100
 _MAX_VARIABLE_VALUE_CHARS = 2**16
+_DEFERRED = ContextVar["Mapping[str, str]"]("deferred_variables", default=MappingProxyType({}))
+
+
+@contextmanager
+def defer_variables(stand_ins: Mapping[str, str]) -> Iterator[None]:
+    """Read configurations whose references to these variables get their values later, as for each run of a sweep.
+
+    Until then, a property has the value that it would have with ``stand_ins``.
+    """
+    token = _DEFERRED.set(stand_ins)
+    try:
+        yield
+    finally:
+        _DEFERRED.reset(token)
+
+
+def deferred_variables(text: str) -> dict[str, str]:
+    """Return the stand-ins of the deferred variables to which a text refers."""
+    return {name: value for name, value in _DEFERRED.get().items() if name in find_references(text)}
+
+
+def substitute(text: str, values: Mapping[str, str]) -> str:
+    """Replace the references to these variables, and leave all others."""
+    return _REFERENCE_PATTERN.sub(lambda match: values.get(match[1], match[0]), text)
 
 
 def find_references(text: str) -> list[str]:
@@ -47,6 +74,8 @@ def expand_references(text: str, values: Mapping[str, str]) -> tuple[str, dict[s
         count += 1
         if name in ancestors:
             raise ValueError(f"${{{printable(name)}}} refers to itself")
+        if name in _DEFERRED.get() and name not in values:
+            return f"${{{name}}}"
         value = values.get(name, os.environ.get(name))
         if count > _MAX_REFERENCES or len(value or "") > _MAX_VARIABLE_VALUE_CHARS:
             raise ValueError(
