@@ -25,9 +25,11 @@ from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD, WORKERS_PROPE
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
+    from ycsbpy.fleet.isolated_worker import PhaseStart
     from ycsbpy.fleet.worker_pool import WorkerPool
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import JobExecutor, Notify
@@ -39,15 +41,19 @@ __all__ = ["check_dask_workers_usable", "make_launcher", "make_worker_executor"]
 _MAIN_MODULE_PREFIX = "__main__:"
 
 
-def make_worker_executor(workers_spec: str | None, max_auto_workers: int = MAX_SHARDS) -> JobExecutor:
+def make_worker_executor(
+    workers_spec: str | None, max_auto_workers: int = MAX_SHARDS, on_ready: Callable[[PhaseStart], object] | None = None
+) -> JobExecutor:
     """Return a function that runs a job on workers, with the interface of ``run_job_async``.
 
     ``workers_spec`` is a number of local processes, ``auto``, or a Dask scheduler's address like
     ``tcp://10.0.0.1:8786``. With ``None``, the scenario's ``workers`` property applies.
+
+    With ``on_ready``, the only worker is an isolated one, and that function decides when its phases begin.
     """
 
     async def run_job(job: Job, *, notify: Notify = lambda _: None, **options: Any) -> Document:
-        workers = replace(make_launcher(job, workers_spec), max_auto_workers=max_auto_workers)
+        workers = replace(make_launcher(job, workers_spec), max_auto_workers=max_auto_workers, on_ready=on_ready)
 
         def notify_and_record(line: str) -> None:
             workers.shown_status_lines.add(line)
@@ -110,6 +116,7 @@ class _WorkerLauncher:
     """The status lines already shown, so that the workers' duplicates can be suppressed."""
     pool: WorkerPool | None = None
     max_auto_workers: int = MAX_SHARDS
+    on_ready: Callable[[PhaseStart], object] | None = None
 
     @property
     def uses_remote_workers(self) -> bool:
@@ -127,7 +134,7 @@ class _WorkerLauncher:
             count = self._limit_worker_count(running, int(self.worker_count_or_dask_address))
         job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_dask_address)
         is_isolated = database.capabilities.needs_isolated_worker
-        if count == 1 and not self.uses_remote_workers and not is_isolated:
+        if count == 1 and not self.uses_remote_workers and not is_isolated and self.on_ready is None:
             return None
 
         from ycsbpy.fleet.isolated_worker import IsolatedWorker
@@ -147,8 +154,10 @@ class _WorkerLauncher:
             packed = _pack_job(replace(job, database=build.database))
         if not self.uses_remote_workers:
             links = await stack.enter_async_context(start_local_workers(count, job.database if is_isolated else ""))
-        pool_class = IsolatedWorker if is_isolated else WorkerPool
+        pool_class = IsolatedWorker if is_isolated or self.on_ready else WorkerPool
         pool = self.pool = pool_class(links[:count], running, partial(self._notify_once, running))
+        if isinstance(pool, IsolatedWorker):
+            pool.on_ready = self.on_ready
         stack.push_async_callback(pool.close)
         await pool.send_job_to_workers(packed)
         return pool

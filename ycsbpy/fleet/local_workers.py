@@ -119,7 +119,6 @@ class _SocketLink(WorkerLink, asyncio.Protocol):
         self.describe_end: Callable[[], str] = lambda: "its process has ended"
         self._transport: asyncio.Transport | None = None
         self._received = bytearray()
-        self._pid = 0
 
     def send(self, data: bytes) -> None:
         if self._transport is not None and not self._transport.is_closing():
@@ -132,9 +131,9 @@ class _SocketLink(WorkerLink, asyncio.Protocol):
                 self._transport.write_eof()
 
     def abort(self) -> None:
-        if self._pid and not self.is_closed.is_set():  # the socket is still open, so the pid was not reused
+        if self.pid and not self.is_closed.is_set():  # the socket is still open, so the pid was not reused
             with suppress(ProcessLookupError):
-                os.kill(self._pid, signal.SIGKILL)
+                os.kill(self.pid, signal.SIGKILL)
         if self._transport is not None:
             self._transport.abort()
 
@@ -150,8 +149,8 @@ class _SocketLink(WorkerLink, asyncio.Protocol):
         received += data
         while len(received) >= FRAME_HEADER.size:
             (number,) = FRAME_HEADER.unpack_from(received)
-            if not self._pid:
-                self._pid = number
+            if not self.pid:
+                self.pid = number
                 del received[: FRAME_HEADER.size]
             elif len(received) >= FRAME_HEADER.size + number:
                 message = bytes(received[FRAME_HEADER.size : FRAME_HEADER.size + number])

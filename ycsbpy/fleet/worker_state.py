@@ -53,6 +53,8 @@ class WorkerLink(ABC):
     def __init__(self, name: str, host: str) -> None:
         self.name = name
         self.host = host
+        self.pid = 0
+        """The id of a worker on this machine, once it has sent one."""
         self.clock_offset_ns = 0
         """How far the worker's monotonic clock is ahead of the parent's."""
         self.on_message: Callable[[bytes], None] = lambda _: None
