@@ -1,0 +1,38 @@
+"""Compares two sides that were measured in independent pairs, with a paired t-interval on the log ratios."""
+
+from __future__ import annotations
+
+import math
+from statistics import fmean, stdev
+from typing import TYPE_CHECKING
+
+from ycsbpy.statistics.comparison import MetricChange, PerformanceVerdict
+from ycsbpy.statistics.student_t import critical_value
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+__all__ = ["MIN_PAIRS", "compare_pairs"]
+
+MIN_PAIRS = 5
+
+
+def compare_pairs(
+    pairs: Sequence[tuple[float, float]], level: float, *, more_is_faster: bool, margin: float
+) -> MetricChange:
+    """Compare a metric at the significance ``level``. Each pair has the logarithms of the old and the new value.
+
+    A change that is proven to be within ``margin`` counts as none. Too few pairs prove nothing.
+    """
+    old, new = (math.exp(fmean(side)) for side in zip(*pairs, strict=True))
+    if len(pairs) < MIN_PAIRS:
+        return MetricChange(old, new, -1.0, math.inf, math.inf, PerformanceVerdict.UNKNOWN)
+    differences = [after - before for before, after in pairs]
+    spread = stdev(differences)
+    half_width = critical_value(level, len(pairs) - 1) * spread / math.sqrt(len(pairs))
+    low, high = (math.expm1(fmean(differences) + sign * half_width) for sign in (-1, 1))
+    if low <= 0 <= high:
+        verdict = PerformanceVerdict.SAME if max(-low, high) <= margin else PerformanceVerdict.UNKNOWN
+    else:
+        verdict = PerformanceVerdict.FASTER if (low > 0) == more_is_faster else PerformanceVerdict.SLOWER
+    return MetricChange(old, new, low, high, spread / math.sqrt(2), verdict, level)
