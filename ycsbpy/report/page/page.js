@@ -363,7 +363,10 @@ class Chart {
       });
     const low = values.reduce((a, b) => Math.min(a, b), Infinity);
     const high = values.reduce((a, b) => Math.max(a, b), -Infinity);
-    if (panel.bars) return roundSteps(0, high > 0 ? 1.1 * high : 1, 4); // leaves space for the label above a bar
+    if (panel.bars) { // leaves space for the label above a bar
+      const bottom = Math.min(0, low);
+      return roundSteps(bottom, Math.max(1.1 * high, -0.2 * bottom) || 1, 4);
+    }
     if (panel.log && high > 0) return logSteps(Math.max(low, high / 1e6, 0.01), high);
     const top = high > 0 || low < 0 ? Math.max(0, high) : 1;
     const ticks = roundSteps(Math.min(0, low === Infinity ? 0 : low), top, 4);
@@ -477,10 +480,11 @@ class Chart {
     const space = ((this.xOf(1) - this.xOf(0)) * BARS_WIDTH) / panel.lines.length;
     const width = Math.min(MAX_BAR_WIDTH, 0.9 * space);
     const [low, high] = line.low ? [line.low[index], line.high[index]].map(panel.yOf) : [y, y];
+    const [top, height] = [Math.min(y, panel.yOf(0)), Math.abs(panel.yOf(0) - y)]; // a negative bar hangs from zero
     const text = UNITS[panel.unit].text(line.y[index]);
     const label = CHARACTER * text.length > space ? ""
-      : `<text class="note" x="${x.toFixed(1)}" y="${(high - 5).toFixed(1)}" text-anchor="middle">${text}</text>`;
-    const size = `x="${(x - width / 2).toFixed(1)}" y="${y.toFixed(1)}" width="${width.toFixed(1)}" height="${(panel.yOf(0) - y).toFixed(1)}"`;
+      : `<text class="note" x="${x.toFixed(1)}" y="${(Math.min(high, top) - 5).toFixed(1)}" text-anchor="middle">${text}</text>`;
+    const size = `x="${(x - width / 2).toFixed(1)}" y="${top.toFixed(1)}" width="${width.toFixed(1)}" height="${height.toFixed(1)}"`;
     return `<rect class="${line.hollow?.[index] ? "hollow" : "layer"} ${escaped(line.colour)}" ${size}/>` +
       `<path class="zero" d="M${x.toFixed(1)} ${low.toFixed(1)}V${high.toFixed(1)}"/>${label}`;
   }
