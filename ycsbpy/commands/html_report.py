@@ -6,8 +6,9 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.document import read_document
 from ycsbpy.report.files import write_file
+from ycsbpy.report.interleaved_result import InterleavedResult
+from ycsbpy.report.page.interleaved_report import interleaved_report
 from ycsbpy.report.page.run_report import write_html_report
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.storage.journal_folder import recover_report
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["make_html_report", "write_sweep_reports"]
+__all__ = ["make_html_report", "read_sweep", "write_sweep_reports"]
 
 _LOG_PROGRESS_EVERY_N_FILES = 50
 """The number of reports read between progress messages."""
@@ -36,7 +37,7 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
     names = [recover_report(name, notify) for name in dict.fromkeys(names or [""])]
     folder = Path(names[0]) if len(names) == 1 and os.path.isdir(names[0]) else None  # noqa: PTH112  it raises nothing
     if len(names) == 1 and folder is None and not csv_file:
-        document = read_document(names[0])
+        document = next(read_reports(names)).document
         output = output or str(Path(names[0]).with_suffix(".html"))
         check_no_overwrites(
             attach_description_to_paths("the JSON report", *names),
@@ -45,7 +46,7 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
         write_html_report(document, output)
         return output
     if folder is not None and (folder / STATE_FILE).exists():
-        result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / HTML_REPORT_FILE)
+        result, output = read_sweep(folder, SweepState.read(folder)), output or str(folder / HTML_REPORT_FILE)
     else:
         result, output = _collect_reports(names, notify), output or str((folder or Path()) / "report.html")
     documents = attach_description_to_paths(
@@ -63,10 +64,16 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
     return output
 
 
+def read_sweep(folder: Path, state: SweepState) -> SweepResult:
+    """Read the result of a sweep, which may be unfinished."""
+    return (InterleavedResult if state.is_interleaved else SweepResult).read(folder, state)
+
+
 def write_sweep_reports(result: SweepResult, page_file: str, csv_file: str) -> None:
     """Write a sweep's HTML report, and its CSV file if ``csv_file`` is set. Raises ``RunError``."""
     private = any(point.is_private for point in result.points)
-    write_file(page_file, sweep_report(result), private=private)
+    page = interleaved_report(result) if isinstance(result, InterleavedResult) else sweep_report(result)
+    write_file(page_file, page, private=private)
     if csv_file:
         write_file(csv_file, result.to_csv(), private=private)
 

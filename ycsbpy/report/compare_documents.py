@@ -67,6 +67,8 @@ __all__ = [
     "RegressionThreshold",
     "check_regression_thresholds",
     "compare_run_reports",
+    "smallest_relevant_change",
+    "without_winner",
 ]
 
 COMPARED_PERCENTILES = (50.0, 99.0, 99.9)
@@ -221,7 +223,7 @@ def compare_run_reports(
     work = [[Work.from_report(each) for each in side] for side in (old, new)]
     if (difference := find_work_difference(*work)) is None:
         return comparison
-    unranked = _without_winner(comparison, difference)
+    unranked = without_winner(comparison, difference)
     if not periods or find_work_difference(*([each.without_failures() for each in side] for side in work)):
         return unranked
     # A longer outage fails more operations. That is its cost, and decides no gate that only limits the periods.
@@ -235,7 +237,7 @@ def _describe_missing_metric(condition: RegressionThreshold, rows: Sequence[Comp
     return f"the runs have only {', '.join(row.name for row in rows)}"
 
 
-def _without_winner(comparison: Comparison, difference: WorkDifference) -> Comparison:
+def without_winner(comparison: Comparison, difference: WorkDifference) -> Comparison:
     """Replace all verdicts of a comparison whose sides did different work."""
 
     def unranked(row: _Row) -> _Row:
@@ -289,7 +291,7 @@ def _pair_conditions_with_metrics(
     return [RegressionCheck(each, row) for each in conditions for row in rows if each.applies_to_row(row)]
 
 
-def _smallest_relevant_change(conditions: Sequence[RegressionThreshold], kind: str, percentile: float | None) -> float:
+def smallest_relevant_change(conditions: Sequence[RegressionThreshold], kind: str, percentile: float | None) -> float:
     """Return the relative change below which a metric counts as unchanged: 10 %, or a stricter ``--fail-on`` limit."""
     return min([EQUIVALENCE_MARGIN, *(each.share for each in conditions if each.applies_to_metric(kind, percentile))])
 
@@ -320,11 +322,11 @@ def _compare_metrics(
         for percentile in percentiles:
             before, after = ([run[percentile] for run in side] for side in sides)
             level = gate_level if (kind, percentile) in gated else latency_level
-            change = compare(before, after, level, margin=_smallest_relevant_change(conditions, kind, percentile))
+            change = compare(before, after, level, margin=smallest_relevant_change(conditions, kind, percentile))
             rows.append(ComparisonRow(kind, percentile, change))
     if any(each.successful_operation_names != set(kinds) for each in runs):
         return rows, []
-    narrow = _smallest_relevant_change(conditions, TOTAL, None)  # so that TPS has the verdict of the rate
+    narrow = smallest_relevant_change(conditions, TOTAL, None)  # so that TPS has the verdict of the rate
     levels = {name: rate_level if name in THROUGHPUT_TITLES else latency_level for name in OVERALL_METRICS}
     return rows, list(_compare_overall_metrics(old, new, levels, narrow, service=service))
 
@@ -374,9 +376,7 @@ def _compare_throughput(
     conditions: Sequence[RegressionThreshold],
 ) -> ComparisonRow:
     before, after = ([each.estimate_throughput() for each in side] for side in (old, new))
-    change = compare(
-        before, after, level, more_is_faster=True, margin=_smallest_relevant_change(conditions, kind, None)
-    )
+    change = compare(before, after, level, more_is_faster=True, margin=smallest_relevant_change(conditions, kind, None))
     return ComparisonRow(kind, None, change)
 
 

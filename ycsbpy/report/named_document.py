@@ -37,8 +37,10 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.statistics.comparison import MetricNameOrPercentile
 
-__all__ = ["NamedReport", "differing_settings", "fill_default_session_variables"]
+__all__ = ["TURNS_ENTRY", "NamedReport", "differing_settings", "fill_default_session_variables"]
 
+TURNS_ENTRY = "turns"
+"""The entry of ``Document.environment`` that replaces the phases in the report of an interleaved run."""
 _MIN_MEASUREMENT_INTERVAL_S = 0.9
 """Measurement intervals shorter than this many seconds are incomplete. Only a run's last interval can be."""
 _ASSUMED_STDDEV_OF_THROTTLED_RATE = 0.002

@@ -7,23 +7,24 @@ import io
 import math
 import re
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import cached_property
 from itertools import starmap
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, quote_problem, worst_first
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import OVERALL_METRICS, format_percent_change
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings, dataset_mismatch_warnings
 from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.document import read_document
+from ycsbpy.report.export.comparison_formats import comparison_markdown, describe_regression_checks, escape_markdown
 from ycsbpy.report.formatting.call_counts import compute_hit_ratio_and_data_rates, format_hit_ratio_and_data_rates
 from ycsbpy.report.formatting.caveats import (
     describe_batches,
@@ -45,11 +46,13 @@ from ycsbpy.report.sweep.comparability import (
     compare_clients,
     compare_work,
     find_equivalent_variants,
+    find_varied_server_setting,
     group_by_workload_and_size,
     has_one_load_each,
     pair_with_baseline_server,
     server_choice,
 )
+from ycsbpy.report.sweep.gate import Gate, compare_rows, find_gate_problems
 from ycsbpy.report.sweep.server_comparison import (
     ServerComparison,
     compare_servers,
@@ -58,12 +61,14 @@ from ycsbpy.report.sweep.server_comparison import (
     summarize_server_comparisons,
 )
 from ycsbpy.report.sweep.variants import (
+    CHECKOUT_SETTING_NAME,
     SERVER_COLUMN_NAME,
     SweepRunResult,
     SweepVariant,
     format_metric,
     get_run_environment,
     rate_unit,
+    variant_name,
 )
 from ycsbpy.report.sweep.winner import (
     SINGLE_LOAD_NOTE,
@@ -76,8 +81,9 @@ from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdi
 from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterator, Sequence
 
+    from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.sweep.state import SweepState
 
 __all__ = [
@@ -104,17 +110,24 @@ class SweepResult:
     variants: tuple[SweepVariant, ...]
     is_sweep: bool = True
     """Whether one ``ycsbpy sweep`` command made all the runs. False for a collection of independent reports."""
+    _gate: Gate = field(default=Gate(), kw_only=True)
 
     @classmethod
-    def read(cls, folder: Path, state: SweepState) -> SweepResult:
+    def read(cls, folder: Path, state: SweepState) -> Self:
         """Read the reports of a sweep, which may be unfinished."""
         variants = []
         for planned in state.variants:
             points = [
-                point for file in planned.files if (point := _read_run_report(folder / file, state.failures.get(file)))
+                point
+                for file in planned.files
+                if (point := _read_run_report(folder / file, state.failures.get(file), cls._read_run))
             ]
             variants.append(SweepVariant(planned.values, tuple(points), len(planned.files) - len(points)))
         return cls(tuple(variants))
+
+    @staticmethod
+    def _read_run(named: NamedReport) -> SweepRunResult:
+        return SweepRunResult.from_report(named)
 
     @property
     def points(self) -> list[SweepRunResult]:
@@ -133,8 +146,54 @@ class SweepResult:
 
     @cached_property
     def problems(self) -> tuple[Problem, ...]:
-        """The missing or failed runs and the warnings about the metrics, the worst first."""
-        return worst_first(self._collect_problems())
+        """The missing or failed runs, the regressions beyond ``fail_on``, and the warnings, the worst first."""
+        return worst_first([*self._collect_problems(), *self._gate_problems()])
+
+    @cached_property
+    def comparisons(self) -> tuple[Comparison, ...]:
+        """The comparison of each server or build with the first, for each combination of the other settings."""
+        return tuple(compare_rows(self.variants, self._gate))
+
+    def to_markdown(self) -> str:
+        """Format the problems and ``comparisons`` as Markdown, for example for a pull request."""
+        parts = ["\n".join(f"- {'✗' if one.exit_code else '!'} {escape_markdown(str(one))}" for one in self.problems)]
+        for comparison in self.comparisons:
+            if comparison.rows:
+                parts += [
+                    escape_markdown(self._row_title(comparison)),
+                    comparison_markdown(replace(comparison, warnings=())),
+                ]
+        parts.append("\n".join(f"- {escape_markdown(text)}" for text in (*self._describe_builds(), *self.notes)))
+        return "\n\n".join(filter(None, parts))
+
+    @cached_property
+    def _side_setting(self) -> str:
+        return find_varied_server_setting([each.values for each in self.variants])
+
+    def _row_title(self, comparison: Comparison) -> str:
+        """Name a comparison by the settings that both its sides have; empty if there is only one."""
+        new = next(each for each in self.variants if each.name in comparison.new)
+        shared = {name: text for name, text in new.values.items() if name != self._side_setting}
+        return variant_name(shared) if shared and len(self.comparisons) > 1 else ""
+
+    def _gate_problems(self) -> Iterator[Problem]:
+        for comparison in self.comparisons if self._gate.conditions else ():
+            for problem in find_gate_problems(comparison):
+                yield quote_problem(problem, comparison.new[0])
+
+    def _describe_gates(self) -> list[tuple[str, str]]:
+        """Return the sentence and the result for each condition of ``--fail-on``, which is the worst of all rows."""
+        comparisons = self.comparisons if self._gate.conditions else ()
+        by_condition = zip(*map(describe_regression_checks, comparisons), strict=True)
+        return [min(rows, key=lambda one: ("failed", "inconclusive", "passed").index(one[1])) for rows in by_condition]
+
+    def _describe_builds(self) -> list[str]:
+        """Return for each compared side what its runs say about the server's version or build."""
+        versions: dict[str, dict[str, None]] = {}
+        for variant in self.variants if self._side_setting else ():
+            found = filter(None, (get_run_environment(point).server_version for point in variant.points))
+            versions.setdefault(variant.values[self._side_setting], {}).update(dict.fromkeys(found))
+        return [f"{side}: {printable('; '.join(texts), 400)}" for side, texts in versions.items() if texts]
 
     @property
     def exit_code(self) -> int:
@@ -229,6 +288,9 @@ class SweepResult:
 
     def _format_as_text(self) -> str:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
+        texts += [text for text, _ in self._describe_gates()]
+        if self._gate.conditions or self._side_setting == CHECKOUT_SETTING_NAME:
+            texts += self._describe_builds()
         texts += [f"note: {note}" for note in self.notes]
         parts = [[line for text in texts for line in wrap_text(text)]]
         if changes := self._changes_vs_baseline_server:
@@ -270,8 +332,12 @@ class SweepResult:
             needs_reloads=any(has_one_load_each(each.old_server_results, each.new_server_results) for each in rows),
         )
 
+    def _is_unfinished(self) -> bool:
+        return any(variant.missing for variant in self.variants)
+
     def _collect_problems(self) -> Iterator[Problem]:
-        if missing := sum(variant.missing for variant in self.variants):
+        if self._is_unfinished():
+            missing = sum(variant.missing for variant in self.variants)
             text = f"{len(self.points)} of {format_count(len(self.points) + missing, 'run')} ended"
             yield make_problem(ProblemKind.UNFINISHED, f"{text}; the same command continues", Interrupted.exit_code)
         warned: dict[str, dict[str, Problem]] = {}
@@ -296,10 +362,7 @@ class SweepResult:
             yield make_problem(ProblemKind.UNEQUAL_RUNS, text)
         for reason in dict.fromkeys(find_equivalent_variants(self.rows).values()):
             yield make_problem(ProblemKind.SAME_WORK, f"{reason}, so the differences between its values are noise")
-        if limited := select_client_limited_variants(self.rows):
-            names = format_truncated_list(row.name for row in limited)
-            text = "the database may do better; give the client more cores or a machine of its own"
-            yield make_problem(ProblemKind.LIMITED_BY_THE_CLIENT, f"{names}: {text}")
+        yield from self._client_limit_warnings()
         if crowded := [row.name for row in self.rows if row.limit_rule == "other_programs"]:
             names = "all variants" if len(crowded) == len(self.rows) else format_truncated_list(crowded)
             text = "the server ran on the client's machine, which had no core left, so it can do better"
@@ -327,6 +390,12 @@ class SweepResult:
         if any(point.is_embedded for point in self.points):
             yield make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones")
 
+    def _client_limit_warnings(self) -> Iterator[Problem]:
+        if limited := select_client_limited_variants(self.rows):
+            names = format_truncated_list(row.name for row in limited)
+            text = "the database may do better; give the client more cores or a machine of its own"
+            yield make_problem(ProblemKind.LIMITED_BY_THE_CLIENT, f"{names}: {text}")
+
     def _mixed_server_warnings(self) -> Iterator[str]:
         """Yield the versions or builds of each server that has had several, although it was to stay the same."""
         groups: dict[object, list[SweepVariant]] = {}
@@ -349,7 +418,8 @@ class SweepResult:
 
     def _unequal_pair_warnings(self) -> Iterator[str]:
         """Yield how the work and the clients of two servers differ, each for the first such row."""
-        pairs = [(old, new) for old, new in pair_with_baseline_server(self.variants) if old.figures and new.figures]
+        sides = pair_with_baseline_server(self.variants, self._side_setting)
+        pairs = [(old, new) for old, new in sides if old.figures and new.figures]
         for check in (compare_work, compare_clients):
             if texts := [f"{new.name}: {found}" for old, new in pairs if (found := check(old, new))]:
                 yield texts[0] + (f" (also {format_count(len(texts) - 1, 'other row')})" if texts[1:] else "")
@@ -503,11 +573,13 @@ def _sum_calls_and_duration(row: SweepVariant) -> tuple[CallCounts, float]:
     )
 
 
-def _read_run_report(path: Path, failure: Problem | None) -> SweepRunResult | None:
+def _read_run_report(
+    path: Path, failure: Problem | None, read: Callable[[NamedReport], SweepRunResult]
+) -> SweepRunResult | None:
     if not path.exists():
         return SweepRunResult(str(path), failure) if failure else None
     try:
-        return SweepRunResult.from_report(NamedReport(str(path), read_document(str(path))))
+        return read(NamedReport(str(path), read_document(str(path))))
     except UsageError as error:
         return SweepRunResult(
             str(path),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -12,13 +12,21 @@ from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
+from ycsbpy.wording import format_latency, format_rate
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ycsbpy.statistics.comparison import MetricChange
 
 __all__ = [
     "CAPACITY_METRIC_NAME",
+    "CLIENT_LIMITED",
+    "CPU_METRIC_NAME",
+    "MIN_WRITTEN_BYTES",
     "OVERALL_METRICS",
+    "STORE_METRIC_NAMES",
+    "WRITTEN_METRIC_NAME",
     "ComparisonRow",
     "PeriodRow",
     "RegressionCheck",
@@ -26,15 +34,25 @@ __all__ = [
     "format_change_verdict",
     "format_confidence_interval",
     "format_max_plausible_change",
+    "format_max_plausible_change_of_rows",
     "format_percent_change",
     "format_row_change",
+    "format_row_interval",
+    "format_row_verdict",
+    "format_value_of_row",
 ]
 
+CLIENT_LIMITED = "client-limited"
 CAPACITY_METRIC_NAME = "capacity"
+CPU_METRIC_NAME, WRITTEN_METRIC_NAME = "cpu", "written"
+STORE_METRIC_NAMES = (CPU_METRIC_NAME, WRITTEN_METRIC_NAME)
+"""The store's CPU time and written bytes per operation, which an interleaved sweep compares."""
+MIN_WRITTEN_BYTES = 1.0
+"""A store that writes less for each operation counts with this much, because a ratio to 0 does not exist."""
 OVERALL_METRICS = ("tps", "qps", "tpmc", "mean", "p95")
 """The names of the metrics for all operations together, as returned by ``NamedReport.estimate_overall_metrics``."""
 _REGRESSION_THRESHOLD_PATTERN = re.compile(
-    r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
+    r"(?P<name>rate|capacity|cpu|written|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
 _TIME_THRESHOLD_PATTERN = re.compile(
@@ -46,6 +64,7 @@ _UNIT_BY_METRIC = {
     "tps": "1/s",
     "qps": "1/s",
     "tpmc": "1/min",
+    WRITTEN_METRIC_NAME: "B",
 }
 _MAX_SHOWN_UPPER_TO_LOWER_RATIO = 100
 """A confidence interval is too wide to show if its upper bound is more than this many times its lower bound."""
@@ -65,6 +84,9 @@ class ComparisonRow:
     kind: str
     rank: float | None
     change: MetricChange
+    _is_client_limited: bool = field(default=False, repr=False, kw_only=True)
+    _decimals: int = field(default=0, repr=False, kw_only=True)
+    """The digits after the point with which the change is shown in percent."""
 
     @property
     def name(self) -> str:
@@ -75,7 +97,7 @@ class ComparisonRow:
 
     @property
     def unit(self) -> str:
-        """The metric's unit: ``1/s``, ``1/min`` or ``ns``."""
+        """The metric's unit: ``1/s``, ``1/min``, ``B`` or ``ns``."""
         return _UNIT_BY_METRIC.get(self.name, "ns")
 
 
@@ -127,7 +149,9 @@ class RegressionThreshold:
     @property
     def percentile(self) -> float | None:
         """The latency percentile to check, such as 99 for ``p99 +5%``; ``None`` for any other threshold."""
-        if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME) or self.name.endswith("time"):
+        if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME, *STORE_METRIC_NAMES) or self.name.endswith(
+            "time"
+        ):
             return None
         _, _, digits = self.name.rpartition("p")
         return float(digits)
@@ -135,7 +159,7 @@ class RegressionThreshold:
     def applies_to_metric(self, kind: str, rank: float | None) -> bool:
         """Whether this regression threshold applies to the operation type ``kind`` and the percentile ``rank``."""
         if rank is None:
-            return self.name in (THROUGHPUT_METRIC_KEY, kind)
+            return self.name == kind or (self.name == THROUGHPUT_METRIC_KEY and kind not in STORE_METRIC_NAMES)
         condition_kind, _, _ = self.name.rpartition(".p")
         return rank == self.percentile and condition_kind.upper() in ("", kind.upper())
 
@@ -155,19 +179,19 @@ class RegressionCheck(NamedTuple):
         """Whether the metric stayed within the ``--fail-on`` limit.
 
         The result is ``inconclusive`` if the limit lies inside the confidence interval of the metric's change. Runs
-        that did different work never pass.
+        that did different work never pass, nor does a metric that the client has limited.
         """
         change, limit = self.row.change, self.condition.share
         if isinstance(self.row, PeriodRow):  # in the figure's unit, because the old value can be 0
             limit = limit * change.old + (self.condition.seconds or 0) * NS_PER_SECOND
             min_regression, max_regression = (change.new - change.old + sign * self.row.margin for sign in (-1, 1))
-        elif self.row.rank is None:
+        elif self.row.rank is None and self.row.kind not in STORE_METRIC_NAMES:
             min_regression, max_regression = -change.high, -change.low
         else:
             min_regression, max_regression = change.low, change.high
         if min_regression > limit:
             return "failed"
-        is_fair = change.speed is not PerformanceVerdict.DIFFERENT_WORK
+        is_fair = change.speed is not PerformanceVerdict.DIFFERENT_WORK and not self.row._is_client_limited  # noqa: SLF001
         return "passed" if is_fair and max_regression <= limit else "inconclusive"
 
 
@@ -175,17 +199,41 @@ def format_row_change(row: ComparisonRow) -> str:
     """Format a row's change in percent. The times of a period change in seconds, because they can begin at 0."""
     if isinstance(row, PeriodRow) and row.figure.endswith("time"):
         return f"{(row.change.new - row.change.old) / NS_PER_SECOND:+z,.1f} s"
-    return format_percent_change(row.change.change) if row.change.old else ""
+    return format_percent_change(row.change.change, row._decimals) if row.change.old else ""  # noqa: SLF001  this module
 
 
-def format_percent_change(change: float) -> str:
+def format_row_interval(row: ComparisonRow) -> str:
+    return format_confidence_interval(row.change, row._decimals)  # noqa: SLF001  this module
+
+
+def format_row_verdict(row: ComparisonRow) -> str:
+    if row._is_client_limited and row.change.speed is PerformanceVerdict.UNKNOWN:  # noqa: SLF001  this module
+        return CLIENT_LIMITED
+    return format_change_verdict(row.change, row._decimals)  # noqa: SLF001  this module
+
+
+def format_max_plausible_change_of_rows(rows: Sequence[ComparisonRow]) -> str:
+    decimals = max(row._decimals for row in rows)  # noqa: SLF001  this module
+    return format_max_plausible_change(*(row.change for row in rows), decimals=decimals)
+
+
+def format_value_of_row(name: str, value: float) -> str:
+    """Format the value of the metric with this name, such as ``rate`` or ``READ.p99``, with its unit."""
+    if (unit := _UNIT_BY_METRIC.get(name, "ns")) == "ns":
+        return format_latency(value)
+    if unit == "B":
+        return f"{format_rate(value)} B" if value > MIN_WRITTEN_BYTES else f"≤ {MIN_WRITTEN_BYTES:g} B"
+    return format_rate(value) + unit.removeprefix("1")
+
+
+def format_percent_change(change: float, decimals: int = 0) -> str:
     """Format a relative change in percent. Only a drop to exactly zero is shown as -100 %."""
     if -1 < change < -0.99:
         return f"{max(change, -0.999):+.1%}"
-    return f"{change:+z,.0%}"
+    return f"{change:+z,.{decimals if change < 1 else 0}%}"
 
 
-def format_confidence_interval(change: MetricChange) -> str:
+def format_confidence_interval(change: MetricChange, decimals: int = 0) -> str:
     """Format a metric change's confidence interval, such as ``-4% to +2%``; empty if it is too wide to be useful."""
     low, high = change.low, change.high
     if 1 + high > _MAX_SHOWN_UPPER_TO_LOWER_RATIO * (1 + low):
@@ -194,26 +242,27 @@ def format_confidence_interval(change: MetricChange) -> str:
         return f"{format_percent_change(high)} or less" if high < 0 else ""
     excludes_zero = low * high > 0  # then rounding must not make it reach zero
     return " to ".join(
-        f"{end:+.1%}" if excludes_zero and abs(end) < 0.005 else format_percent_change(end) for end in (low, high)
+        format_percent_change(end, decimals + (excludes_zero and abs(end) < 0.005 / 10**decimals))
+        for end in (low, high)
     )
 
 
-def format_max_plausible_change(*changes: MetricChange) -> str:
+def format_max_plausible_change(*changes: MetricChange, decimals: int = 0) -> str:
     """Format the largest change, up or down, that any of the confidence intervals allows.
 
     For example, an interval from -4 % to +2 % gives ``4%``.
     """
-    return f"{max(0.01, *(max(-each.low, each.high) for each in changes)):.0%}"
+    return f"{max(0.01 / 10**decimals, *(max(-each.low, each.high) for each in changes)):.{decimals}%}"
 
 
-def format_change_verdict(change: MetricChange) -> str:
+def format_change_verdict(change: MetricChange, decimals: int = 0) -> str:
     """Describe a metric's change in a word, such as ``faster`` or ``slower``.
 
     An unchanged metric is shown with its measurement uncertainty, such as ``within ±3%``, because a small difference
     may still exist.
     """
     return (
-        f"within ±{format_max_plausible_change(change)}"
+        f"within ±{format_max_plausible_change(change, decimals=decimals)}"
         if change.speed is PerformanceVerdict.SAME
         else change.speed.value
     )

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 from ycsbpy.config.properties import names_with_role
 from ycsbpy.config.property_class import Role
 from ycsbpy.measure.count_types import FAILURES, Accounting
+from ycsbpy.measure.dataclass_json import dataclass_from_json, dataclass_to_json, from_json_value, to_json_value
 from ycsbpy.measure.merge_rules import Ratio, declared_work
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.series_names import split_series_name
@@ -99,6 +100,25 @@ class Work:
             mix=_with_block_variance(mix, [_shares_of_kinds(dict.fromkeys(mix, Accounting()) | one) for one in blocks]),
             ratios=_with_block_variance(_measure_run(named), [_measure_kinds(one, one) for one in blocks]),
             records_left=Ratio(*document.environment.get("records_left", ())[:2]),
+        )
+
+    def to_json(self) -> dict[str, Any]:
+        return dataclass_to_json(self, ratios=to_json_value(list(self.ratios.items())))
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> Work:
+        """Read what ``to_json`` has returned. Raises ``ValueError``."""
+
+        def read_ratio(values: object) -> Ratio:
+            return Ratio(*from_json_value(tuple[float, int, int, float], values))
+
+        ratios = from_json_value(list[tuple[tuple[str, float, float, str], list[Any]]], data["ratios"])
+        return dataclass_from_json(
+            cls,
+            data,
+            mix={kind: read_ratio(values) for kind, values in from_json_value(dict[str, Any], data["mix"]).items()},
+            ratios={_Check(*check): read_ratio(values) for check, values in ratios},
+            records_left=read_ratio(data["records_left"]),
         )
 
     def without_failures(self) -> Work:

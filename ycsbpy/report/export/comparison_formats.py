@@ -12,14 +12,14 @@ from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
     PeriodRow,
-    format_change_verdict,
-    format_confidence_interval,
-    format_max_plausible_change,
+    format_max_plausible_change_of_rows,
     format_row_change,
+    format_row_interval,
+    format_row_verdict,
+    format_value_of_row,
 )
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
-from ycsbpy.statistics.comparison import PerformanceVerdict
-from ycsbpy.wording import format_latency, format_rate
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -34,6 +34,7 @@ __all__ = [
     "comparison_markdown",
     "comparison_rows",
     "describe_regression_checks",
+    "escape_markdown",
     "format_comparison_row",
     "format_comparison_text",
 ]
@@ -44,7 +45,7 @@ _HTML_ESCAPES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
 _AUTOLINK_PATTERN = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
 """Matches text that GitHub turns into a mention or link even if it is escaped.
 
-``_escape_markdown`` inserts an invisible character after each match to prevent the link.
+``escape_markdown`` inserts an invisible character after each match to prevent the link.
 """
 
 
@@ -90,14 +91,14 @@ def format_comparison_text(comparison: Comparison) -> list[str]:
 def comparison_markdown(comparison: Comparison) -> str:
     """Format a comparison as Markdown with a table. Names, labels and error messages are escaped."""
     rows = [
-        f"| {' | '.join(map(_escape_markdown, comparison_column_titles(comparison)))} |",
+        f"| {' | '.join(map(escape_markdown, comparison_column_titles(comparison)))} |",
         "| --- | ---: | ---: | ---: | --- | --- |",
     ]
     for name, *metrics in map(format_comparison_row, comparison_rows(comparison)):
-        rows.append(f"| {' | '.join((_escape_markdown(name), *metrics))} |")
+        rows.append(f"| {' | '.join((escape_markdown(name), *metrics))} |")
     below = [*(text for text, _ in describe_regression_checks(comparison)), *comparison.notes]
-    warnings, notes = ([f"- {_escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
-    sentences = _escape_markdown("; ".join(headline.text for headline in comparison_conclusions(comparison)))
+    warnings, notes = ([f"- {escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
+    sentences = escape_markdown("; ".join(headline.text for headline in comparison_conclusions(comparison)))
     return "\n\n".join("\n".join(part) for part in ([f"**{sentences}**"], warnings, rows, notes) if part)
 
 
@@ -166,7 +167,7 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
         )
     else:
         yield ComparisonConclusion(
-            f"{names}: no difference above {format_max_plausible_change(*(row.change for row in comparison.rows))}",
+            f"{names}: no difference above {format_max_plausible_change_of_rows(comparison.rows)}",
             PerformanceVerdict.SAME,
         )
 
@@ -189,7 +190,7 @@ def describe_regression_checks(comparison: Comparison) -> Iterator[tuple[str, st
         results = {check.result for check in comparison.checks if check.condition == condition}
         if comparison.failed or comparison.behind:
             results.add("failed")
-        result = next(each for each in ("failed", "inconclusive", "passed") if each in results)
+        result = next((each for each in ("failed", "inconclusive", "passed") if each in results), "inconclusive")
         yield f"gate '{condition}': {result}", result
 
 
@@ -204,9 +205,8 @@ def format_comparison_row(row: ComparisonRow) -> Sequence[str]:
     The change is left blank unless it is statistically significant, so that readers do not mistake noise for a result.
     """
     change = row.change
-    old, new = format_latency(change.old), format_latency(change.new)
-    if row.unit != "ns":
-        old, new = (format_rate(value) + row.unit.removeprefix("1") for value in (change.old, change.new))
+    name = THROUGHPUT_METRIC_KEY if isinstance(row, PeriodRow) and row.unit != "ns" else row.name
+    old, new = (format_value_of_row(name, value) for value in (change.old, change.new))
     is_proven = change.speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER)
     is_one_sample = isinstance(row, PeriodRow) and row.is_one_sample
     return (
@@ -214,11 +214,12 @@ def format_comparison_row(row: ComparisonRow) -> Sequence[str]:
         old,
         new,
         format_row_change(row) if is_proven or is_one_sample else "",
-        format_confidence_interval(change),
-        "one sample" if is_one_sample and change.speed is PerformanceVerdict.UNKNOWN else format_change_verdict(change),
+        format_row_interval(row),
+        "one sample" if is_one_sample and change.speed is PerformanceVerdict.UNKNOWN else format_row_verdict(row),
     )
 
 
-def _escape_markdown(text: str) -> str:
+def escape_markdown(text: str) -> str:
+    """Make a user's text stay text in Markdown."""
     text = _AUTOLINK_PATTERN.sub("\\g<0>\N{WORD JOINER}", printable(text, 2000).strip())
     return _MARKDOWN_SYNTAX_PATTERN.sub(r"\\\g<0>", text).translate(_HTML_ESCAPES)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.document import Document
 
-__all__ = ["comparison_junit", "write_junit"]
+__all__ = ["comparison_junit", "sweep_junit", "write_junit"]
 
 _Outcome = Literal["", "failure", "skipped"]
 
@@ -59,10 +59,25 @@ def comparison_junit(comparison: Comparison) -> str:
 
     An inconclusive test is marked as skipped. ``--fail-inconclusive`` marks it as failed instead.
     """
+    cases = [_problems_to_test_case("new runs", (*comparison.failed, *comparison.behind))]
+    return _render_xml("ycsbpy.compare", [*cases, *_metrics_to_test_cases(comparison)], 0.0)
+
+
+def sweep_junit(problems: Iterable[Problem], comparisons: Sequence[Comparison]) -> str:
+    """Return a sweep as JUnit XML: one test for the problems of its runs, and those of each row's comparison."""
+    cases = [_problems_to_test_case("runs", (*problems, *(one for each in comparisons for one in each.behind)))]
+    for comparison in comparisons:
+        cases += (
+            case._replace(name=f"{comparison.new[0]}: {case.name}") for case in _metrics_to_test_cases(comparison)
+        )
+    return _render_xml("ycsbpy.sweep", cases, 0.0)
+
+
+def _metrics_to_test_cases(comparison: Comparison) -> list[_JunitCase]:
     outcomes: dict[str, _Outcome] = {"failed": "failure", "slower": "failure"}
     outcomes["inconclusive"] = outcomes["different work"] = "failure" if comparison.fail_inconclusive else "skipped"
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
-    cases = [_problems_to_test_case("new runs", (*comparison.failed, *comparison.behind))]
+    cases = []
     rows = [*(row for row in comparison.periods if row.figure == "during.downtime"), *comparison.rows]
     for name, row, result in tests or [(row.name, row, format_change_verdict(row.change)) for row in rows]:
         _, old, new, _, interval, _ = format_comparison_row(row)
@@ -70,7 +85,7 @@ def comparison_junit(comparison: Comparison) -> str:
         if interval:
             text += f" ({interval})"
         cases.append(_JunitCase(name, text, outcomes.get(result, "")))
-    return _render_xml("ycsbpy.compare", cases, 0.0)
+    return cases
 
 
 def _problems_to_test_case(name: str, problems: Iterable[Problem]) -> _JunitCase:

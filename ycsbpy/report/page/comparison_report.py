@@ -28,14 +28,14 @@ if TYPE_CHECKING:
     from ycsbpy.report.comparison.rows import ComparisonRow
     from ycsbpy.report.named_document import NamedReport
 
-__all__ = ["comparison_report"]
+__all__ = ["CSS_CLASS_BY_RESULT", "comparison_report", "render_comparison_table"]
 
 _CSS_CLASS_BY_VERDICT = {
     PerformanceVerdict.SLOWER: "bad",
     PerformanceVerdict.FASTER: "good",
     PerformanceVerdict.DIFFERENT_WORK: "bad",
 }
-_CSS_CLASS_BY_RESULT = {"failed": "bad", "inconclusive": "warn", "passed": "good"}
+CSS_CLASS_BY_RESULT = {"failed": "bad", "inconclusive": "warn", "passed": "good"}
 _CHANGE_CHART_CAPTION = (
     "New against old, with its interval. If an interval crosses the bold line, there may be no change."
 )
@@ -51,18 +51,14 @@ def comparison_report(comparison: Comparison, old: Sequence[NamedReport] = (), n
     if len(title) > _MAX_HEADLINE_CHARS and first.changed_metrics:  # the metrics follow in small print
         lines.insert(0, (kind, title))
         title = first.summary
-    lines += [(_CSS_CLASS_BY_RESULT[result], text) for text, result in describe_regression_checks(comparison)]
+    lines += [(CSS_CLASS_BY_RESULT[result], text) for text, result in describe_regression_checks(comparison)]
     before, now = (escape(", ".join(names)) for names in (comparison.old, comparison.new))
     subject = format_report_title(ReportTitle.from_document(each.document) for each in (*old, *new))
     parts = [
         f'<p class="soft">ycsbpy compare: {now} against {before}</p>',
         render_heading(subject, title, kind),
         render_verdict_list(lines + [("warn", text) for text in comparison.warnings]),
-        render_table(
-            [*map(escape, comparison_column_titles(comparison))],
-            map(_render_comparison_cells, comparison_rows(comparison)),
-            css_class="comparison",
-        ),
+        render_comparison_table(comparison),
         *(f'<p class="soft">{escape(note)}</p>' for note in comparison.notes),
     ]
     if chart := _render_latency_chart(comparison, old, new):
@@ -70,6 +66,14 @@ def comparison_report(comparison: Comparison, old: Sequence[NamedReport] = (), n
     if chart := _render_percentile_change_chart(comparison):
         parts.append(f'<h2>Change of each percentile</h2>\n<p class="soft">{_CHANGE_CHART_CAPTION}</p>\n{chart}')
     return render_standalone_page(format_browser_tab_title(subject, title, kind), "\n".join(parts))
+
+
+def render_comparison_table(comparison: Comparison) -> str:
+    return render_table(
+        [*map(escape, comparison_column_titles(comparison))],
+        map(_render_comparison_cells, comparison_rows(comparison)),
+        css_class="comparison",
+    )
 
 
 def _render_comparison_cells(row: ComparisonRow) -> list[str]:

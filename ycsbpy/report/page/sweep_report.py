@@ -19,6 +19,7 @@ from ycsbpy.report.formatting.durability import (
 )
 from ycsbpy.report.formatting.report_title import format_report_title, join_names
 from ycsbpy.report.page.capacity_chart import render_capacity_curves
+from ycsbpy.report.page.comparison_report import CSS_CLASS_BY_RESULT
 from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import render_standalone_page
@@ -49,7 +50,7 @@ if TYPE_CHECKING:
     _ChartPointsByLine = Mapping[str, Sequence["_SweepChartPoint"]]
     """The points of each chart line, by the line's name."""
 
-__all__ = ["sweep_report"]
+__all__ = ["list_problems_and_gates", "render_environment_section", "sweep_report"]
 
 _CONFIDENCE_INTERVALS_CAPTION = (
     "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
@@ -79,12 +80,12 @@ def sweep_report(result: SweepResult) -> str:
     if not result.is_trend:
         size += f" of {format_count(len(result.variants), 'variant')}"
     subject, kind = _describe_sweep(result) or size, "bad" if result.exit_code else "good"
-    lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in result.problems]
+    lines = list_problems_and_gates(result)
     headline, verdicts = subject, result.verdicts
     if failed := sum(bool(point.failure) for point in result.points):
         headline = f"{failed} of {format_count(len(result.points), 'run')} failed"
     elif result.exit_code:
-        headline = "Unfinished sweep"
+        headline = "Unfinished sweep" if any(variant.missing for variant in result.variants) else "The gate failed"
     elif len(verdicts) == 1 and len(verdicts[0]) <= _MAX_TITLE_CHARS:
         headline, verdicts = verdicts[0], []
     elif len(verdicts) == 1:  # the whole verdict follows in small print
@@ -125,8 +126,14 @@ def sweep_report(result: SweepResult) -> str:
         parts += [*charts[:1], "<h2>Each variant</h2>", tables, *charts[1:]]
         if not result.is_sweep:
             parts.append(_render_trend_section(result.variants))
-    parts.append(_render_environment_section(result))
+    parts.append(render_environment_section(result))
     return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
+
+
+def list_problems_and_gates(result: SweepResult) -> list[tuple[str, str]]:
+    """Return the CSS class and the text of each line at the top of a sweep's page."""
+    lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in result.problems]
+    return lines + [(CSS_CLASS_BY_RESULT[state], text) for text, state in result._describe_gates()]  # noqa: SLF001  ours
 
 
 def _render_text_table(cells: Sequence[Sequence[str]], kind: str, optional_columns: Sequence[int] = ()) -> str:
@@ -313,7 +320,7 @@ def _render_paragraph_section(title: str, texts: Sequence[tuple[str, str]]) -> s
     return f"<h2>{title}</h2>\n{items}" if texts else ""
 
 
-def _render_environment_section(result: SweepResult) -> str:
+def render_environment_section(result: SweepResult) -> str:
     """Render the section on when and where the runs were made, with the properties that they share."""
     points = sorted((point for point in result.points if point.started_s), key=lambda point: point.started_s)
     if not points:

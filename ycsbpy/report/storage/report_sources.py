@@ -12,7 +12,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.summary import Summary
 from ycsbpy.report.document import Document, read_document
-from ycsbpy.report.named_document import NamedReport
+from ycsbpy.report.named_document import TURNS_ENTRY, NamedReport
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -30,6 +30,13 @@ def read_reports(sources: ReportSources, name: str = "run") -> Iterator[NamedRep
 
     JSON files in a folder that are not reports are skipped. In-memory results are labelled ``name``.
     """
+    for report in _read_sources(sources, name):
+        if TURNS_ENTRY in report.document.environment:
+            raise UsageError(f"{report.name}: is one side of an interleaved pair; give its folder to ycsbpy report")
+        yield report
+
+
+def _read_sources(sources: ReportSources, name: str) -> Iterator[NamedReport]:
     items = _as_sequence(sources)
     for number, source in enumerate(items, 1):
         label = f"{name} {number}" if len(items) > 1 else name

@@ -10,10 +10,12 @@ from functools import cached_property
 from statistics import mode
 from typing import TYPE_CHECKING
 
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.work import WorkDifference, find_work_difference
 from ycsbpy.report.formatting.caveats import unequal_clients_warning
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.variants import (
+    CHECKOUT_SETTING_NAME,
     SERVER_COLUMN_NAME,
     SIGNIFICANCE_LEVEL,
     WORKLOAD_SETTING_NAME,
@@ -42,10 +44,12 @@ __all__ = [
     "compare_clients",
     "compare_work",
     "find_equivalent_variants",
+    "find_side_setting",
     "find_varied_server_setting",
     "group_by_workload_and_size",
     "has_one_load_each",
     "may_come_from_load",
+    "pair_values",
     "pair_with_baseline_server",
     "server_choice",
     "throughput_metric_name",
@@ -113,9 +117,15 @@ def find_equivalent_variants(variants: Sequence[SweepVariant]) -> dict[str, str]
 def find_varied_server_setting(values: Sequence[Mapping[str, str]]) -> str:
     """Return the sweep parameter that switches between servers, such as ``database``; empty if there is none."""
     varied = differing_settings(values)
-    names = list(filter(_is_address, varied))
+    names = sorted(filter(_is_address, varied), key=lambda name: name != CHECKOUT_SETTING_NAME)
     names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
     return next(iter(names), "")
+
+
+def find_side_setting(values: Sequence[Mapping[str, str]]) -> str:
+    """Return the setting whose values take turns in an interleaved sweep: the server, or else the only varied one."""
+    varied = differing_settings(values)
+    return find_varied_server_setting(values) or (varied[0] if len(varied) == 1 else "")
 
 
 def server_choice(values: Mapping[str, str]) -> tuple[str, ...]:
@@ -128,19 +138,30 @@ def server_choice(values: Mapping[str, str]) -> tuple[str, ...]:
 
 
 def _is_address(name: str) -> bool:
-    return name in ("database", SERVER_COLUMN_NAME) or name.endswith((".pd", *ADDRESS_PROPERTY_SUFFIXES))
+    return name in ("database", SERVER_COLUMN_NAME, CHECKOUT_SETTING_NAME) or name.endswith(
+        (".pd", *ADDRESS_PROPERTY_SUFFIXES)
+    )
 
 
-def pair_with_baseline_server(variants: Sequence[SweepVariant]) -> list[tuple[SweepVariant, SweepVariant]]:
-    """Return (baseline, other) pairs of configurations that differ only in the server.
+def pair_with_baseline_server(
+    variants: Sequence[SweepVariant], variable: str = ""
+) -> list[tuple[SweepVariant, SweepVariant]]:
+    """Return (baseline, other) pairs of configurations that differ only in the server, or in ``variable``.
 
     The server of the first configuration is the baseline.
     """
-    if not (variable := find_varied_server_setting([each.values for each in variants])):
+    values = [each.values for each in variants]
+    pairs = pair_values(values, variable or find_varied_server_setting(values))
+    return [(variants[old], variants[new]) for old, new in pairs]
+
+
+def pair_values(values: Sequence[Mapping[str, str]], variable: str) -> list[tuple[int, int]]:
+    """Return the positions of each variant's baseline and of the variant, which differ only in ``variable``."""
+    if not variable:
         return []
-    by_name, baseline = {each.name: each for each in variants}, {variable: variants[0].values[variable]}
-    pairs = [(by_name.get(variant_name({**new.values, **baseline}), new), new) for new in variants]
-    return [(old, new) for old, new in pairs if old is not new]
+    by_name, baseline = {variant_name(each): index for index, each in enumerate(values)}, values[0][variable]
+    pairs = [(by_name.get(variant_name({**each, variable: baseline}), new), new) for new, each in enumerate(values)]
+    return [(old, new) for old, new in pairs if old != new]
 
 
 def bonferroni_significance_level(variants: Sequence[SweepVariant], metric: str) -> float:
@@ -175,7 +196,8 @@ class VariantComparer:
             sides, noise = [old.estimates(self._metric), new.estimates(self._metric)], self._noise
         if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict
             sides = [[run._replace(at_least=False) for run in side] for side in sides]
-        return compare(sides[0], sides[1], level, more_is_faster=self._metric not in ("p95", "p99"), shared=noise)
+        is_rate = self._metric == THROUGHPUT_METRIC_KEY or self._metric in THROUGHPUT_TITLES
+        return compare(sides[0], sides[1], level, more_is_faster=is_rate, shared=noise)
 
     @cached_property
     def _noise(self) -> PooledRunToRunVariance:

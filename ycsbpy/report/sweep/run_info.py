@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.named_document import NamedReport
 
-__all__ = ["RunEnvironment", "describe_client_environment"]
+__all__ = ["RunEnvironment", "describe_client_environment", "describe_server_version"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +71,7 @@ class RunEnvironment:
             "sweep"
         ]
         run = named.measured_phase
+        has_new_store = document.database == "memory" or document.environment.get("own_store")
         return cls(
             client_implementation=ClientImplementation.from_report(named),
             is_limited_by_client=is_limited_by_client(named),
@@ -87,14 +88,14 @@ class RunEnvironment:
             unused_settings=unused_settings(document),
             work=Work.from_report(named),
             block=document.environment.get("sweep_block", ""),
-            table=document.everything.get("table", "") if is_of_sweep and document.database != "memory" else "",
+            table=document.everything.get("table", "") if is_of_sweep and not has_new_store else "",
             store_cost=run.store_cost,
-            server_version=_describe_server_version(document),
+            server_version=describe_server_version(document),
             build=document.driver.get("build", ""),
         )
 
 
-def _describe_server_version(document: Document) -> str:
+def describe_server_version(document: Document) -> str:
     if document.cluster.get("version") and not document.is_embedded:
         return ", ".join(filter(None, [document.driver.get("server"), f"PD {document.cluster['version']}"]))
     return document.driver.get("server", "")

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
+    CLIENT_LIMITED,
     format_change_verdict,
     format_confidence_interval,
     format_max_plausible_change,
@@ -36,12 +37,16 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 __all__ = [
+    "NO_EFFECT",
     "ServerComparison",
     "compare_servers",
+    "compare_variants",
     "server_comparison_table",
     "server_comparison_title",
     "summarize_server_comparisons",
 ]
+
+NO_EFFECT = "no effect"
 
 
 class ServerComparison(NamedTuple):
@@ -85,14 +90,15 @@ def compare_servers(variants: Sequence[SweepVariant]) -> list[ServerComparison]:
             level, comparer = bonferroni_significance_level(variants, metric), VariantComparer(variants, metric)
             for old, new in compared:
                 changes.append(
-                    ServerComparison(variable, old, new, metric, *_compare_variants(old, new, metric, level, comparer))
+                    ServerComparison(variable, old, new, metric, *compare_variants(old, new, metric, level, comparer))
                 )
     return changes
 
 
-def _compare_variants(
+def compare_variants(
     old: SweepVariant, new: SweepVariant, metric: str, level: float, comparer: VariantComparer
 ) -> tuple[MetricChange | None, str]:
+    """Return the change of a metric, if the variants can be compared, and the verdict in words."""
     if old.failures or new.failures:
         return None, "failed"
     if metric not in old.figures or metric not in new.figures:
@@ -100,11 +106,11 @@ def _compare_variants(
     if compare_work(old, new):
         return None, PerformanceVerdict.DIFFERENT_WORK.value
     if find_equivalent_variants([old, new]):
-        return None, "no effect"
+        return None, NO_EFFECT
     change, limited = comparer.compare(old, new, level), select_client_limited_variants([old, new])
     winner = {PerformanceVerdict.FASTER: new, PerformanceVerdict.SLOWER: old}.get(change.speed)
     if any(variant is not winner for variant in limited):
-        return change, "client-limited"
+        return change, CLIENT_LIMITED
     return change, change.speed.value
 
 

@@ -65,6 +65,7 @@ class SweepState:
     failures: dict[str, Problem] = field(default_factory=dict)
     tables: dict[str, SweepOwnedTable] = field(default_factory=dict)
     loads: int = 0
+    is_interleaved: bool = False
 
     @classmethod
     def read(cls, folder: Path) -> SweepState:

@@ -30,6 +30,8 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import IntervalEstimate, MetricWithUncertainty
 
 __all__ = [
+    "CHECKOUT_SETTING_NAME",
+    "PERCENTILES",
     "SERVER_COLUMN_NAME",
     "SIGNIFICANCE_LEVEL",
     "WORKLOAD_SETTING_NAME",
@@ -43,9 +45,10 @@ __all__ = [
 ]
 
 WORKLOAD_SETTING_NAME = "workload"
+CHECKOUT_SETTING_NAME = "go-ycsb"
 SERVER_COLUMN_NAME = "server"
 """The name shown for a sweep's ``database`` setting once its URLs are replaced by names such as ``MariaDB 10.11``."""
-_PERCENTILES = (50.0, 99.0, 99.9)
+PERCENTILES = (50.0, 99.0, 99.9)
 SIGNIFICANCE_LEVEL = 0.05
 _BOTTLENECK_LABEL_BY_STOP_REASON = {
     CapacityLimitReason.CLIENT: "This client",
@@ -123,8 +126,8 @@ class SweepRunResult:
         if point._run_info.is_limited_by_client and not has_its_rate:
             figures[THROUGHPUT_METRIC_KEY] = figures[THROUGHPUT_METRIC_KEY]._replace(at_least=True)
         for kind in (TOTAL, *sorted(named.successful_operation_names)):
-            found = named.estimate_percentiles(kind, _PERCENTILES, SIGNIFICANCE_LEVEL)
-            figures |= {f"{kind}.p{rank:g}".removeprefix(f"{TOTAL}."): found[rank] for rank in _PERCENTILES}
+            found = named.estimate_percentiles(kind, PERCENTILES, SIGNIFICANCE_LEVEL)
+            figures |= {f"{kind}.p{rank:g}".removeprefix(f"{TOTAL}."): found[rank] for rank in PERCENTILES}
         figures |= named.estimate_overall_metrics(SIGNIFICANCE_LEVEL)
         limit, rule = _find_bottleneck(named)
         why = " ".join(map(str, named.measured_phase.findings))
