@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import os
-import re
 import signal
 import subprocess
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import RunError
+from ycsbpy.experiment.store_rules import env_var_name
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from ycsbpy.experiment.plan import PreRunHook, SweepRun
 
 __all__ = ["execute_pre_run_command"]
@@ -24,7 +26,9 @@ _STDERR_FD = 2
 _SHELL = "/bin/sh"
 
 
-async def execute_pre_run_command(command: PreRunHook, run: SweepRun, pd: str, timeout_s: float) -> None:
+async def execute_pre_run_command(
+    command: PreRunHook, run: SweepRun, pd: str, timeout_s: float, store_variables: Mapping[str, str]
+) -> None:
     """Execute the user's setup function or shell command (``--before``) ahead of one benchmark run. Raises ``RunError``
     if it fails.
 
@@ -37,7 +41,7 @@ async def execute_pre_run_command(command: PreRunHook, run: SweepRun, pd: str, t
             raise RunError(f"before raised {type(error).__name__}: {error}") from error
         return
     values = {"pd": pd, "repetition": str(run.repetition), **run.case.varied_settings}
-    variables = {_env_var_name(name): value for name, value in values.items()}
+    variables = {env_var_name(name): value for name, value in values.items()} | dict(store_variables)
     with ProcessSupervisor(reaper_grace_s=0) as supervisor:
         process = _start_shell_command(command, variables, supervisor)
         try:
@@ -88,7 +92,3 @@ def _kill_if_running(process: subprocess.Popen[bytes]) -> None:
         for pid, start in others:
             reaper.signal_process(pid, start)
         process.wait()
-
-
-def _env_var_name(name: str) -> str:
-    return "SWEEP_" + re.sub(r"[^A-Z0-9]", "_", name.removeprefix("env.").upper())

@@ -11,6 +11,7 @@ from ycsbpy.experiment.legacy import may_be_same_build
 from ycsbpy.jobs.database import make_database
 from ycsbpy.report.document import read_document
 from ycsbpy.report.sweep.comparability import server_choice
+from ycsbpy.report.sweep.variants import CHECKOUT_SETTING_NAME
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -35,7 +36,7 @@ class SweepBuilds:
         self._folder = folder
         self._notify = notify
         self._in_use = AsyncExitStack()
-        self._builds: dict[str, PinnedBuild] = {}
+        self._builds: dict[tuple[str, str | None], PinnedBuild] = {}
         self._driver_by_report: dict[Path, Mapping[str, str]] = {}
         self._warnings: set[str] = set()
 
@@ -57,20 +58,26 @@ class SweepBuilds:
             return case.database
         if not self._plan.options.before:
             return (await self._build(case)).database
-        await self.close()
+        self._builds.clear()
         build = await self._build(case)
         self._check(case, build)
         return build.database
+
+    async def release_after_runs(self) -> None:
+        """Give up the builds that were made for single runs."""
+        if self._plan.options.before:
+            await self.close()
 
     async def close(self) -> None:
         self._builds.clear()
         await self._in_use.aclose()
 
     async def _build(self, case: SweepCase) -> PinnedBuild:
-        if case.database not in self._builds:
+        key = (case.database, case.varied_settings.get(CHECKOUT_SETTING_NAME))
+        if key not in self._builds:
             pinning = make_database(case.database, case.config).pin_build(self._notify)
-            self._builds[case.database] = await self._in_use.enter_async_context(pinning)
-        return self._builds[case.database]
+            self._builds[key] = await self._in_use.enter_async_context(pinning)
+        return self._builds[key]
 
     def _cases_to_check(self) -> list[SweepCase]:
         one_of_each = {_choice_of(case): case for case in self._plan.cases if _is_built(case)}

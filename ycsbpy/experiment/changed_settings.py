@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
+from ycsbpy.report.named_document import TURNS_ENTRY
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import upgrade_legacy_settings
 from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
@@ -41,8 +42,13 @@ def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan
     before, now = upgrade_legacy_settings(document.everything), case.config.everything()
     if document.database != case.database:
         return _format_setting_change("the database", document.database, case.database)
-    if plan.options.capacity != (document.command == "capacity"):
-        return f"it was made {'without' if plan.options.capacity else 'with'} --capacity"
+    modes = {
+        "--interleave": (TURNS_ENTRY in document.environment, plan.options.interleave),
+        "--capacity": (document.command == "capacity", plan.options.capacity),
+    }
+    for flag, (was_set, is_set) in modes.items():
+        if was_set != is_set:
+            return f"it was made {'with' if was_set else 'without'} {flag}"
     if before.get("workload") != now["workload"]:
         return _format_setting_change("workload", before.get("workload", ""), now["workload"])
     if before.get(CHECKSUM_PROPERTY) != now.get(CHECKSUM_PROPERTY):
@@ -73,6 +79,8 @@ def _describe_changed_properties(document: Document, checksum: str, case: SweepC
         return "; ".join(texts)
     if case.hashes_of_secret_settings:  # reports do not record secrets or these flags
         doubtful.append("a varied secret")
+    if plan.options.server:
+        doubtful.append("--server")
     if plan.options.capacity:
         doubtful += ["--minutes", "--max-rate"]
     return f"{' or '.join(doubtful)} has changed" if doubtful else ""
@@ -83,7 +91,7 @@ def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool
     the user."""
     if name == "table":
         return document.everything.get(name, "").startswith("sweep_")
-    if name in ("tikv.pd", "native.threads"):
+    if name in ("tikv.pd", "native.threads", "seed"):
         return not case.config.value(name)
     manifest = Manifest.from_config(case.config)
     return name in {*manifest.properties, *manifest.properties_for_load_phase} and not is_set_by_user(case.config, name)

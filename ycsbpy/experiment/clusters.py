@@ -41,6 +41,7 @@ class SweepClusterManager:
         Raises ``UsageError`` if a configuration is unsafe for its cluster, such as raw writes to a transactional TiKV
         cluster. Raises ``ClusterError`` if no cluster responds, unless ``may_be_down`` is set.
         """
+        cases = [case for case in cases if not case.has_own_store]
         self._has_tikv = any(not case.driver_name_and_settings for case in cases)
         case_by_cluster, errors = {_settings_that_identify_cluster(case): case for case in cases}, []
         for key, case in case_by_cluster.items():
@@ -61,7 +62,7 @@ class SweepClusterManager:
                 await database.check_pre_split_supported(lambda _: None)
             database.check_compatible_with(self._databases.values())
             self._databases[key] = database
-        if len(errors) == len(case_by_cluster) and not may_be_down:
+        if errors and len(errors) == len(case_by_cluster) and not may_be_down:
             raise errors[0]
         for reason in errors:
             self._notify(f"warning: {reason}")

@@ -1,46 +1,30 @@
-"""Executes the runs of a sweep in sequence, for both the command line and the Python API."""
+"""Executes a sweep and writes its results, for both the command line and the Python API."""
 
 from __future__ import annotations
 
-import asyncio
-import secrets
-import sys
-import time
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack
 from dataclasses import replace
-from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.find_capacity import make_capacity_search_executor
-from ycsbpy.commands.html_report import write_sweep_reports
-from ycsbpy.config.masking import mask_command_line
-from ycsbpy.config.property_class import Section
-from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
-from ycsbpy.experiment.before_hook import execute_pre_run_command
+from ycsbpy.commands.html_report import read_sweep, write_sweep_reports
+from ycsbpy.errors import Interrupted
 from ycsbpy.experiment.builds import SweepBuilds
-from ycsbpy.experiment.clusters import SweepClusterManager
-from ycsbpy.experiment.equal_clients import EqualClients
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
-from ycsbpy.experiment.tables import SweepTableManager
-from ycsbpy.fleet.launcher import check_dask_workers_usable, make_worker_executor
-from ycsbpy.jobs.database import make_database
-from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
-from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
-from ycsbpy.report.document import write_document
-from ycsbpy.report.files import write_or_save_elsewhere
-from ycsbpy.report.formatting.capacity_curve import describe_capacity
+from ycsbpy.experiment.pair_runner import PairRunner
+from ycsbpy.experiment.runner import SweepRunner
+from ycsbpy.measure.problems import ProblemKind
+from ycsbpy.report.export.junit import sweep_junit
+from ycsbpy.report.files import check_writable, write_file
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
-from ycsbpy.report.sweep_result import SweepResult
-from ycsbpy.runner.stop import StopSignal
-from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
-    from ycsbpy.jobs.job import Job, JobExecutor, Notify
+    from ycsbpy.experiment.plan import SweepPlan
+    from ycsbpy.jobs.job import Notify
     from ycsbpy.measure.progress import ProgressObserver
-    from ycsbpy.report.document import Document
+    from ycsbpy.report.sweep_result import SweepResult
+    from ycsbpy.runner.stop import StopSignal
 
 __all__ = ["run_sweep"]
 
@@ -53,6 +37,7 @@ async def run_sweep(
     notify: Notify,
     observer: ProgressObserver | None = None,
     is_temporary: bool = False,
+    junit_file: str | None = None,
 ) -> SweepResult:
     """Benchmark every combination of settings in ``plan``, and write an HTML report and a CSV file to the folder
     ``path``.
@@ -65,7 +50,9 @@ async def run_sweep(
     Raises ``YcsbpyError`` if the runs cannot start or their results cannot be saved.
     """
     with lock_folder(path):
-        folder = SweepFolder(path, plan)
+        folder = SweepFolder(path, plan, junit_file)
+        if junit_file:
+            check_writable(junit_file)
         builds = SweepBuilds(plan, path, notify)
         async with AsyncExitStack() as stack:
             stack.push_async_callback(builds.close)
@@ -78,194 +65,20 @@ async def run_sweep(
             for warning in dict.fromkeys(warning for run in folder.remaining_runs for warning in run.case.job.warnings):
                 notify(f"warning: {warning}")
             if folder.remaining_runs or folder.state.tables:
-                runner = _SweepRunner(plan, folder, builds, stack, stop, notify, observer)
+                runner = (PairRunner if plan.options.interleave else SweepRunner)(
+                    plan, folder, builds, stack, stop, notify, observer
+                )
                 await runner.run_all(is_temporary=is_temporary)
         folder.save()
         for table in map(folder.state.table_name, folder.state.tables.values()):
             notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
-        result = SweepResult.read(path, folder.state)
+        result = replace(read_sweep(path, folder.state), _gate=plan.options.gate)
         write_sweep_reports(result, str(path / HTML_REPORT_FILE), str(path / CSV_FILE))
+        if junit_file:
+            _write_junit(result, junit_file)
     return result
 
 
-class _SweepRunner:
-    def __init__(
-        self,
-        plan: SweepPlan,
-        folder: SweepFolder,
-        builds: SweepBuilds,
-        stack: AsyncExitStack,
-        stop: StopSignal,
-        notify: Notify,
-        observer: ProgressObserver | None,
-    ) -> None:
-        self._plan, self._options, self._folder = plan, plan.options, folder
-        self._stop, self._notify, self._observer = stop, notify, observer
-        self._builds = builds
-        self._clusters = SweepClusterManager(stack, notify)
-        self._clients = EqualClients(plan)
-        self._invocation = secrets.token_hex(4)
-        """Distinguishes the two parts of a block that was interrupted and resumed."""
-        self._tables = SweepTableManager(plan, folder, self._run_load_locally, self._notify_indented)
-        self._groups_without_script_error = {_settings_that_affect_scenario(case) for case in plan.cases}
-        """The groups of variants whose scenario has had no script error so far."""
-        self._has_report = len(folder.remaining_runs) < len(plan.runs)
-
-    async def run_all(self, *, is_temporary: bool) -> None:
-        """Execute all remaining benchmark runs.
-
-        After an interruption, the loaded tables are kept so that the work can be resumed. Set ``is_temporary`` to drop
-        them instead.
-        """
-        await self._stop.unless_requested(self._run_preflight_checks())
-        left, total, began = self._folder.remaining_runs, len(self._plan.runs), time.monotonic()
-        last_use, key = {run.case: index for index, run in enumerate(left)}, self._tables.table_key
-        for done, run in enumerate(left):
-            if self._stop.reason or not (self._groups_without_script_error or self._has_report):
-                break
-            rest = (
-                f" (about {format_seconds((time.monotonic() - began) / done * (len(left) - done))} left)"
-                if done
-                else ""
-            )
-            self._notify(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
-            await self._run_and_save_report(run)
-            is_needed = any(index > done and key[case] == key[run.case] for case, index in last_use.items())
-            if not is_needed and not self._stop.reason:
-                await self._drop_table(run.case)
-        for case in self._tables.case_by_table.values():
-            if is_temporary or not self._stop.reason or self._clusters.is_started_by_sweep(case):
-                await self._drop_table(case)
-
-    async def _run_preflight_checks(self) -> None:
-        await check_dask_workers_usable(self._options.workers)
-        await self._clusters.find_and_validate_clusters(self._plan.cases, may_be_down=bool(self._options.before))
-        await asyncio.to_thread(
-            self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_cluster_address
-        )
-        for warning in self._tables.data_plan.warnings:
-            self._notify(f"warning: {warning}")
-        for line in self._tables.data_plan.describe_planned_data_loads(self._folder.remaining_runs):
-            self._notify(line)
-        with suppress(ClusterError):  # remaining tables are listed at the end of the sweep
-            await self._tables.drop_tables_of_legacy_release(self._clusters.config_with_cluster_address)
-        self._folder.save()
-
-    async def _run_and_save_report(self, run: SweepRun) -> None:
-        """Execute one run, and save its report or its failure. An interrupted run saves nothing, so it runs again
-        later."""
-        try:
-            document = await self._prepare_and_run(run)
-        except YcsbpyError as error:
-            if not self._stop.reason:
-                self._record_failure(run, error)
-            document = None
-        if document is not None and not self._stop.reason:
-            environment = {**document.environment, "arguments": _masked_command_line(self._plan)}
-            environment["sweep_block"] = f"{self._invocation}-{run.block}"
-            if "label" in run.case.varied_settings and not self._options.before:
-                environment["unused_settings"] = {
-                    **environment.get("unused_settings", {}),
-                    "label": "it needs --before",
-                }
-            document = replace(document, environment=environment)
-            write_or_save_elsewhere(
-                str(self._folder.path / run.report_file_name), lambda path: write_document(document, path)
-            )
-            self._has_report = True
-            self._notify_indented(_format_run_outcome(document))
-
-    def _record_failure(self, run: SweepRun, error: YcsbpyError) -> None:
-        exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
-        failure = make_problem(ProblemKind.FAILED, str(error), exit_code)
-        if isinstance(error, ScriptError):
-            failure = make_problem(
-                ProblemKind.FAILED, error.problems[0].text, exit_code, cause=ProblemCause.SCRIPT_ERROR
-            )
-            self._groups_without_script_error.discard(_settings_that_affect_scenario(run.case))
-        self._folder.state.failures[run.report_file_name] = failure
-        self._folder.save()
-        if self._groups_without_script_error or self._has_report:  # otherwise the sweep ends with this failure
-            self._notify_indented(f"✗ {failure}")
-
-    async def _prepare_and_run(self, run: SweepRun) -> Document | None:
-        options, case, config = self._options, run.case, self._clusters.config_with_cluster_address(run.case)
-        if options.before:
-            pd = ",".join(config.items("tikv.pd"))
-            await self._stop.unless_requested(execute_pre_run_command(options.before, run, pd, options.before_timeout))
-        if not self._stop.reason and case.can_load_and_drop_tables:
-            config = await self._tables.prepare_table(case, config)
-        elif not make_database(case.database, config).capabilities.keeps_data:  # each run loads its own data
-            config = self._tables.data_plan.fill_config_from_existing_tables(case, config)
-        database = await self._stop.unless_requested(self._builds.database_for_run(case))
-        if database is None or self._stop.reason:
-            return None
-        if case.redacted_settings and not config.was_set("label"):
-            config = config.with_value("label", case.name, "the sweep")
-        config = self._clients.with_engine_threads(config)
-        executor = make_worker_executor(options.workers, self._clients.max_auto_workers)
-        executor = (
-            make_capacity_search_executor(options.minutes, executor, options.max_rate) if options.capacity else executor
-        )
-        document = await self._run_job(options.make_job(database, config), executor)
-        if script_errors := select_user_script_errors(document.headlines):
-            raise ScriptError(script_errors)
-        return document
-
-    async def _run_load_locally(self, job: Job) -> Document:
-        """Load a table from this machine. ``--workers`` is ignored, because the worker count chosen for the measured
-        runs may not suit a load."""
-        return await self._run_job(job, make_worker_executor(None if self._options.workers is None else "1"))
-
-    async def _run_job(self, job: Job, executor: JobExecutor) -> Document:
-        stop = StopSignal()  # a job also stops itself, which must not end the sweep
-        with self._stop.listening(stop.request):
-            return await executor(job, observer=self._observer, notify=self._notify_indented, stop=stop)
-
-    async def _drop_table(self, case: SweepCase) -> None:
-        if self._clusters.is_started_by_sweep(case):
-            self._tables.untrack_table(case)
-        try:
-            await self._tables.drop(case, self._clusters.config_with_cluster_address(case))
-        except YcsbpyError as error:
-            self._notify(f"warning: {error}")
-
-    def _notify_indented(self, line: str) -> None:
-        self._notify(f"  {line}")
-
-
-def _settings_that_affect_scenario(case: SweepCase) -> tuple[str, ...]:
-    """Return a key for grouping the runs that would all hit the same bug in a scenario script.
-
-    The key ignores settings such as the client count, rate and duration.
-    """
-    run_properties = {name for name, entry in case.config.properties.items() if entry.section is Section.RUN}
-    return tuple(value for name, value in case.varied_settings.items() if name not in run_properties)
-
-
-def _masked_command_line(plan: SweepPlan) -> list[str]:
-    """Return the command line with its secrets masked, for reports; empty if called through the Python API.
-
-    The ``--before`` option takes an arbitrary shell command that may contain secrets, so its value is omitted.
-    """
-    arguments = sys.argv[1:]
-    if arguments[:1] != ["sweep"]:
-        return []
-    tokens: list[str] = []
-    for argument in arguments:
-        tokens += argument.split("=", 1) if argument.startswith(("--before=", "--vary=")) else [argument]
-    shown = ["…" if flag == "--before" else word for flag, word in pairwise(["", *tokens])]
-    configs = [case.job.config for case in plan.cases]
-    secret = set.intersection(*(config.secret_names() for config in configs))  # known properties vary by variant
-    secret |= {name for config in configs for name, entry in config.properties.items() if entry.secret}
-    return mask_command_line(shown, secret)
-
-
-def _format_run_outcome(document: Document) -> str:
-    if document.exit_code:
-        return f"✗ {document.headlines[0]}"
-    return (
-        describe_capacity(document.capacity)[0]
-        if document.capacity
-        else document.phases[-1].glance(records=True).text()
-    )
+def _write_junit(result: SweepResult, path: str) -> None:
+    of_runs = (one for one in result.problems if one.kind not in (ProblemKind.GOT_SLOWER, ProblemKind.INCONCLUSIVE))
+    write_file(path, sweep_junit(of_runs, result.comparisons), private=any(one.is_private for one in result.points))

@@ -35,14 +35,14 @@ __all__ = ["SweepFolder", "lock_folder"]
 class SweepFolder:
     """A sweep's output folder, with its saved state and remaining runs. Nothing is written before ``save``."""
 
-    def __init__(self, path: Path, plan: SweepPlan) -> None:
+    def __init__(self, path: Path, plan: SweepPlan, junit_file: str | None = None) -> None:
         """Read any saved progress from the output folder, and determine which benchmark runs remain.
 
         Raises ``UsageError`` if the existing reports used different settings, or if an output path collides with an
         input or another output.
         """
         self.path = path
-        _check_no_file_collisions(path, plan)
+        _check_no_file_collisions(path, plan, junit_file)
         with _translate_os_errors(path):
             files = {file.name for file in path.iterdir()} if path.exists() else set()
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
@@ -82,7 +82,11 @@ class SweepFolder:
         )
         state.checksums |= checksums
         state.failures = {}
+        state.is_interleaved = plan.options.interleave
         self.remaining_runs = [run for run in plan.runs if run.report_file_name not in files]
+        if plan.options.interleave:  # half a pair is worth nothing
+            blocks = {run.block for run in self.remaining_runs}
+            self.remaining_runs = [run for run in plan.runs if run.block in blocks]
 
     def save(self) -> None:
         """Write the sweep's state file. Raises ``RunError``."""
@@ -105,12 +109,13 @@ def _settings_changed_error(file: Path, difference: str, advice: str) -> UsageEr
     return UsageError(f"{printable(str(file))}: is a result of other settings{which}; {advice}")
 
 
-def _check_no_file_collisions(path: Path, plan: SweepPlan) -> None:
+def _check_no_file_collisions(path: Path, plan: SweepPlan, junit_file: str | None) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
     names = (CSV_FILE, HTML_REPORT_FILE, *(run.report_file_name for run in plan.runs))
     outputs = [
         *attach_description_to_paths(SWEEP_STATE_FILE_LABEL, path / STATE_FILE),
         *attach_description_to_paths("a result of the sweep", *(path / name for name in names)),
+        *attach_description_to_paths("the JUnit file", junit_file),
     ]
     for measurements in dict.fromkeys(tuple(measurement_output_files(case.job)) for case in plan.cases):
         check_no_overwrites(inputs, [*outputs, *measurements])

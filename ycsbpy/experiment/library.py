@@ -14,10 +14,13 @@ from ycsbpy.config.config import to_property_text
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.drivers.database_names import database_as_text
 from ycsbpy.drivers.registry import DATABASE_TIKV
+from ycsbpy.errors import UsageError
 from ycsbpy.experiment.execute import run_sweep
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan, parse_vary_option
 from ycsbpy.jobs.command_config import list_workload_sources, read_command_config
 from ycsbpy.jobs.event_loop import run_blocking
+from ycsbpy.report.comparison.run_selection import parse_fail_on_conditions
+from ycsbpy.report.sweep.gate import Gate
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
@@ -39,7 +42,7 @@ def sweep(
     *,
     vary: Mapping[str, Iterable[object]] | None = None,
     suite: bool = False,
-    repeat: int = 1,
+    repeat: int | None = None,
     duration: str | float | timedelta | None = None,
     out: str | Path | None = None,
     capacity: bool = False,
@@ -54,6 +57,12 @@ def sweep(
     properties: Mapping[str, object] | None = None,
     quiet: bool = False,
     go_ycsb: str | Path | None = None,
+    server: str | None = None,
+    server_timeout: float | None = None,
+    interleave: bool | None = None,
+    fail_on: str | Sequence[str] | None = None,
+    fail_inconclusive: bool | None = None,
+    junit_file: str | Path | None = None,
     **more: Any,
 ) -> SweepResult:
     """Run a benchmark for every combination of the settings in ``vary``, and compare the results.
@@ -66,6 +75,7 @@ def sweep(
     - ``before``, the setup command for each run, can also be a function. It receives the run's ``vary`` values as
       strings.
     - Reports are kept only if ``out`` names a folder. The same call then resumes an interrupted sweep.
+    - For ``--markdown``, call the result's ``to_markdown``.
     - Progress goes to standard error, unless ``quiet`` is set.
 
     Ctrl-C returns the results so far. Raises ``UsageError`` or ``ClusterError`` if the sweep cannot start. Failed runs
@@ -86,21 +96,50 @@ def sweep(
         if not quiet:
             sys.stderr.write(f"{sanitize_for_output(line)}\n")
 
-    default_database = database_as_text(database)
-    fleet = None if workers is None else str(workers)
-    plan = SweepPlan.build(
-        list_workload_sources(files, workload),
-        [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()],
-        configure,
-        SweepOptions(
-            default_database, repeat, capacity, minutes, max_rate, before, before_timeout, reload, fleet, go_ycsb
-        ),
-        suite=suite,
+    default_database, sources = database_as_text(database), list_workload_sources(files, workload)
+    given: dict[str, Any] = {
+        "server": server,
+        "server_timeout": server_timeout,
+        "interleave": interleave,
+        "fail_on": fail_on,
+    }
+    given |= {"fail_inconclusive": fail_inconclusive, "junit_file": junit_file}
+    added = {name: value for name, value in given.items() if value is not None}
+    for name in added.keys() & _parameters_of(sources) if added else ():  # they had these names first
+        values[name] = added.pop(name)
+    junit = str(added.pop("junit_file", "")) or None
+    gate = Gate(parse_fail_on_conditions(added.pop("fail_on", ())), added.pop("fail_inconclusive", False))
+    options = SweepOptions(
+        default_database,
+        SweepOptions.default_repeat(interleave=added.get("interleave", False)) if repeat is None else repeat,
+        capacity,
+        minutes,
+        max_rate,
+        before,
+        before_timeout,
+        reload,
+        None if workers is None else str(workers),
+        go_ycsb,
+        gate=gate,
+        needs_comparisons=bool(junit),
+        **added,
     )
+    varied = [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()]
+    plan = SweepPlan.build(sources, varied, configure, options, suite=suite)
     stop = StopSignal()
     with TemporaryDirectory(prefix="ycsbpy-sweep-") if out is None else nullcontext(out) as folder:
-        work = run_sweep(plan, Path(folder).expanduser(), stop=stop, notify=notify, is_temporary=out is None)
+        work = run_sweep(
+            plan, Path(folder).expanduser(), stop=stop, notify=notify, is_temporary=out is None, junit_file=junit
+        )
         return run_blocking(work, stop.request)
+
+
+def _parameters_of(sources: Sequence[Any]) -> set[str]:
+    """Return the names of the properties that a workload has. Any mistake in it is reported later."""
+    try:
+        return set(read_command_config("memory", sources, tolerates=lambda _: True).properties)
+    except UsageError:
+        return set()
 
 
 def _as_value_list(name: str, values: object) -> Sequence[object]:

@@ -9,7 +9,7 @@ import os
 import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -20,10 +20,13 @@ from ycsbpy.config.builtin_workloads import find_builtin_workload, is_scenario_s
 from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
+from ycsbpy.config.variable_expansion import defer_variables
 from ycsbpy.drivers.database_names import database_as_text, parse_database_name_or_url
+from ycsbpy.drivers.go_bindings import has_checkout
 from ycsbpy.drivers.registry import declared_capabilities, driver_properties, with_checkout
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.errors import UsageError
+from ycsbpy.experiment.store_rules import check_can_interleave, config_for_turns, has_own_store, store_variables
 from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
@@ -33,12 +36,19 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.report.comparison.work import Work
 from ycsbpy.report.named_document import NamedReport, differing_settings
-from ycsbpy.report.sweep.comparability import ADDRESS_PROPERTY_SUFFIXES, find_varied_server_setting
-from ycsbpy.report.sweep.variants import WORKLOAD_SETTING_NAME, variant_name
+from ycsbpy.report.sweep.comparability import (
+    ADDRESS_PROPERTY_SUFFIXES,
+    find_side_setting,
+    find_varied_server_setting,
+    pair_values,
+)
+from ycsbpy.report.sweep.gate import Gate
+from ycsbpy.report.sweep.variants import CHECKOUT_SETTING_NAME, WORKLOAD_SETTING_NAME, variant_name
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinScenarioVersion, builtin_scenario_version
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
+from ycsbpy.statistics.paired_runs import MIN_PAIRS
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.manifest import properties_that_define_dataset
 from ycsbpy.wording import format_count, format_seconds
@@ -81,6 +91,7 @@ _TABLE_STORAGE_SETTING_PATTERN = re.compile(
 """Matches the driver settings that can affect how tables are stored, such as the storage engine or tablespace."""
 _ROW_COUNT_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
 _SETTING_NAME_ALIASES = {
+    "go_ycsb": CHECKOUT_SETTING_NAME,
     "db": _DATABASE_SETTING_NAME,
     "threads": "threadcount",
     "pd": "tikv.pd",
@@ -88,6 +99,7 @@ _SETTING_NAME_ALIASES = {
     "duration": "maxexecutiontime",
 }
 _MAX_SETTING_COMBINATIONS, _MAX_RUNS = 1000, 10_000
+_DEFAULT_PAIRS = 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,6 +111,8 @@ class SweepOptions:
     - ``reload``: when to reload tables between runs: ``always``, ``never``, or once a run has ``changed`` the row
       count.
     - ``workers``: the unparsed value of ``--workers``, such as a process count.
+    - ``server``: the shell command that starts a new server for each run.
+    - ``needs_comparisons``: whether the user wants the rows' comparisons, as Markdown or JUnit XML.
     """
 
     database: str
@@ -111,6 +125,15 @@ class SweepOptions:
     reload: str = "changed"
     workers: str | None = None
     go_ycsb: str | Path | None = None
+    server: str | None = None
+    server_timeout: float = 120.0
+    interleave: bool = False
+    gate: Gate = field(default_factory=Gate)
+    needs_comparisons: bool = False
+
+    @staticmethod
+    def default_repeat(*, interleave: bool) -> int:
+        return _DEFAULT_PAIRS if interleave else 1
 
     def __post_init__(self) -> None:
         if not isinstance(self.repeat, int) or self.repeat < 1:
@@ -120,6 +143,14 @@ class SweepOptions:
         if self.max_rate is not None and not self.capacity:
             raise UsageError("--max-rate needs --capacity; --target limits the rate of a run")
         make_capacity_search_executor(self.minutes, max_rate=self.max_rate)  # checks the rate
+        if self.server is not None and not (isinstance(self.server, str) and self.server.strip()):
+            raise UsageError("--server: write the shell command that runs the server")
+        if self.server and "://" in (self.workers or ""):
+            raise UsageError("--server: starts the server on this machine, so it needs local workers")
+        if self.interleave and self.repeat < MIN_PAIRS:
+            raise UsageError(f"--interleave: needs at least --repeat {MIN_PAIRS}, because each pair is one sample")
+        if self.interleave and (self.capacity or self.workers not in (None, "1")):
+            raise UsageError(f"--interleave: cannot be combined with {'--capacity' if self.capacity else '--workers'}")
 
     def make_job(self, database: str, config: Config) -> Job:
         """Build the job for one run. Raises ``UsageError``."""
@@ -146,6 +177,8 @@ class SweepCase:
     hashes_of_secret_settings: tuple[str, ...] = ()
     """Hashes that distinguish configurations which differ only in a secret, such as a password. The secret itself is
     shown as ``***``."""
+    has_own_store: bool = False
+    """Whether each run gets a new store, in the folder ``SWEEP_DATA`` or from ``--server``."""
 
     @property
     def name(self) -> str:
@@ -230,8 +263,8 @@ class SweepCase:
 
     @cached_property
     def can_load_and_drop_tables(self) -> bool:
-        """Whether ycsbpy can load and drop tables in this database."""
-        return make_database(self.database, self.job.config).capabilities.can_manage_tables
+        """Whether the sweep loads and drops tables in this database. It deletes a store of its own as a whole."""
+        return not self.has_own_store and make_database(self.database, self.job.config).capabilities.can_manage_tables
 
     @cached_property
     def hardcoded_table_names(self) -> set[str]:
@@ -314,6 +347,8 @@ class SweepPlan:
 
     cases: tuple[SweepCase, ...]
     options: SweepOptions
+    store_variables: tuple[str, ...] = ()
+    """Which of ``SWEEP_DATA`` and ``SWEEP_PORT`` the sweep sets."""
 
     @classmethod
     def build(
@@ -336,12 +371,15 @@ class SweepPlan:
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = [dict(zip(variables, values, strict=True)) for values in product(*variables.values())]
         declared: set[str] = set()  # a property is unknown only if the driver and the workload of no variant have it
-        for values in combinations:
-            config = _configure_variant(values, files, configure, options, lambda _: True)[1]
-            declared.update(name.lower() for name in config.properties)
-        cases = _make_redacted_labels_unique(
-            [_build_sweep_case(values, files, configure, options, declared) for values in combinations]
-        )
+        stand_ins = store_variables(variables, has_server=bool(options.server))
+        with defer_variables(stand_ins):
+            for values in combinations:
+                config = _configure_variant(values, files, configure, options, lambda _: True)[1]
+                declared.update(name.lower() for name in config.properties)
+            cases = _make_redacted_labels_unique(
+                [_build_sweep_case(values, files, configure, options, declared) for values in combinations]
+            )
+        _check_can_compare(cases, options)
         by_settings: dict[str, SweepCase] = {}
         for case in cases:
             if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
@@ -349,7 +387,7 @@ class SweepPlan:
         if len({_secret_data_generation_params(case.config) for case in cases} - {()}) > 1:
             # A table's metadata omits secret values, so loads that differ only in a secret would look alike.
             options = replace(options, reload="always")
-        return cls(tuple(cases), options)
+        return cls(tuple(cases), options, tuple(stand_ins))
 
     @cached_property
     def runs(self) -> list[SweepRun]:
@@ -366,6 +404,10 @@ class SweepPlan:
     def _group_compared_cases(self) -> list[list[SweepCase]]:
         """Group the variants that differ only in the server. With one server, group those that do the same work."""
         settings: list[Mapping[str, str]] = [case.redacted_settings for case in self.cases]
+        if self.options.interleave:
+            return [
+                [self.cases[old], self.cases[new]] for old, new in pair_values(settings, find_side_setting(settings))
+            ]
         if not (server := find_varied_server_setting(settings)):
             settings = [Work.from_report(NamedReport("", case.job.build_report(()))).settings for case in self.cases]
         names = [name for name in differing_settings(settings) if name != server]
@@ -391,16 +433,17 @@ class SweepPlan:
         """Hash a run's settings together with its scenario script's checksum. A saved result is reused only if this
         hash matches."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
-        return short_hash(
-            settings, scenario_checksum, case.redacted_settings, case.database, search, *case.hashes_of_secret_settings
-        )
+        optional = [*case.hashes_of_secret_settings]  # leaving out the others keeps the hashes of earlier releases
+        if self.options.server or self.options.interleave:
+            optional += [secret_fingerprint(self.options.server or ""), str(self.options.interleave)]
+        return short_hash(settings, scenario_checksum, case.redacted_settings, case.database, search, *optional)
 
     def describe(self, remaining: Sequence[SweepRun]) -> Iterator[str]:
         """Yield lines that describe the plan and its remaining runs to the user."""
         total, kind = len(self.runs), " of capacity" * self.options.capacity
         yield (
             f"{format_count(len(self.cases), 'variant')}, "
-            f"{format_count(self.options.repeat, 'run')}{kind} for each, in turns"
+            f"{format_count(self.options.repeat, 'run')}{kind} for each, in {'short ' * self.options.interleave}turns"
         )
         for name in self.cases[0].redacted_settings:
             yield f"  {name}: {', '.join(dict.fromkeys(case.redacted_settings[name] for case in self.cases))}"
@@ -409,6 +452,8 @@ class SweepPlan:
             file.file_description for file, count in writers.items() if count * self.options.repeat > 1
         ):
             yield f"warning: each run replaces {' and '.join(shared)} of the one before; see each run's JSON report"
+        if any(case.has_own_store for case in self.cases):
+            yield "each run loads a new store, which is deleted afterwards"
         if len(remaining) < total:
             yield (
                 f"{total - len(remaining)} of {format_count(total, 'run')} are in the folder already; "
@@ -457,8 +502,10 @@ def _validate_varied_settings(
         )
         if name in variables or not values:
             raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
-        if name.startswith(_ENV_PREFIX) and not options.before:
-            raise UsageError(f"--vary {printable(name)}: only the command of --before gets this value; name one")
+        if name.startswith(_ENV_PREFIX) and not (options.before or options.server):
+            raise UsageError(
+                f"--vary {printable(name)}: only the command of --before or --server gets this value; name one"
+            )
         variables[name] = values
         for value in values:
             _reject_workload_object(value)
@@ -470,6 +517,19 @@ def _validate_varied_settings(
         limits = f"{_MAX_SETTING_COMBINATIONS:,} variants and {_MAX_RUNS:,} runs"
         raise UsageError(f"a sweep has at most {limits}, not {count:,} and {count * options.repeat:,}")
     return variables
+
+
+def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions) -> None:
+    """Raise ``UsageError`` if the variants have no old and new side for turns or a gate, or lack a gated metric."""
+    settings = [case.redacted_settings for case in cases]
+    if options.interleave:
+        variable = find_side_setting(settings)
+        if len({each.get(variable) for each in settings}) != 2:
+            raise UsageError("--interleave: needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
+    elif (options.gate.conditions or options.needs_comparisons) and not find_varied_server_setting(settings):
+        raise UsageError("--fail-on, --markdown and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
+    operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
+    options.gate.check_is_possible(operations, is_interleaved=options.interleave, is_capacity=options.capacity)
 
 
 def _reject_workload_object(source: object) -> None:
@@ -490,7 +550,8 @@ def _configure_variant(
     flags: dict[str, str] = {
         name: Placed(text, Origin.VARY_FLAG)
         for name, text in texts.items()
-        if name not in (_DATABASE_SETTING_NAME, _FILE_SETTING_NAME) and not name.startswith(_ENV_PREFIX)
+        if name not in (_DATABASE_SETTING_NAME, _FILE_SETTING_NAME, CHECKOUT_SETTING_NAME)
+        and not name.startswith(_ENV_PREFIX)
     }
     if WORKLOAD_SETTING_NAME in values and (file := _resolve_workload_name(values[WORKLOAD_SETTING_NAME])) is not None:
         files = [file, *files]
@@ -498,7 +559,12 @@ def _configure_variant(
     if _FILE_SETTING_NAME in texts:
         files = [*files, Placed(texts[_FILE_SETTING_NAME], "--vary file")]
     database, in_url = parse_database_name_or_url(texts.get(_DATABASE_SETTING_NAME, options.database))
-    database = with_checkout(database, options.go_ycsb)
+    if CHECKOUT_SETTING_NAME in texts:
+        database = with_checkout(database, Placed(texts[CHECKOUT_SETTING_NAME], "--vary go-ycsb"))
+        if not has_checkout(database):
+            raise UsageError(f"--vary go-ycsb: ycsbpy has a driver {database}; for a binding, write go:{database}")
+    else:
+        database = with_checkout(database, options.go_ycsb)
     return database, configure(database, files, {**in_url, **flags}, tolerates)
 
 
@@ -519,7 +585,12 @@ def _build_sweep_case(
     secret = config.secret_names()
     shown = {name: MASK if name in secret else printable(masked(name, text)) for name, text in texts.items()}
     try:
-        return SweepCase(texts, shown, config, _build_validated_job(database, config, options))
+        config = config_for_turns(config) if options.interleave else config
+        job = _build_validated_job(database, config, options)
+        is_own = has_own_store(job, has_server=bool(options.server))
+        if options.interleave:
+            check_can_interleave(job, has_own_store=is_own)
+        return SweepCase(texts, shown, config, job, has_own_store=is_own)
     except UsageError as error:
         raise UsageError(f"{variant_name(shown)}: {error}") from error
 
@@ -548,7 +619,7 @@ def _serialize_settings_with_secrets(case: SweepCase) -> str:
     it."""
     config = case.config
     values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
-    return ascii((case.database, values, case.varied_env_var_values))
+    return ascii((case.database, values, case.varied_env_var_values, case.varied_settings.get(CHECKOUT_SETTING_NAME)))
 
 
 def _secret_data_generation_params(config: Config) -> tuple[object, ...]:
@@ -569,7 +640,10 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     if not config.integer("recordcount"):  # the table's manifest may supply it
         config = config.with_value("recordcount", "1000", "the sweep")
     declared = declared_capabilities(database)
-    if options.reload == "always" and declared.keeps_data and not (declared.can_manage_tables or declared.needs_tikv):
+    if config._templates():  # noqa: SLF001  ours
+        if options.reload == "never":
+            config = config.with_warning("--reload: has no effect, because each run loads a new store")
+    elif options.reload == "always" and declared.keeps_data and not (declared.can_manage_tables or declared.needs_tikv):
         config = config.with_warning(f"--reload: has no effect on {database}; --before can reload the data")
     job = options.make_job(database, config)
     is_local = not make_launcher(job, options.workers).uses_remote_workers

@@ -38,6 +38,9 @@ __all__ = [
     "configured_pd_endpoints",
     "connect_to_pd",
     "database_options",
+    "fail_inconclusive_option",
+    "junit_option",
+    "markdown_option",
     "output_file_option",
     "override_flag_help",
     "pd_option",
@@ -524,6 +527,13 @@ def regression_threshold_option(command: Callable[..., None]) -> Callable[..., N
         metavar="CHANGE",
         help="Exit with code 5 on a proven regression: 'p99 +5%', 'READ.p99 +5%' or 'rate -5%'. Can be repeated.",
     )(command)
+
+
+fail_inconclusive_option = click.option(
+    "--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a regression cannot be ruled out."
+)
+markdown_option = click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
+junit_option = output_file_option("JUnit XML", "--junit", "junit_file", text="Write the result as JUnit XML, for CI.")
 
 
 def _parse_split_size(_ctx: click.Context, _parameter: click.Parameter, value: str | None) -> int:

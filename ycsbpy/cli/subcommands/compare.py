@@ -9,6 +9,9 @@ import click
 from ycsbpy.cli.flags.options import (
     FILE_NAME_TYPE,
     add_html_report_option,
+    fail_inconclusive_option,
+    junit_option,
+    markdown_option,
     output_file_option,
     regression_threshold_option,
 )
@@ -53,12 +56,10 @@ def _repeat_flag_before_each_file(arguments: Sequence[str]) -> Iterator[str]:
 )
 @click.option("--last", type=click.IntRange(1), metavar="N", help="Use only the N latest old reports. [default: all]")
 @regression_threshold_option
-@click.option(
-    "--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a regression cannot be ruled out."
-)
-@click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
+@fail_inconclusive_option
+@markdown_option
 @output_file_option("JSON", "--json", "json_file", text="Write the result as JSON.")
-@output_file_option("JUnit XML", "--junit", "junit_file", text="Write the result as JUnit XML, for CI.")
+@junit_option
 @add_html_report_option
 def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], markdown: bool, **rest: Any) -> None:
     """Compare new runs with old ones to detect regressions and improvements.

@@ -14,7 +14,11 @@ from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.options import (
     FILE_NAME_TYPE,
     bench_options,
+    fail_inconclusive_option,
+    junit_option,
+    markdown_option,
     pre_split_option,
+    regression_threshold_option,
     remove_options,
     warmup_option,
     workers_option,
@@ -30,6 +34,8 @@ from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
+from ycsbpy.report.comparison.run_selection import parse_fail_on_conditions
+from ycsbpy.report.sweep.gate import Gate
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
 from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
@@ -81,10 +87,12 @@ class _SweepProgressPrinter(NullObserver):
     "--vary",
     multiple=True,
     metavar="NAME=A,B,…",
-    help="Values of a property, of workload (files or scripts), database, file, pd or env.NAME. Can be repeated.",
+    help="Values of a property, workload (files or scripts), database, file, pd, go-ycsb or env.NAME. Repeatable.",
 )
 @click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
-@click.option("--repeat", type=click.IntRange(1), default=1, metavar="N", help="Runs of each variant. [default: 1]")
+@click.option(
+    "--repeat", type=click.IntRange(1), metavar="N", help="Runs of each variant. [default: 1; 20 with --interleave]"
+)
 @click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
 @click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
 @click.option("--before", metavar="COMMAND", help="Shell command before each run; gets the values as $SWEEP_NAME.")
@@ -95,6 +103,25 @@ class _SweepProgressPrinter(NullObserver):
     metavar="TIME",
     help="Timeout of the --before command. [default: 10m]",
 )
+@click.option(
+    "--server",
+    metavar="COMMAND",
+    help="Shell command that runs each run's new server, in $SWEEP_DATA on $SWEEP_PORT.",
+)
+@click.option(
+    "--server-timeout",
+    type=DurationRange(0.1, 86_400),
+    default=120,
+    metavar="TIME",
+    help="How long that server may need until it responds. [default: 2m]",
+)
+@click.option(
+    "--interleave", is_flag=True, help="Run two sides in short turns, to find a change of a few percent despite noise."
+)
+@regression_threshold_option
+@fail_inconclusive_option
+@markdown_option
+@junit_option
 @click.option(
     "--reload",
     type=click.Choice(RELOAD_MODES),
@@ -118,7 +145,14 @@ class _SweepProgressPrinter(NullObserver):
 @warmup_option
 @pre_split_option
 def sweep(
-    arguments: BenchArguments, vary: tuple[str, ...], suite: bool, out: str | None, dry_run: bool, **options: Any
+    arguments: BenchArguments,
+    vary: tuple[str, ...],
+    suite: bool,
+    out: str | None,
+    dry_run: bool,
+    markdown: bool,
+    junit_file: str | None,
+    **options: Any,
 ) -> None:
     """Run each combination of settings, and compare the results.
 
@@ -137,11 +171,14 @@ def sweep(
         flags = {**arguments.flags, **flags}
         return replace(arguments, database=database, property_files=tuple(files), flags=flags).config(tolerates)
 
+    options["gate"] = Gate(parse_fail_on_conditions(options.pop("fail_on")), options.pop("fail_inconclusive"))
+    options["repeat"] = options["repeat"] or SweepOptions.default_repeat(interleave=options["interleave"])
+    options["needs_comparisons"] = markdown or bool(junit_file)
     shared = SweepOptions(arguments.database, go_ycsb=arguments.go_ycsb_checkout, **options)
     plan = SweepPlan.build(arguments.property_files, map(parse_vary_option, vary), configure, shared, suite=suite)
     folder = Path(out) if out else default_output_folder(plan)
     if dry_run:
-        found = SweepFolder(folder, plan)
+        found = SweepFolder(folder, plan, junit_file)
         echo.print_result(
             "\n".join(
                 [
@@ -153,12 +190,13 @@ def sweep(
         return
     printer, stop, loop = _SweepProgressPrinter(), StopSignal(last_resort=exit_immediately), JobEventLoop()
     with printer.line or nullcontext(), stop_on_signals(loop, stop, printer.notify):
-        result = run_and_close_loop(loop, run_sweep(plan, folder, stop=stop, notify=printer.notify, observer=printer))
+        work = run_sweep(plan, folder, stop=stop, notify=printer.notify, observer=printer, junit_file=junit_file)
+        result = run_and_close_loop(loop, work)
     failures = [failure for variant in result.variants for failure in variant.failures]
     if result.points and len(select_user_script_errors(failures)) == len(result.points):
         raise ScriptError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])
     echo.notify(f"wrote {folder / HTML_REPORT_FILE} and {folder / CSV_FILE}\n")
-    click.echo(str(result))
+    click.echo(result.to_markdown() if markdown else str(result), err=junit_file == "/dev/stdout")
     raise click.exceptions.Exit(result.exit_code)
 
 

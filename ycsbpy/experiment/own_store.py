@@ -1,0 +1,141 @@
+"""Gives one run of a sweep a store of its own: a new folder, a free port, and the server that ``--server`` starts."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import sys
+import tempfile
+import time
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Self
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import ClusterError, RunError, YcsbpyError
+from ycsbpy.experiment.store_rules import DATA_VARIABLE, PORT_VARIABLE, env_var_name
+from ycsbpy.jobs.database import make_database
+from ycsbpy.jobs.table_queries import fetch_table_config, is_table_empty
+from ycsbpy.processes import subreaper
+from ycsbpy.processes.child import ProcessSupervisor, log_tail
+from ycsbpy.processes.listeners import choose_free_port, listener_inodes
+from ycsbpy.processes.process_tree import ProcessTree
+from ycsbpy.wording import format_seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from ycsbpy.experiment.plan import SweepPlan, SweepRun
+    from ycsbpy.processes.child import Child
+
+__all__ = ["OwnStore"]
+
+_NO_CONTAINERS = "; run the server itself, and not a container or a service"
+_POLL_INTERVAL_S = 0.05
+_STOP_TIMEOUT_S = 5.0
+_MAX_OUTPUT_LINES, _MAX_OUTPUT_CHARS = 5, 800
+
+
+class OwnStore:
+    """The store of one run. At the end of its ``with`` block, the server is stopped and the folder deleted.
+
+    ``config`` is the run's configuration with the folder and the port. ``variables`` is for the user's commands.
+    """
+
+    def __init__(self, plan: SweepPlan, run: SweepRun, parent: Path, reserved_ports: Collection[int] = ()) -> None:
+        self._options, self.run = plan.options, run
+        self.server: ProcessTree | None = None
+        self._child: Child | None = None
+        self.port = choose_free_port(reserved_ports) if plan.options.server else 0
+        with ExitStack() as stack:
+            self.supervisor = stack.enter_context(ProcessSupervisor())
+            try:
+                self._folder = Path(tempfile.mkdtemp(prefix="data-", dir=parent)).resolve()
+                self.supervisor.remove_on_exit(self._folder)
+            except OSError as error:
+                raise RunError(f"cannot make a folder in {printable(str(parent))}: {error.strerror}") from error
+            values = {DATA_VARIABLE: str(self._folder)} | ({PORT_VARIABLE: str(self.port)} if self.port else {})
+            self.variables = {name: text for name, text in values.items() if name in plan.store_variables}
+            self.config = run.case.config._with_variables(self.variables)  # noqa: SLF001  ours
+            stack.pop_all()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with self.supervisor:
+            if self.server is not None:
+                self.server.end(_STOP_TIMEOUT_S)
+
+    async def start(self) -> bool:
+        """Start the server, if there is one, and return whether the store has the table. Raises ``YcsbpyError``."""
+        if not self._options.server:
+            return bool(self._options.before) and await self._has_table()
+        self._start_command(self._options.server)
+        deadline, reason = time.monotonic() + self._options.server_timeout, f"nothing listens on its port {self.port}"
+        while time.monotonic() < deadline:
+            self.check_server_is_running()
+            if self._is_listening():
+                try:
+                    return await self._has_table()
+                except ClusterError as error:  # a server listens before it is ready
+                    reason = str(error)
+            await asyncio.sleep(_POLL_INTERVAL_S)
+        limit = format_seconds(self._options.server_timeout)
+        raise self._server_error(f"has not responded within {limit} (--server-timeout): {reason}")
+
+    @contextmanager
+    def blaming_ended_server(self) -> Iterator[None]:
+        """Raise ``ClusterError`` if the server has ended within the block, instead of any error that has followed."""
+        try:
+            yield
+        except YcsbpyError:
+            self.check_server_is_running()
+            raise
+        self.check_server_is_running()
+
+    def has_server_ended(self) -> bool:
+        return self._child is not None and self._child.returncode is not None
+
+    def check_server_is_running(self) -> None:
+        """Raise ``ClusterError`` if the server has ended."""
+        if self._child is not None and (status := self._child.returncode) is not None:
+            raise self._server_error(f"has ended with exit code {status}" + ("" if status else _NO_CONTAINERS))
+
+    def _start_command(self, command: str) -> None:
+        log = self._folder.with_suffix(".log")  # programs such as initdb need an empty folder
+        log.touch(0o600)
+        self.supervisor.remove_on_exit(log)
+        values = {"repetition": str(self.run.repetition), **self.run.case.varied_settings}
+        environment = os.environ | {env_var_name(name): text for name, text in values.items()} | self.variables
+        words = [sys.executable, "-I", "-S", subreaper.__file__, command]
+        self._child = self.supervisor.start(
+            "--server", words, log, environment=environment, stop_signal=signal.SIGTERM, group=True
+        )
+        self.server = ProcessTree(self._child.pid, self.supervisor)
+
+    def _is_listening(self) -> bool:
+        """Return whether the server listens on its port. Raises ``ClusterError`` if another process does."""
+        assert self.server is not None
+        listeners = listener_inodes(self.port)
+        self.server.find_new_members()
+        if (foreign := listeners - self.server.socket_inodes()) and foreign & listener_inodes(self.port):
+            text = f"has not started the process that listens on port {self.port}, so nothing was written"
+            raise self._server_error(text + _NO_CONTAINERS)
+        return bool(listeners) and not foreign
+
+    async def _has_table(self) -> bool:
+        """Ask the store for the table, and adopt its settings. A driver that cannot tell is always loaded."""
+        database = self.run.case.database
+        if not make_database(database, self.config).capabilities.can_manage_tables:
+            return False
+        if await asyncio.to_thread(is_table_empty, database, self.config):
+            return False
+        self.config = await asyncio.to_thread(fetch_table_config, database, self.config)
+        return True
+
+    def _server_error(self, text: str) -> ClusterError:
+        assert self._child is not None
+        output = " | ".join(log_tail(self._child.log, _MAX_OUTPUT_LINES).splitlines())[-_MAX_OUTPUT_CHARS:]
+        return ClusterError(f"--server {text}; " + (f"its output ends: {output}" if output else "it printed nothing"))
