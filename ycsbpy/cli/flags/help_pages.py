@@ -19,7 +19,8 @@ _FLAG_GROUPS = {
     "--give-up-after",
     "Results": "--report --json --summary --interval --verbose --exporter --hlog --hgrm --metrics-listen "
     "--no-diagnosis --no-events",
-    "SLOs and CI": "--slo --check --allow-errors --baseline --fail-on --fail-inconclusive --slo-abort --junit",
+    "SLOs and CI": "--slo --check --allow-errors --baseline --fail-on --fail-inconclusive --slo-abort --junit "
+    "--markdown",
     "Scaling and other operations under load": "--during --steady --check-writes",
     "Several processes or machines": "--workers --shard --start-at",
     "Logs for verify": "--log --history",
@@ -31,7 +32,7 @@ _FLAGS_HIDDEN_IN_SHORT_HELP = (
     "--seed --ignore-manifest --lenient --force --stages --arrivals --catchup --give-up-after --interval --verbose "
     "--exporter --hlog --hgrm --metrics-listen --no-diagnosis --no-events --fail-inconclusive --slo-abort --junit "
     "--shard --start-at --log --history --pd.port --kv.port --pd.binpath --kv.binpath --pd.config --kv.config --tiup "
-    "--wait --before-timeout --max-rate --conncount --steady --go-ycsb"
+    "--wait --before-timeout --max-rate --conncount --steady --go-ycsb --server-timeout --markdown --reload --suite"
 )
 _MAX_UNGROUPED_FLAGS = 12
 """The maximum number of flags that help shows as one complete list, without groups."""

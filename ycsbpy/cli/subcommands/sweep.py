@@ -90,9 +90,7 @@ class _SweepProgressPrinter(NullObserver):
     help="Values of a property, workload (files or scripts), database, file, pd, go-ycsb or env.NAME. Repeatable.",
 )
 @click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
-@click.option(
-    "--repeat", type=click.IntRange(1), metavar="N", help="Runs of each variant. [default: 1; 20 with --interleave]"
-)
+@click.option("--repeat", type=click.IntRange(1), metavar="N", help="Runs per variant. [default: 1; interleaved 20]")
 @click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
 @click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
 @click.option("--before", metavar="COMMAND", help="Shell command before each run; gets the values as $SWEEP_NAME.")
@@ -106,7 +104,7 @@ class _SweepProgressPrinter(NullObserver):
 @click.option(
     "--server",
     metavar="COMMAND",
-    help="Shell command that runs each run's new server, in $SWEEP_DATA on $SWEEP_PORT.",
+    help="Shell command that runs a new server for each run, in $SWEEP_DATA on $SWEEP_PORT.",
 )
 @click.option(
     "--server-timeout",
@@ -115,9 +113,7 @@ class _SweepProgressPrinter(NullObserver):
     metavar="TIME",
     help="How long that server may need until it responds. [default: 2m]",
 )
-@click.option(
-    "--interleave", is_flag=True, help="Run two sides in short turns, to find a change of a few percent despite noise."
-)
+@click.option("--interleave", is_flag=True, help="Run two builds in short turns, to cancel noise.")
 @regression_threshold_option
 @fail_inconclusive_option
 @markdown_option

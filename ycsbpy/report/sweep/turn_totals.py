@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.dataclass_json import from_json_value
 from ycsbpy.report.comparison.rows import CPU_METRIC_NAME, MIN_WRITTEN_BYTES, WRITTEN_METRIC_NAME
-from ycsbpy.report.comparison.work import Work
+from ycsbpy.report.comparison.work import Work  # noqa: TC001  the annotations are read
 from ycsbpy.report.named_document import TURNS_ENTRY, NamedReport
 from ycsbpy.report.sweep.run_info import describe_server_version
 from ycsbpy.report.sweep.variants import SweepRunResult, get_run_environment
