@@ -1,0 +1,226 @@
+"""Measures how small a change ``sweep --interleave`` finds on real stores, and how often it finds a false one.
+
+    YCSBPY_GO_YCSB_SOURCE=~/src/go-ycsb python bench/bench_interleave.py width planted equal
+
+- width: the half-width of the throughput's interval for two equal builds, with and without turns. Both sweeps give each
+  side the same number of fresh stores and the same time. It also shows the mean change, in standard errors.
+- planted: how many sweeps call a binding "slower" that wastes 3 % of its time. With --background, a goroutine does.
+- equal: how many short sweeps of equal builds prove any change. Every other one has a busy neighbour.
+
+The servers are those on the PATH. TiKV needs pd-server and tikv-server.
+"""
+
+from __future__ import annotations
+
+import argparse
+import csv
+import io
+import math
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from contextlib import contextmanager, nullcontext
+from itertools import cycle, islice
+from pathlib import Path
+from statistics import fmean, geometric_mean, stdev
+from typing import TYPE_CHECKING, Any
+
+from harness import machine
+
+import ycsbpy
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ycsbpy.report.sweep_result import SweepResult
+
+PROVEN = ("slower", "faster")
+AS_USER = 'chown nobody "$SWEEP_DATA" && exec setpriv --reuid nobody --regid 65534 --clear-groups ' * (
+    os.geteuid() == 0
+)
+POSTGRES = (
+    f"""{AS_USER}sh -c 'cd / && initdb -U bench -A trust --no-sync -D "$SWEEP_DATA" && """
+    """exec postgres -D "$SWEEP_DATA" -h 127.0.0.1 -p $SWEEP_PORT -k ""'"""
+)
+TIKV = """pd=127.0.0.1:$SWEEP_PORT
+pd-server --data-dir "$SWEEP_DATA/pd" --client-urls http://$pd --peer-urls http://127.0.0.1:$((SWEEP_PORT + 1)) &
+tikv-server --data-dir "$SWEEP_DATA/tikv" --pd $pd \\
+    --addr 127.0.0.1:$((SWEEP_PORT + 2)) --status-addr 127.0.0.1:$((SWEEP_PORT + 3))"""
+REDIS = 'exec redis-server --bind 127.0.0.1 --port $SWEEP_PORT --dir "$SWEEP_DATA" --save ""'
+STORES: dict[str, dict[str, Any]] = {
+    "boltdb": {"files": "workloadc", "database": "boltdb", "threadcount": 1, "bolt.path": "${SWEEP_DATA}/db"},
+    "badger": {
+        "files": "workloada",
+        "database": "badger",
+        "threadcount": 4,
+        "allowerrors": "100%",  # its updates conflict
+        "badger.dir": "${SWEEP_DATA}",
+    },
+    "tikv": {"files": "workloada", "pd": "127.0.0.1:${SWEEP_PORT}", "threadcount": 64, "server": TIKV},
+    "redis": {"files": "workloadc", "database": "redis://127.0.0.1:${SWEEP_PORT}", "threadcount": 8, "server": REDIS},
+    "postgres": {
+        "files": "workloada",
+        "database": "postgres://bench@127.0.0.1:${SWEEP_PORT}/postgres",
+        "threadcount": 8,
+        "server": POSTGRES,
+    },
+}
+PLANTED_BINDING = """package main
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/magiconair/properties"
+	"github.com/pingcap/go-ycsb/pkg/ycsb"
+)
+
+const wastedShare, inBackground = SHARE, BACKGROUND
+
+// planted is BoltDB for one client. It wastes a share of the time between its reads.
+type planted struct {
+	ycsb.DB
+	last time.Time
+	debt atomic.Int64
+}
+
+func (*planted) Create(p *properties.Properties) (ycsb.DB, error) {
+	db, err := ycsb.GetDBCreator("boltdb").Create(p)
+	return &planted{DB: db}, err
+}
+
+func (p *planted) Read(ctx context.Context, table, key string, fields []string) (map[string][]byte, error) {
+	now := time.Now()
+	if gap := now.Sub(p.last); gap < 10*time.Millisecond { // a longer gap is a suspension
+		p.debt.Add(int64(float64(gap) * wastedShare))
+	}
+	p.last = now
+	if debt := p.debt.Load(); debt > int64(200*time.Microsecond) {
+		p.debt.Store(0)
+		if inBackground {
+			go spin(debt)
+		} else {
+			spin(debt)
+		}
+	}
+	return p.DB.Read(ctx, table, key, fields)
+}
+
+func spin(ns int64) {
+	for began := time.Now(); time.Since(began) < time.Duration(ns); {
+	}
+}
+
+func init() { ycsb.RegisterDBCreator("planted", &planted{}) }
+"""
+
+
+def equal_sides(store: str) -> dict[str, Any]:
+    """Return the arguments of a sweep that compares a store with itself."""
+    if "server" in STORES[store]:
+        return {**STORES[store], "vary": {"env.side": ["a", "b"]}}
+    checkout = os.environ["YCSBPY_GO_YCSB_SOURCE"]
+    return {**STORES[store], "vary": {"go-ycsb": [checkout, f"{checkout}/"]}}
+
+
+def sweep(**arguments: Any) -> SweepResult:
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:  # not in memory, so that writes count
+        Path(folder).chmod(0o755)
+        result = ycsbpy.sweep(**arguments, out=folder, quiet=True)
+    if result.exit_code:
+        sys.exit(str(result))
+    return result
+
+
+def half_width(result: SweepResult) -> float:
+    *_, new = csv.DictReader(io.StringIO(result.to_csv()))
+    return (math.log1p(float(new["rate_change_high"])) - math.log1p(float(new["rate_change_low"]))) / 2
+
+
+def describe_mean_change(results: list[SweepResult]) -> str:
+    rates = ([side.estimates("rate") for side in result.variants] for result in results)
+    changes = [new.value - old.value for sides in rates for old, new in zip(*sides, strict=True)]
+    error = stdev(changes) / math.sqrt(len(changes))
+    return f"mean change {fmean(changes):+.2%} in {len(changes)} pairs, {fmean(changes) / error:+.1f} standard errors"
+
+
+def proven_changes(result: SweepResult) -> dict[str, str]:
+    [comparison] = result.comparisons
+    return {row.name: row.change.speed.value for row in comparison.rows if row.change.speed.value in PROVEN}
+
+
+def measure_widths(options: argparse.Namespace) -> None:
+    ratios = []
+    for store in options.stores:
+        arguments = {**equal_sides(store), "repeat": options.pairs, "duration": 3}
+        turns, plain = sweep(**arguments, interleave=True), sweep(**arguments)
+        ratios.append(half_width(turns) / half_width(plain))
+        widths = f"±{half_width(turns):.1%} in turns, ±{half_width(plain):.1%} without, ratio {ratios[-1]:.2f}"
+        print(f"{store}: {widths}; {describe_mean_change([turns])}; proven: {proven_changes(turns)}", flush=True)
+    print(f"geometric mean of the ratios: {geometric_mean(ratios):.2f} (target 0.33)")
+
+
+def measure_planted(options: argparse.Namespace) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        checkouts = [Path(folder) / name for name in ("main", "slower")]
+        for checkout, share in zip(checkouts, ("0.0", "0.03"), strict=True):
+            shutil.copytree(os.environ["YCSBPY_GO_YCSB_SOURCE"], checkout)
+            source = PLANTED_BINDING.replace("SHARE", share).replace("BACKGROUND", str(options.background).lower())
+            (checkout / "cmd/go-ycsb/planted.go").write_text(source)
+        arguments = {**STORES["boltdb"], "database": "planted", "vary": {"go-ycsb": checkouts}, "repeat": options.pairs}
+        found = 0
+        for _ in range(options.sweeps or 10):
+            result = sweep(**arguments, interleave=True)
+            found += proven_changes(result).get("cpu" if options.background else "rate") == "slower"
+            print(result, end="\n\n", flush=True)
+    print(f"slower in {found} of {options.sweeps or 10} sweeps (target: 8 of 10)")
+
+
+@contextmanager
+def busy_neighbour() -> Iterator[None]:
+    """Keep a core busy in bursts of random length."""
+    code = """import random, time
+while True:
+    end = time.monotonic() + random.expovariate(3)
+    while time.monotonic() < end: pass
+    time.sleep(random.expovariate(3))"""
+    with subprocess.Popen([sys.executable, "-c", code]) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def measure_false_verdicts(options: argparse.Namespace) -> None:
+    results: dict[str, list[SweepResult]] = {store: [] for store in options.stores}
+    for store in islice(cycle(options.stores), options.sweeps or 40):
+        with busy_neighbour() if len(results[store]) % 2 else nullcontext():
+            results[store].append(sweep(**equal_sides(store), interleave=True, repeat=5, duration=0.4))
+        print(f"{store}: proven: {proven_changes(results[store][-1])}", flush=True)
+    for store, sweeps in results.items():
+        print(f"{store}: {describe_mean_change(sweeps)} (target: within 2.5)")
+    wrong = sum(bool(proven_changes(result)) for sweeps in results.values() for result in sweeps)
+    print(f"a false verdict in {wrong} of {options.sweeps or 40} sweeps (target: at most 4 of 40)")
+    if wrong > (options.sweeps or 40) / 10:
+        sys.exit("too many false verdicts")
+
+
+def main() -> None:
+    parts = {"width": measure_widths, "planted": measure_planted, "equal": measure_false_verdicts}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("parts", nargs="+", choices=parts)
+    parser.add_argument("--stores", nargs="+", choices=STORES, default=list(STORES))
+    parser.add_argument("--pairs", type=int, default=20)
+    parser.add_argument("--sweeps", type=int)
+    parser.add_argument("--background", action="store_true")
+    options = parser.parse_args()
+    print(machine())
+    for part in options.parts:
+        parts[part](options)
+
+
+if __name__ == "__main__":
+    main()
