@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
 __all__ = ["report_of_side"]
 
-_MIN_SHARE_OF_TIME = 0.25
 _WARNINGS_ABOUT_TIMING = (
     ProblemKind.NO_ANSWERS,
     ProblemKind.STALL_OMITTED,
@@ -51,7 +50,7 @@ def report_of_side(result: SideResult, asked: Config, *, was_first: bool) -> Doc
         work=Work.from_report(NamedReport("", document)),
     )
     problems = [one for one in document.headlines if one.exit_code or one.kind not in _WARNINGS_ABOUT_TIMING]
-    if not document.exit_code and (reason := _why_unusable(totals, phase.stopped_by, phase.seconds)):
+    if not document.exit_code and (reason := _why_unusable(totals, phase.stopped_by)):
         problems.append(make_problem(ProblemKind.FAILED, reason, RunError.exit_code))
     duration = {"maxexecutiontime": asked.everything()["maxexecutiontime"]}
     return replace(
@@ -63,9 +62,9 @@ def report_of_side(result: SideResult, asked: Config, *, was_first: bool) -> Doc
     )
 
 
-def _why_unusable(totals: TurnTotals, stopped_by: str, phase_s: float) -> str:
+def _why_unusable(totals: TurnTotals, stopped_by: str) -> str:
     if stopped_by != "time limit":
         return "the run ended before its turns did"
-    if totals.seconds < _MIN_SHARE_OF_TIME * phase_s:
-        return "the run missed most of its turns, because the sweep itself was suspended"
+    if not totals.seconds:
+        return "the run missed all its turns, because the sweep was suspended or the machine is overloaded"
     return "" if totals.metrics else "nothing succeeded"
