@@ -13,6 +13,7 @@ import click
 
 from ycsbpy.cli.flags.env_vars import assign_env_vars
 from ycsbpy.cli.flags.help_pages import SHORT_HELP_CONTEXT_KEY, enable_grouped_help
+from ycsbpy.cli.java import JVM_FLAGS, WRITTEN_WORDS_KEY, has_java_flag, is_java_link
 from ycsbpy.cli.terminal.echo import CliError, CliUsageError, notify
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
 
@@ -101,6 +102,13 @@ class LazyGroup(click.Group):
             import_module("ycsbpy.cli.completion.scripts")  # registers our completion scripts
         return super().main(*args, **kwargs)
 
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        if args and args[0].partition("=")[0] in JVM_FLAGS:
+            from ycsbpy.cli.java.flags import move_jvm_flags_to_end
+
+            args = move_jvm_flags_to_end(args)
+        return super().parse_args(ctx, args)
+
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         from click.shell_completion import CompletionItem
 
@@ -147,6 +155,8 @@ class LazyGroup(click.Group):
 
             ctx.fail(f'unknown command "{args[0]}"{unknown_command_hint(args[0], COMMANDS)}')
         name, command, rest = super().resolve_command(ctx, args)
+        if command and not ctx.resilient_parsing:
+            rest = _rewrite_java_flags(ctx, command, rest)
         flags = {flag for parameter in command.params for flag in parameter.opts} if command else set()
         for word in (word.partition("=")[0] for word in rest if not ctx.resilient_parsing):
             if word.startswith("-") and f"-{word}" in flags:  # Java YCSB's flags have one dash
@@ -186,6 +196,18 @@ def _report_missing_native_module() -> Iterator[None]:
         if type(error).__name__ != "NativeModuleMissingError":
             raise
         raise CliError(DriverError(str(error))) from error
+
+
+def _rewrite_java_flags(ctx: click.Context, command: click.Command, words: list[str]) -> list[str]:
+    """Return a command's words without Java YCSB's flags, and note in ``ctx`` if the command line is Java's."""
+    rewritten = words
+    if has_java_flag(words):
+        from ycsbpy.cli.java import flags
+
+        rewritten = flags.rewrite_flags(ctx, command, words) if command.name in flags.COMMANDS else words
+    if rewritten != words or is_java_link():
+        ctx.meta[WRITTEN_WORDS_KEY] = [command.name, *words]
+    return rewritten
 
 
 def _reject_space_separated_password(args: list[str]) -> None:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from ycsbpy.cli.java import runs_job_for_java_link
 from ycsbpy.cli.terminal.printers import make_result_printer
 from ycsbpy.cli.terminal.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.cli.terminal.streams import tolerate_output_errors
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, JobExecutor
     from ycsbpy.measure.problems import Problem
     from ycsbpy.report.document import Document
+    from ycsbpy.report.terminal.live_progress import LiveProgress
 
 __all__ = ["execute_load", "execute_run", "run_and_report"]
 
@@ -152,6 +154,18 @@ def _save_and_print_result(
     return saved
 
 
+def _choose_output(job: Job, arguments: BenchArguments) -> tuple[Job, ResultPrinter, LiveProgress | None]:
+    """Return the job to run, its printer, and the live line if there is one."""
+    if runs_job_for_java_link():
+        from ycsbpy.cli.java.printer import prepare_link_job
+
+        job, java_printer = prepare_link_job(job, arguments)
+        if java_printer is not None:
+            return job, java_printer, None
+    line = make_live_progress(as_go_ycsb=job.outputs.as_go_ycsb)
+    return job, make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.force_human_readable), line
+
+
 def run_and_report(
     job: Job,
     arguments: BenchArguments,
@@ -170,8 +184,7 @@ def run_and_report(
     If the job fails, its most severe problem is raised as an exception.
     """
     job = with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
-    line = make_live_progress(as_go_ycsb=job.outputs.as_go_ycsb)
-    printer = make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.force_human_readable)
+    job, printer, line = _choose_output(job, arguments)
 
     unprinted_warnings = list(job.config.warnings)
 

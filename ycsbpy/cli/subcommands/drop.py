@@ -7,6 +7,7 @@ import sys
 import click
 
 from ycsbpy.cli.flags.options import BenchArguments, database_options
+from ycsbpy.cli.java import accept_java_properties
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.signals import sigterm_as_interrupt
 from ycsbpy.errors import RunError, UsageError
@@ -16,6 +17,7 @@ __all__ = ["drop"]
 
 @click.command()
 @database_options
+@accept_java_properties
 @click.option("-y", "--yes", is_flag=True, help="Do not ask. Needed without a terminal.")
 @click.option("--all-keys", is_flag=True, help="Delete every key that begins with the table's name and a colon.")
 def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:

@@ -19,6 +19,7 @@ from ycsbpy.cli.flags.options import (
     warmup_option,
     workers_option,
 )
+from ycsbpy.cli.java import accept_java_properties
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -57,6 +58,7 @@ def regression_check_options(command: Callable[..., None]) -> Callable[..., None
 
 @click.command()
 @bench_options
+@accept_java_properties
 @add_acked_writes_log_option
 @pre_split_option
 @click.option("--resume", is_flag=True, help="Continue an interrupted load with the properties that it has stored.")
@@ -81,6 +83,7 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
 
 @click.command()
 @bench_options
+@accept_java_properties
 @warmup_option
 @click.option("--check", flag_value="true", default=None, help="Run the checks of a scenario afterwards.")
 @click.option("--check-writes", flag_value="true", default=None,

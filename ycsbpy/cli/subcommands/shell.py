@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from ycsbpy.cli.flags.options import BenchArguments, database_options
+from ycsbpy.cli.java import accept_java_properties
 from ycsbpy.cli.shell.database import ShellDatabase
 from ycsbpy.cli.shell.prompt import read_interactive_input
 from ycsbpy.cli.shell.shell import Shell
@@ -29,6 +30,7 @@ _MAX_LINE_LENGTH = 64 * MIB
 
 @click.command()
 @database_options
+@accept_java_properties
 @click.option(
     "-c", "--command", "commands", multiple=True, metavar="LINE", help="Run this command and exit. Can be repeated."
 )

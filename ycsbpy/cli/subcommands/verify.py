@@ -23,6 +23,7 @@ from ycsbpy.cli.flags.options import (
     workers_option,
 )
 from ycsbpy.cli.flags.tls import tls_options
+from ycsbpy.cli.java import accept_java_properties
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.cluster_view import format_store_table
 from ycsbpy.cli.terminal.progress import ProgressLine, progress_observer
@@ -132,6 +133,7 @@ def verify_region_balance_command(
 
 @verify.command("data")
 @bench_options
+@accept_java_properties
 @workers_option
 @click.option(
     "--log",

@@ -21,11 +21,18 @@ from ycsbpy.report.export.go_ycsb_styles import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from ycsbpy.measure.summary import Series, Summary
+    from ycsbpy.measure.summary import LatencyStats, Series, Summary
 
-__all__ = ["ExportEntry", "export_summary", "format_entries", "format_percentile_ordinal"]
+__all__ = [
+    "ExportEntry",
+    "export_summary",
+    "format_entries",
+    "format_percentile_ordinal",
+    "latency_entries",
+    "sum_latencies_by_interval",
+]
 
 ExportEntry = tuple[str, str, int | float]
 """One entry of Java YCSB's output, as (metric, measurement, value)."""
@@ -62,17 +69,12 @@ def _summary_entries(
     yield "OVERALL", "Throughput(ops/sec)", float(summary.throughput)
     series = {name: entry for name, entry in with_inner(summary.series, summary.inner).items() if name != TOTAL}
     returns = _status_count_entries(series, summary.block_sizes)
-    over_time = _sum_latencies_by_interval(summary, time_series_ms) if time_series_ms else {}
+    over_time = sum_latencies_by_interval(summary, time_series_ms) if time_series_ms else {}
     for row in build_stats_rows(series, summary.seconds, show, percentiles, summary.block_sizes):
         # Java marks intended latencies only if it shows both.
         series_name = row.name.removeprefix(INTENDED) if show is Latency.INTENDED else row.name
-        stats, name = row.stats, to_java_ycsb_series_name(series_name)
-        yield name, "Operations", stats.count
-        yield name, "AverageLatency(us)", stats.mean_ns / 1000
-        yield name, "MinLatency(us)", to_microseconds(stats.min_ns)
-        yield name, "MaxLatency(us)", to_microseconds(stats.max_ns)
-        for percentile, value in stats.percentiles_ns.items():
-            yield name, f"{format_percentile_ordinal(percentile)}PercentileLatency(us)", to_microseconds(value)
+        name = to_java_ycsb_series_name(series_name)
+        yield from latency_entries(name, row.stats)
         yield from returns.pop(series_name, [])
         for start_ms, (sum_ns, count) in over_time.get(row.name, {}).items():
             yield name, str(start_ms), sum_ns / count / 1000
@@ -80,14 +82,29 @@ def _summary_entries(
         yield from entries
 
 
-def _sum_latencies_by_interval(summary: Summary, interval_ms: int) -> dict[str, dict[int, tuple[int, int]]]:
-    """Return the sum and the count of each series' latencies, by the start of each interval that has any."""
+def latency_entries(name: str, stats: LatencyStats) -> Iterator[ExportEntry]:
+    """Yield the count and the latencies of one series."""
+    yield name, "Operations", stats.count
+    yield name, "AverageLatency(us)", stats.mean_ns / 1000
+    yield name, "MinLatency(us)", to_microseconds(stats.min_ns)
+    yield name, "MaxLatency(us)", to_microseconds(stats.max_ns)
+    for percentile, value in stats.percentiles_ns.items():
+        yield name, f"{format_percentile_ordinal(percentile)}PercentileLatency(us)", to_microseconds(value)
+
+
+def sum_latencies_by_interval(
+    summary: Summary, interval_ms: int, rename: Callable[[str], str] = str
+) -> dict[str, dict[int, tuple[int, int]]]:
+    """Return the sum and the count of each series' latencies, by the start of each interval that has any.
+
+    Series to which ``rename`` gives the same name are added up.
+    """
     sums: dict[str, dict[int, tuple[int, int]]] = {}
     for window in summary.windows:
         middle_ms = (window.start_ns + window.end_ns) // 2_000_000
         start_ms = middle_ms - middle_ms % interval_ms
         for name, series in window.series.items():
-            for row, counts in ((name, series.service), (INTENDED + name, series.response)):
+            for row, counts in ((rename(name), series.service), (INTENDED + rename(name), series.response)):
                 if counts is not None and counts.total:
                     sum_ns, count = sums.setdefault(row, {}).get(start_ms, (0, 0))
                     sums[row][start_ms] = (sum_ns + counts.sum_ns, count + counts.total)

@@ -1,0 +1,69 @@
+"""Takes the command lines of Java YCSB, by translating them before any other code reads them.
+
+- ``flags`` rewrites Java's flags, such as ``-threads``.
+- ``arguments`` reads Java's properties, which ``jdbc`` and ``bindings`` translate into a ``translation``.
+- ``printer``, ``results`` and ``basic`` give Java's output to a program that was started through a link named ``ycsb``.
+
+Each command imports this module, so it only decides whether the others are needed.
+"""
+
+from __future__ import annotations
+
+from functools import wraps
+from typing import TYPE_CHECKING, Any
+
+import click
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from ycsbpy.cli.flags.options import BenchArguments
+
+__all__ = [
+    "JVM_FLAGS",
+    "LINK_NAMES",
+    "WRITTEN_WORDS_KEY",
+    "accept_java_properties",
+    "has_java_flag",
+    "is_java_link",
+    "runs_job_for_java_link",
+]
+
+LINK_NAMES = ("ycsb", "ycsb.sh")
+JVM_FLAGS = ("-cp", "-jvm-args")
+WRITTEN_WORDS_KEY = "ycsbpy.java.words"
+"""The key in click's ``meta`` for a command line as it was written. It is set if Java's flags or the link are used."""
+_FLAGS = frozenset({*JVM_FLAGS, "-threads", "-target", "-s", "-l", "-db", "-table", "-load", "-t"})
+_BINDINGS_WITH_OUR_NAME = ("redis", "mongodb")
+
+
+def has_java_flag(words: Iterable[str]) -> bool:
+    """Return whether any word looks like a flag of Java YCSB. It may still be the value of another flag."""
+    return any(word.partition("=")[0] in _FLAGS for word in words)
+
+
+def is_java_link() -> bool:
+    """Return whether the program was started through a link with the name of one of Java YCSB's launchers."""
+    context = click.get_current_context(silent=True)
+    return context is not None and context.find_root().info_name in LINK_NAMES
+
+
+def runs_job_for_java_link() -> bool:
+    """Return whether the command is ``ycsb load`` or ``ycsb run``, whose output scripts parse."""
+    return is_java_link() and click.get_current_context().command.name in ("load", "run")
+
+
+def accept_java_properties(command: Callable[..., None]) -> Callable[..., None]:
+    """Let a command that receives ``BenchArguments`` take the bindings and properties of Java YCSB."""
+
+    @wraps(command)
+    def wrapped(arguments: BenchArguments, **rest: Any) -> None:
+        is_java = WRITTEN_WORDS_KEY in click.get_current_context().meta or arguments.database == "jdbc"
+        # --lenient has always ignored Java's properties, so it takes another sign of Java's command line.
+        if is_java or (arguments.database in _BINDINGS_WITH_OUR_NAME and not arguments.allow_unknown_properties):
+            from ycsbpy.cli.java.arguments import to_java_arguments
+
+            arguments = to_java_arguments(arguments, is_java=is_java)
+        command(arguments, **rest)
+
+    return wrapped

@@ -1,0 +1,156 @@
+"""Prints a load or a run on the streams of Java YCSB: results on standard output, and all else on standard error."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import replace
+from datetime import datetime
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from ycsbpy.cli.java import WRITTEN_WORDS_KEY
+from ycsbpy.cli.java.arguments import BASIC_DRIVER, JavaArguments
+from ycsbpy.cli.java.results import (
+    Counted,
+    final_entries,
+    format_decimal,
+    format_remaining_time,
+    format_status_latencies,
+)
+from ycsbpy.cli.terminal.printers import ResultPrinter
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.masking import mask_command_line, sanitize_for_output
+from ycsbpy.measure.summary import with_inner
+from ycsbpy.ops import TOTAL
+from ycsbpy.report.export.go_ycsb_output import format_properties
+from ycsbpy.report.export.java_ycsb import format_entries
+from ycsbpy.report.files import write_file
+from ycsbpy.report.formatting.detail_titles import ReportLineTitle
+from ycsbpy.report.formatting.details import format_report_footer, phase_details
+from ycsbpy.report.formatting.diagnosis import format_diagnosis
+from ycsbpy.report.formatting.impacts import format_impacts
+from ycsbpy.version import __version__
+
+if TYPE_CHECKING:
+    from ycsbpy.cli.flags.options import BenchArguments
+    from ycsbpy.jobs.job import Job
+    from ycsbpy.measure.progress import PhaseProgress
+    from ycsbpy.measure.summary import Interval, Summary
+    from ycsbpy.report.document import Document
+
+__all__ = ["JavaPrinter", "prepare_link_job"]
+
+_DETAILS_ALWAYS_SHOWN = (ReportLineTitle.ERRORS, ReportLineTitle.SLOS)
+
+
+def prepare_link_job(job: Job, arguments: BenchArguments) -> tuple[Job, JavaPrinter | None]:
+    """Return the job of ``ycsb load`` or ``ycsb run``, and its printer unless the user has chosen another format."""
+    assert isinstance(arguments, JavaArguments)
+    if job.database == BASIC_DRIVER:
+        job = replace(job, preload_record_count=0)
+    if job.outputs.exporter == "none" or arguments.force_human_readable:
+        return job, None
+    return job, JavaPrinter(job, arguments)
+
+
+class JavaPrinter(ResultPrinter):
+    """Prints Java YCSB's opening lines, status lines and final block."""
+
+    def __init__(self, job: Job, arguments: JavaArguments) -> None:
+        super().__init__(job, None, verbose=arguments.verbose)
+        self._binding = arguments.binding
+        self._progress: PhaseProgress | None = None
+        self._reported = Counted({}, {})
+        self._reported_ns = 0
+        self._reported_records = 0
+        secrets = job.config.secret_names() - arguments.java_property_names(job.config)
+        words = mask_command_line(click.get_current_context().meta[WRITTEN_WORDS_KEY], secrets)
+        opening = f"Command line: {' '.join(words)}\nYCSB Client ycsbpy {__version__}\n\nLoading workload..."
+        click.echo(sanitize_for_output(opening), err=True)
+
+    def set_job(self, job: Job) -> None:
+        super().set_job(job)
+        click.echo("Starting test.", err=True)
+        if job.database == BASIC_DRIVER and job.config.boolean("basicdb.verbose"):
+            click.echo("\n".join(format_properties(job.properties_for_display())))
+        if job.settings.interval_seconds:
+            self._print_status(0, "0 operations; ")
+
+    def notify(self, text: str) -> None:
+        """Print a message. Parsers take any line with two commas for a result, so it gets semicolons instead."""
+        if text.count(", ") < 2:
+            super().notify(text)
+            return
+        self._printed_messages.add(sanitize_for_output(text).removeprefix("warning: "))
+        super().notify("; ".join(sanitize_for_output(text).split(", ")))
+
+    def progress(self, progress: PhaseProgress) -> None:
+        super().progress(progress)
+        self._progress = progress
+
+    def interval(self, interval: Interval) -> None:
+        batch = self._job.settings.batch
+        short_batch = self._progress.counts.short_batch if self._progress else 0
+        self._reported = Counted.of(with_inner(interval.total, interval.total_inner), batch, short_batch)
+        window = Counted.of(with_inner(interval.window, interval.window_inner), batch, short_batch)
+        records = interval.total[TOTAL].count * batch - short_batch if TOTAL in interval.total else 0
+        self._print_interval(interval.end_ns, records, window, self._estimate_completion())
+
+    def _print_interval(self, end_ns: int, records: int, window: Counted, estimate: str) -> None:
+        text = f"{records} operations; "
+        if records:
+            rate = max(0, records - self._reported_records) * NS_PER_SECOND / max(1, end_ns - self._reported_ns)
+            text += f"{format_decimal(rate)} current ops/sec; "
+        only_mean = not self._job.config.text("measurementtype").startswith("hdrhistogram")
+        text += estimate + format_status_latencies(window, self._job.settings.shown_latency, only_mean=only_mean)
+        self._print_status(end_ns, text)
+        self._reported_ns, self._reported_records = end_ns, records
+
+    def _estimate_completion(self) -> str:
+        progress, limits = self._progress, []
+        if progress is None:
+            return ""
+        elapsed = progress.elapsed_ns / NS_PER_SECOND
+        if progress.planned and progress.ended:
+            limits.append(elapsed * progress.planned / progress.ended)
+        if progress.seconds:
+            limits.append(progress.seconds)
+        remaining = math.ceil(min(limits, default=0) - elapsed)
+        return f"est completion in {format_remaining_time(remaining)} " if remaining > 0 else ""
+
+    def _print_status(self, elapsed_ns: int, text: str) -> None:
+        now = datetime.now().astimezone()
+        time = f"{now:%Y-%m-%d %H:%M:%S}:{now.microsecond // 1000:03}"
+        line = f"{sanitize_for_output(self._job.config.text('label'))}{time} {elapsed_ns // NS_PER_SECOND} sec: {text}"
+        click.echo(line, err=True)
+        if self._job.outputs.time_series_ms:
+            click.echo(line)
+
+    def print_result(self, document: Document) -> None:
+        for phase in document.phases:
+            counted = Counted.of(with_inner(phase.series, phase.inner), phase.batch, phase.short_batch)
+            if self._job.settings.interval_seconds:
+                self._print_interval(phase.elapsed_ns, phase.records, counted.since(self._reported), "")
+            self._print_final_block(phase, counted)
+            self._print_details(document, phase)
+
+    def _print_final_block(self, phase: Summary, counted: Counted) -> None:
+        job, outputs = self._job, self._job.outputs
+        verifies = not job.config.is_default("dataintegrity")
+        entries = final_entries(phase, counted, self._binding, job.settings.shown_latency, outputs, verifies=verifies)
+        text = format_entries(outputs.exporter, list(entries))
+        if not outputs.tables_file:
+            click.echo(text, nl=False)
+        elif Path(outputs.tables_file).is_file() and not outputs.tables_file.startswith(("/dev/", "/proc/")):
+            write_file(outputs.tables_file, text)  # the job has checked the file, and written it with ycsbpy's names
+
+    def _print_details(self, document: Document, phase: Summary) -> None:
+        """Print what the user has asked for or must know. With ``-v``, print all that ycsbpy's result has."""
+        for line in format_impacts(phase):
+            self.notify(line)
+        details = [*phase_details(phase, self._job.settings.shown_latency), *format_report_footer(document)]
+        for title, text in [*details, *format_diagnosis(phase)]:
+            if self._verbose or title in _DETAILS_ALWAYS_SHOWN:
+                self.notify(f"{title}: {text}")

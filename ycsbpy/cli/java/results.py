@@ -1,0 +1,162 @@
+"""Formats status lines and final results with Java YCSB's names for batches, misses and failures.
+
+A batch counts as its records, under the name of the single operation, and each record has its batch's latency. All
+operations that did not succeed share the series ``KIND-FAILED``. Unlike in Java, they do not count as throughput.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy._native.recording import LatencyCounts
+from ycsbpy.config.values import Latency
+from ycsbpy.measure.histogram import to_hdr
+from ycsbpy.measure.series_names import split_series_name
+from ycsbpy.measure.summary import INTENDED, Series
+from ycsbpy.measure.windows import added
+from ycsbpy.ops import KIND_NAMES, TOTAL
+from ycsbpy.report.export.go_ycsb_styles import build_stats_rows, to_java_ycsb_series_name, to_microseconds
+from ycsbpy.report.export.java_ycsb import latency_entries, sum_latencies_by_interval
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from ycsbpy.config import OutputSettings
+    from ycsbpy.measure.summary import LatencyStats, Summary
+    from ycsbpy.report.export.java_ycsb import ExportEntry
+
+__all__ = ["Counted", "final_entries", "format_decimal", "format_remaining_time", "format_status_latencies"]
+
+_STATUS_PERCENTILES = (90.0, 99.0, 99.9, 99.99)
+"""Those of release 0.17.0. Parsers find them by their position."""
+_STATUS_OF_MISS = {
+    ("redis", "READ"): "ERROR",
+    ("jdbc", "UPDATE"): "UNEXPECTED_STATE",
+    ("jdbc", "DELETE"): "UNEXPECTED_STATE",
+}
+"""The bindings and operations for which a miss is not ``NOT_FOUND``."""
+_READ_MODIFY_WRITE = "READ-MODIFY-WRITE"
+
+
+class Counted(NamedTuple):
+    """Latencies by ycsbpy's names, and the number of records in each series."""
+
+    series: Mapping[str, Series]
+    records: Mapping[str, int]
+
+    @classmethod
+    def of(cls, series: Mapping[str, Series], batch: int, short_batch: int = 0) -> Counted:
+        """Count batches of ``batch`` records. ``short_batch`` is what the last one lacks, if it has been sent."""
+        series = {name: part for name, part in series.items() if name != TOTAL and part.count}
+        records = {name: part.count * batch for name, part in series.items()}
+        if records:  # a phase does not record the kind and the outcome of its last batch
+            records[max(records, key=lambda name: (_java_name(name) == _kind(name), records[name]))] -= short_batch
+        return cls(series, records)
+
+    def since(self, earlier: Counted) -> Counted:
+        """Return what was added after an earlier state of the same phase."""
+        series, records = dict(self.series), dict(self.records)
+        for name, before in earlier.series.items():
+            now = series[name]
+            response = now.response and before.response and _subtract(now.response, before.response)
+            series[name] = Series(_subtract(now.service, before.service), response)
+            records[name] -= earlier.records[name]
+        return Counted({name: part for name, part in series.items() if part.count}, records)
+
+    def statistics(self, show: Latency, percentiles: Sequence[float]) -> dict[str, LatencyStats]:
+        """Return the statistics of each of Java's series."""
+        series = added({_java_name(name): part} for name, part in self.series.items())
+        records = added({_java_name(name): count} for name, count in self.records.items())
+        statistics = {}
+        for row in build_stats_rows(series, 0.0, show, percentiles):
+            name = row.name.removeprefix(INTENDED)
+            statistics[name if show is Latency.INTENDED else row.name] = replace(row.stats, count=records[name])
+        return statistics
+
+
+def _kind(name: str) -> str:
+    kind, _ = split_series_name(name)
+    if kind == "READ_ABSENT":
+        return "READ"
+    return to_java_ycsb_series_name(kind.removeprefix("BATCH_")) if kind in KIND_NAMES else kind
+
+
+def _java_name(name: str) -> str:
+    _, outcome = split_series_name(name)
+    return f"{_kind(name)}-FAILED" if outcome else _kind(name)
+
+
+def _subtract(total: LatencyCounts, earlier: LatencyCounts) -> LatencyCounts:
+    """Return the difference of two histograms. Its mean and extremes have the three digits of the buckets."""
+    value_of_bucket, difference = to_hdr(total).get_value_from_index, LatencyCounts()
+    for index, (now, before) in enumerate(zip(memoryview(total), memoryview(earlier), strict=True)):
+        if now > before:
+            difference.record(value_of_bucket(index), now - before)
+    return difference
+
+
+def final_entries(
+    summary: Summary, counted: Counted, binding: str, show: Latency, outputs: OutputSettings, *, verifies: bool
+) -> Iterator[ExportEntry]:
+    """Yield the final block. ``verifies`` says whether the values of reads were checked."""
+    yield "OVERALL", "RunTime(ms)", summary.elapsed_ns // 1_000_000
+    yield "OVERALL", "Throughput(ops/sec)", float(summary.throughput)
+    returns = _count_statuses(counted, binding)
+    statistics = counted.statistics(show, outputs.percentiles)
+    over_time = {}
+    if outputs.time_series_ms:
+        over_time = sum_latencies_by_interval(summary, outputs.time_series_ms, _java_name)
+    for name in sorted({*statistics, *returns}):
+        if name in statistics:
+            yield from latency_entries(name, statistics[name])
+        else:
+            yield name, "Operations", 0
+        for status, count in returns.get(name, {}).items():
+            yield name, f"Return={status}", count
+        shown = INTENDED + name if show is Latency.INTENDED and INTENDED + name in over_time else name
+        for start_ms, (sum_ns, count) in over_time.get(shown, {}).items():
+            yield name, str(start_ms), sum_ns / count / 1000
+    if verifies and (reads := sum(returns.get(kind, Counter())["OK"] for kind in ("READ", "SCAN"))):
+        yield "VERIFY", "Operations", reads
+        yield "VERIFY", "Return=OK", max(0, reads - summary.integrity_violations)
+        if summary.integrity_violations:
+            yield "VERIFY", "Return=UNEXPECTED_STATE", summary.integrity_violations
+
+
+def _count_statuses(counted: Counted, binding: str) -> dict[str, Counter[str]]:
+    returns: dict[str, Counter[str]] = {}
+    for name, records in sorted(counted.records.items()):
+        kind, (_, outcome) = _kind(name), split_series_name(name)
+        status = "ERROR" if outcome else "OK"
+        if outcome == "NOT_FOUND":
+            status = _STATUS_OF_MISS.get((binding, kind), outcome)
+        if kind != _READ_MODIFY_WRITE:  # Java counts only its read and its update
+            returns.setdefault(kind, Counter())[status] += records
+    return returns
+
+
+def format_status_latencies(counted: Counted, show: Latency, *, only_mean: bool) -> str:
+    """Format the end of a status line, such as ``[READ: Count=33, Max=11487, …]``."""
+    parts = []
+    for name, stats in counted.statistics(show, _STATUS_PERCENTILES).items():
+        mean = format_decimal(stats.mean_ns / 1000)
+        figures = [f"Count={stats.count}", f"Max={to_microseconds(stats.max_ns)}"]
+        figures += [f"Min={to_microseconds(stats.min_ns)}", f"Avg={mean}"]
+        figures += [f"{rank:g}={to_microseconds(ns)}" for rank, ns in stats.percentiles_ns.items()]
+        parts.append(f"[{name} AverageLatency(us)={mean}] " if only_mean else f"[{name}: {', '.join(figures)}] ")
+    return "".join(parts)
+
+
+def format_decimal(value: float) -> str:
+    """Format a number with up to two decimal places."""
+    return f"{value:.2f}".rstrip("0").removesuffix(".")
+
+
+def format_remaining_time(seconds: int) -> str:
+    """Format a time as Java's status lines do, with days and hours, hours and minutes, or only seconds."""
+    days, hours, minutes = seconds // 86400, seconds // 3600 % 24, seconds // 60 % 60
+    counts = {"day": days, "hour": hours, "minute": 0 if days else minutes}
+    shown = {unit: count for unit, count in counts.items() if count} or {"second": seconds}
+    return " ".join(f"{count} {unit}{'' if count == 1 else 's'}" for unit, count in shown.items())
