@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.errors import PropertyError
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
@@ -58,12 +60,22 @@ def accept_java_properties(command: Callable[..., None]) -> Callable[..., None]:
 
     @wraps(command)
     def wrapped(arguments: BenchArguments, **rest: Any) -> None:
-        is_java = WRITTEN_WORDS_KEY in click.get_current_context().meta or arguments.database == "jdbc"
-        # --lenient has always ignored Java's properties, so it takes another sign of Java's command line.
-        if is_java or (arguments.database in _BINDINGS_WITH_OUR_NAME and not arguments.allow_unknown_properties):
+        if _is_java_command_line(arguments):
             from ycsbpy.cli.java.arguments import to_java_arguments
 
-            arguments = to_java_arguments(arguments, is_java=is_java)
+            arguments = to_java_arguments(arguments)
         command(arguments, **rest)
 
     return wrapped
+
+
+def _is_java_command_line(arguments: BenchArguments) -> bool:
+    """Return whether to translate. A command line that is valid as it stands, even by ``--lenient``, is left alone."""
+    if WRITTEN_WORDS_KEY in click.get_current_context().meta or arguments.database == "jdbc":
+        return True
+    if arguments.database in _BINDINGS_WITH_OUR_NAME:
+        try:
+            arguments.config()
+        except PropertyError:
+            return True
+    return False

@@ -1,11 +1,12 @@
-"""Reads the configuration of a command line that may have Java YCSB's properties.
+"""Reads the configuration of a command line that has Java YCSB's flags or properties.
 
-A property is translated only if nothing else takes it: no driver, plugin, scenario or ``${name}``. So the configuration
-is read twice: first to learn which of Java's properties are left over, and then with their translations.
+A property is translated only if no driver, plugin or scenario takes it. So the configuration is read twice: first to
+learn which of Java's properties are left over, and then with their translations.
 """
 
 from __future__ import annotations
 
+import os
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -17,8 +18,11 @@ from ycsbpy.cli.java.flags import DATABASE_KEY
 from ycsbpy.cli.java.translation import Translation
 from ycsbpy.config import Placed, written_value
 from ycsbpy.config.builtin_workloads import is_scenario_script
+from ycsbpy.config.values import printable
+from ycsbpy.config.variable_expansion import find_references
 from ycsbpy.drivers.registry import driver_class, driver_names
 from ycsbpy.errors import NotSupportedError
+from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -47,15 +51,10 @@ _BINDINGS = {
 
 @dataclass(frozen=True, kw_only=True)
 class JavaArguments(BenchArguments):
-    """The arguments of a command whose properties may be Java's.
-
-    - ``binding``: Java's name of the database, or empty if its properties are not translated.
-    - ``is_java``: whether the command line is known to be Java's, even if it has none of Java's properties.
-    """
+    """The arguments of a command line of Java YCSB. ``binding`` is Java's name of the database; empty for a plugin."""
 
     command: str
     binding: str
-    is_java: bool
     is_link: bool
 
     def config(self, tolerates: Callable[[str], bool] | None = None) -> Config:
@@ -67,10 +66,11 @@ class JavaArguments(BenchArguments):
 
         plain = BenchArguments.config(self, is_tolerated)
         left_over = self.java_property_names(plain)
-        if not self.is_java and plain.secret_names().isdisjoint(left_over):  # it has the unknown ones that nothing uses
-            return plain
         given = {spellings[name.lower()]: text for name in left_over if (text := self.written(name)) is not None}
         translation = Translation(self.command, plain, given, self.written, self.is_link)
+        for name in sorted(left_over):
+            if any(self._is_unset(variable) for variable in find_references(plain.unknown[name])):
+                translation.warnings.append(f"{printable(name)}: a ${{…}} in it is not set, so it is empty")
         binding.translate(translation)
         if self.is_link:
             self._add_link_defaults(translation)
@@ -93,29 +93,32 @@ class JavaArguments(BenchArguments):
         text = written_value(name, files, self.properties, self.flags, user_file)
         return text if isinstance(text, Placed) else None
 
+    def _is_unset(self, variable: str) -> bool:
+        return variable not in os.environ and self.written(variable) is None
+
     def _add_link_defaults(self, translation: Translation) -> None:
         config, defaults = translation.config, dict(_LINK_DEFAULTS)
+        if self.command not in ("load", "run") or isinstance(config, ConfigWithWorkload):  # Java has no scenarios
+            return
         if not self.force_human_readable and not config.was_set("outputstyle"):
             defaults["exporter"] = "text"
         if "status.interval" not in self.flags:
             defaults["status"] = "false"
         for name, text in defaults.items():
-            if not config.was_set(name) and self.command in ("load", "run"):
+            if not config.was_set(name):
                 translation.values[name] = Placed(text, _LINK_ORIGIN)
         if config.text("measurementtype").endswith("raw"):
             translation.warnings.append("measurementtype: the raw lines and their summary are not in Java's format")
 
 
-def to_java_arguments(arguments: BenchArguments, *, is_java: bool) -> JavaArguments:
+def to_java_arguments(arguments: BenchArguments) -> JavaArguments:
     """Return arguments whose database is one of ycsbpy's, and whose ``config`` translates. Raises ``UsageError``."""
     context, is_link = click.get_current_context(), is_java_link()
     name = context.meta.get(DATABASE_KEY, arguments.database)
     values = {field.name: getattr(arguments, field.name) for field in fields(arguments)}
     values |= {"database": name, "allow_unknown_properties": arguments.allow_unknown_properties or is_link}
     binding = "" if _is_plugin(name) else name
-    java = JavaArguments(
-        **values, command=context.command.name or "", binding=binding, is_java=is_java, is_link=is_link
-    )
+    java = JavaArguments(**values, command=context.command.name or "", binding=binding, is_link=is_link)
     if binding == "jdbc":
         return replace(java, database=jdbc.database_of_jdbc_url(java.written("db.url")))
     return replace(java, database=BASIC_DRIVER) if binding == "basic" and is_link else java

@@ -19,6 +19,7 @@ from ycsbpy.cli.java.results import (
     format_remaining_time,
     format_status_latencies,
 )
+from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.printers import ResultPrinter
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import mask_command_line, sanitize_for_output
@@ -32,6 +33,7 @@ from ycsbpy.report.formatting.details import format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.impacts import format_impacts
 from ycsbpy.version import __version__
+from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.cli.flags.options import BenchArguments
@@ -50,7 +52,7 @@ def prepare_link_job(job: Job, arguments: BenchArguments) -> tuple[Job, JavaPrin
     assert isinstance(arguments, JavaArguments)
     if job.database == BASIC_DRIVER:
         job = replace(job, preload_record_count=0)
-    if job.outputs.exporter == "none" or arguments.force_human_readable:
+    if job.outputs.exporter == "none" or arguments.force_human_readable or isinstance(job.config, ConfigWithWorkload):
         return job, None
     return job, JavaPrinter(job, arguments)
 
@@ -75,16 +77,16 @@ class JavaPrinter(ResultPrinter):
         click.echo("Starting test.", err=True)
         if job.database == BASIC_DRIVER and job.config.boolean("basicdb.verbose"):
             click.echo("\n".join(format_properties(job.properties_for_display())))
+        if job.settings.batch > 1:
+            self.notify("warning: each record is shown with the latency of its whole batch")
         if job.settings.interval_seconds:
             self._print_status(0, "0 operations; ")
 
     def notify(self, text: str) -> None:
-        """Print a message. Parsers take any line with two commas for a result, so it gets semicolons instead."""
-        if text.count(", ") < 2:
-            super().notify(text)
-            return
-        self._printed_messages.add(sanitize_for_output(text).removeprefix("warning: "))
-        super().notify("; ".join(sanitize_for_output(text).split(", ")))
+        """Print a message. Parsers take any line that has ``", "`` twice for a result, so it gets no-break spaces."""
+        text = sanitize_for_output(text)
+        self._printed_messages.add(text.removeprefix("warning: "))
+        echo.notify(text.replace(", ", ",\N{NO-BREAK SPACE}") if text.count(", ") > 1 else text)
 
     def progress(self, progress: PhaseProgress) -> None:
         super().progress(progress)

@@ -118,11 +118,10 @@ def final_entries(
         shown = INTENDED + name if show is Latency.INTENDED and INTENDED + name in over_time else name
         for start_ms, (sum_ns, count) in over_time.get(shown, {}).items():
             yield name, str(start_ms), sum_ns / count / 1000
-    if verifies and (reads := sum(returns.get(kind, Counter())["OK"] for kind in ("READ", "SCAN"))):
-        yield "VERIFY", "Operations", reads
-        yield "VERIFY", "Return=OK", max(0, reads - summary.integrity_violations)
-        if summary.integrity_violations:
-            yield "VERIFY", "Return=UNEXPECTED_STATE", summary.integrity_violations
+    if verifies and "READ" in returns:
+        verified = Counter(OK=returns["READ"]["OK"], UNEXPECTED_STATE=summary.integrity_violations)
+        yield "VERIFY", "Operations", verified.total()
+        yield from (("VERIFY", f"Return={status}", count) for status, count in verified.items() if count)
 
 
 def _count_statuses(counted: Counted, binding: str) -> dict[str, Counter[str]]:
