@@ -47,8 +47,6 @@ _URL_OPTIONS = {
     },
 }
 """For each value of these properties, the option that Java adds to the URL."""
-_OPTIONS_THAT_JAVA_IGNORES = ("j", "compression")
-"""Common misspellings of ``journal`` and ``compressors``, which PyMongo rejects."""
 
 
 def translate_redis(translation: Translation) -> None:
@@ -94,10 +92,11 @@ def _translate_mongodb_url(translation: Translation) -> None:
     address, _, query = url.partition("?")
     written = {option.partition("=")[0].lower(): option for option in re.split("[&;]", query) if option}
     options = dict(written)
-    for name in _OPTIONS_THAT_JAVA_IGNORES if translation.is_link else ():
-        if options.pop(name, None):
-            reason = "Java's driver ignores it too"
-            translation.warnings.append(no_effect_warning(f"the option {name}", reason, where="mongodb.url"))
+    if old_spelling := options.pop("j", ""):  # PyMongo rejects this and the next option
+        options.setdefault("journal", f"journal={old_spelling.partition('=')[2]}")
+    if options.pop("compression", ""):
+        reason = "Java's driver ignores it too; the option is compressors"
+        translation.warnings.append(no_effect_warning("compression", reason, where="mongodb.url"))
     if options.get("w", "").partition("=")[2] == "0":
         translation.refuse("w=0 in mongodb.url", "writes must be acknowledged")
     for name in _URL_OPTIONS:

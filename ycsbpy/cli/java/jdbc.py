@@ -26,6 +26,8 @@ JDBC_PROPERTIES = (
     "jdbc.fetchsize",
 )
 _DATABASE_BY_SCHEME = {"mysql": "mysql", "mariadb": "mysql", "tidb": "mysql", "postgresql": "pg"}
+_SCHEMES_THAT_PREFER_URL = ("jdbc:mariadb", "jdbc:postgresql")
+"""Their drivers prefer the URL's login to ``db.user`` and ``db.passwd``."""
 _URL_FORM = "jdbc:mysql://HOST:PORT/DATABASE, or the same with mariadb, tidb or postgresql"
 
 
@@ -50,7 +52,7 @@ def translate_jdbc(translation: Translation) -> None:
     for name, source in (("user", "db.user"), ("password", "db.passwd")):
         if not translation.given.get(source):
             continue
-        if database == "pg" and name in settings:  # only PostgreSQL's driver prefers the URL
+        if name in settings and first.startswith(_SCHEMES_THAT_PREFER_URL):
             translation.ignore(source, f"db.url has a {name}")
         else:
             settings.pop(name, None)
