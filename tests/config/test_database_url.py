@@ -108,13 +108,10 @@ def test_a_sweep_shows_its_urls_without_passwords(tmp_path):
         ("mysql -p db.passwd=S", '"mysql.password"'),
         ("pg -p db.user=u", '"pg.user"'),
         ("pg -p postgresql.host=db", '"pg.host"'),
-        ("redis -p redis.host=db", "redis.addr=HOST:PORT"),
         ("redis -p valkey.port=1", "redis.addr=HOST:PORT"),
         ("etcd -p etcd.url=db", "etcd.endpoints=http://"),
         ("mongodb -p mongo.dsn=db", "in place of the database's name"),
         ("mariadb://db", "write mysql, or mysql://"),
-        ("redis -p redis.cluster=true", "redis.mode=cluster"),
-        ("mongodb -p mongodb.writeConcern=majority", "?w=majority"),
         ("mongodb -p mongodb.database=x", '"mongodb.db"'),
         ("mysql://db/x?ssl_ca=f", '"mysql.sslrootcert"?'),
         ("mysql://db/x?ssl_cert=f", '"mysql.sslcert"?'),
@@ -140,6 +137,20 @@ def test_the_names_of_other_tools_get_a_hint(tmp_path, monkeypatch, words, hint)
     monkeypatch.chdir(tmp_path)
     (tmp_path / "commented").write_text(";recordcount=5\n")
     done = CliRunner().invoke(app, f"run {words} -P workloada --dry-run")
+    assert done.exit_code == 2
+    assert hint in done.output
+
+
+@pytest.mark.parametrize(
+    ("words", "hint"),
+    [
+        ("redis -p redis.host=db", "redis.addr=HOST:PORT"),
+        ("redis -p redis.cluster=true", "redis.mode=cluster"),
+        ("mongodb -p mongodb.writeConcern=majority", "?w=majority"),
+    ],
+)
+def test_a_command_that_does_not_take_javas_properties_has_a_hint(words, hint):
+    done = CliRunner().invoke(app, f"explain {words} -P workloada")
     assert done.exit_code == 2
     assert hint in done.output
 

@@ -97,6 +97,7 @@ ELSEWHERE = {
     "docs/reference/keys.md": "test_scenario_commands.py runs its commands",
     "docs/coming-from/go-tpc.md": "it needs a TiDB; test_sql_models.py has commands like these",
     "docs/coming-from/sysbench.md": "it needs a TiDB and sysbench; test_oltp.py has commands like these",
+    "docs/coming-from/ycsb.md": "it needs database servers; test_java_command_lines.py has commands like these",
     "docs/databases/tidb.md": "it needs a TiDB; .ci/real starts one",
     "docs/guide/install.md": "it installs from the network; .ci/run and .ci/try-wheel have commands like these",
     "docs/reference/kubernetes.md": "it needs a Kubernetes cluster",
