@@ -16,6 +16,13 @@ pytestmark = pytest.mark.skipif(
 MYSQL = "jdbc -p db.url=jdbc:mysql://db/x"
 POSTGRESQL = "jdbc -p db.url=jdbc:postgresql://db/x"
 MONGODB = "mongodb -p mongodb.url=mongodb://db/x"
+SCENARIO = """
+import ycsbpy
+own = ycsbpy.Scenario("own")
+own.parameter("batchsize", 1, "Its own.")
+@own.operation
+async def one(db, draw, batchsize): ...
+"""
 
 
 @pytest.fixture
@@ -183,9 +190,7 @@ def test_command_lines_keep_their_meaning(read, line, settings):
 
 @pytest.mark.parametrize("name", ["ycsbpy", "ycsb"])
 def test_a_scenario_keeps_its_parameter(read, name):
-    Path("own.py").write_text(
-        "import ycsbpy\nown = ycsbpy.Scenario('own')\n@own.operation\nasync def one(db, draw, batchsize=1): ..."
-    )
+    Path("own.py").write_text(SCENARIO)
     result = read(f"load {MONGODB} -P own.py -p batchsize=7 -threads 2", name=name)
     has(result, "batchsize=7 batch.size=1 exporter=none")
     assert without_effect(result) == set()

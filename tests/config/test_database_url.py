@@ -97,7 +97,8 @@ def test_a_sweep_shows_its_urls_without_passwords(tmp_path):
 @pytest.mark.parametrize(
     ("words", "hint"),
     [
-        ("jdbc", "mysql://USER@HOST/DATABASE or postgres://"),
+        ("jdbc", "-p db.url=jdbc:mysql://"),
+        ("sql", "mysql://USER@HOST/DATABASE or postgres://"),
         ("jdbc:postgresql://db/x", 'leave out "jdbc:"'),
         ("valkey", "write redis"),
         ("valkey://db", "write redis"),

@@ -38,7 +38,8 @@ def database_of_jdbc_url(url: Placed | None) -> str:
     register_secrets("db.url", url)
     scheme = re.match(r"\s*jdbc:(\w+)://", url)
     if scheme is None or scheme[1] not in _DATABASE_BY_SCHEME:
-        raise PropertyError("db.url", f"write {_URL_FORM}", url.place)
+        reason = "the quotes are part of the value" if url.startswith(("'", '"')) else f"write {_URL_FORM}"
+        raise PropertyError("db.url", reason, url.place)
     return _DATABASE_BY_SCHEME[scheme[1]]
 
 

@@ -133,8 +133,8 @@ class JavaPrinter(ResultPrinter):
     def print_result(self, document: Document) -> None:
         for phase in document.phases:
             counted = Counted.of(with_inner(phase.series, phase.inner), phase.batch, phase.short_batch)
-            if self._job.settings.interval_seconds:
-                self._print_interval(phase.elapsed_ns, phase.records, counted.since(self._reported), "")
+            if self._job.settings.interval_seconds and (rest := counted.since(self._reported)).series:
+                self._print_interval(phase.elapsed_ns, phase.records, rest, "")
             self._print_final_block(phase, counted)
             self._print_details(document, phase)
 
