@@ -219,6 +219,8 @@ def format_max_plausible_change_of_rows(rows: Sequence[ComparisonRow]) -> str:
 
 def format_value_of_row(name: str, value: float) -> str:
     """Format the value of the metric with this name, such as ``rate`` or ``READ.p99``, with its unit."""
+    if name == CPU_METRIC_NAME:  # with three digits, so that a change of a few percent shows
+        return f"{format_rate(value / 1000)} µs"
     if (unit := _UNIT_BY_METRIC.get(name, "ns")) == "ns":
         return format_latency(value)
     if unit == "B":
