@@ -21,7 +21,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from contextlib import contextmanager, nullcontext
+from contextlib import chdir, contextmanager, nullcontext
 from itertools import cycle, islice
 from pathlib import Path
 from statistics import fmean, geometric_mean, stdev
@@ -88,13 +88,13 @@ type planted struct {
 }
 
 func (*planted) Create(p *properties.Properties) (ycsb.DB, error) {
-	db, err := ycsb.GetDBCreator("boltdb").Create(p)
+	db, err := ycsb.GetDBCreator("original").Create(p)
 	return &planted{DB: db}, err
 }
 
 func (p *planted) Read(ctx context.Context, table, key string, fields []string) (map[string][]byte, error) {
 	now := time.Now()
-	if gap := now.Sub(p.last); gap < 10*time.Millisecond { // a longer gap is a suspension
+	if gap := now.Sub(p.last); gap < 100*time.Microsecond { // in a longer gap, it has not run, or has wasted time
 		p.debt.Add(int64(float64(gap) * wastedShare))
 	}
 	p.last = now
@@ -114,7 +114,7 @@ func spin(ns int64) {
 	}
 }
 
-func init() { ycsb.RegisterDBCreator("planted", &planted{}) }
+func init() { ycsb.RegisterDBCreator("boltdb", &planted{}) }
 """
 
 
@@ -164,13 +164,15 @@ def measure_widths(options: argparse.Namespace) -> None:
 
 
 def measure_planted(options: argparse.Namespace) -> None:
-    with tempfile.TemporaryDirectory() as folder:
-        checkouts = [Path(folder) / name for name in ("main", "slower")]
-        for checkout, share in zip(checkouts, ("0.0", "0.03"), strict=True):
-            shutil.copytree(os.environ["YCSBPY_GO_YCSB_SOURCE"], checkout)
+    original = Path(os.environ["YCSBPY_GO_YCSB_SOURCE"]).resolve()
+    with tempfile.TemporaryDirectory() as folder, chdir(folder):
+        for checkout, share in (("main", "0.0"), ("pr", "0.03")):
+            shutil.copytree(original, checkout)
+            binding = Path(checkout, "db/boltdb/db.go")
+            binding.write_text(binding.read_text().replace('Creator("boltdb"', 'Creator("original"'))
             source = PLANTED_BINDING.replace("SHARE", share).replace("BACKGROUND", str(options.background).lower())
-            (checkout / "cmd/go-ycsb/planted.go").write_text(source)
-        arguments = {**STORES["boltdb"], "database": "planted", "vary": {"go-ycsb": checkouts}, "repeat": options.pairs}
+            Path(checkout, "cmd/go-ycsb/planted.go").write_text(source)
+        arguments = {**STORES["boltdb"], "vary": {"go-ycsb": "main,pr"}, "repeat": options.pairs}
         found = 0
         for _ in range(options.sweeps or 10):
             result = sweep(**arguments, interleave=True)
