@@ -1,6 +1,7 @@
 """Sweeps that start their stores, with and without turns, and that leave no process behind."""
 
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -13,6 +14,7 @@ from pathlib import Path
 import pytest
 from browser import needs_browser, visit
 from processes import until
+from realcluster import PD_SERVER, TIKV_SERVER
 from tiny_checkout import CHECKOUT, needs_go
 
 import ycsbpy
@@ -136,3 +138,23 @@ def test_two_checkouts_are_each_built_and_compared(tmp_path):
     assert (result.exit_code, result.problems[0].kind) == (5, "got_slower")
     assert old != new
     assert all(build[:12] in result.to_markdown() for build in (old, new))
+
+
+@pytest.mark.real(only=True)
+@pytest.mark.long
+def test_the_guides_recipe_for_tikv(tmp_path, monkeypatch):
+    guide = (Path(__file__).parents[3] / "docs" / "guide" / "regressions.md").read_text()
+    (tmp_path / "tikv.sh").write_text(re.search(r"<<'END'\n(.*)^END$", guide, re.DOTALL | re.MULTILINE)[1])
+    for name, variable in (
+        ("pd-server", PD_SERVER),
+        ("old/tikv-server", TIKV_SERVER),
+        ("new/tikv-server", TIKV_SERVER),
+    ):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).symlink_to(os.environ[variable])
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    given = {"pd": "127.0.0.1:${SWEEP_PORT}", "server": "sh tikv.sh", "repeat": 5, "duration": 0.4, "threadcount": 8}
+    result = ycsbpy.sweep("workloada", vary={"env.build": "old,new"}, interleave=True, quiet=True, **given)
+    assert (result.exit_code, [row.name for row in result.comparisons[0].rows][:2]) == (0, ["rate", "cpu"])
+    assert list(processes_in(tmp_path)) == [os.getpid()]
