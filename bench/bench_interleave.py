@@ -45,8 +45,10 @@ POSTGRES = (
     """exec postgres -D "$SWEEP_DATA" -h 127.0.0.1 -p $SWEEP_PORT -k ""'"""
 )
 TIKV = """pd=127.0.0.1:$SWEEP_PORT
+printf '%s\\n' 'storage.reserve-space = 0' 'storage.reserve-raft-space = 0' 'rocksdb.max-open-files = 256' \\
+    'raftdb.max-open-files = 256' > "$SWEEP_DATA/tikv.toml"
 pd-server --data-dir "$SWEEP_DATA/pd" --client-urls http://$pd --peer-urls http://127.0.0.1:$((SWEEP_PORT + 1)) &
-tikv-server --data-dir "$SWEEP_DATA/tikv" --pd $pd \\
+tikv-server --config "$SWEEP_DATA/tikv.toml" --data-dir "$SWEEP_DATA/tikv" --pd $pd \\
     --addr 127.0.0.1:$((SWEEP_PORT + 2)) --status-addr 127.0.0.1:$((SWEEP_PORT + 3))"""
 REDIS = 'exec redis-server --bind 127.0.0.1 --port $SWEEP_PORT --dir "$SWEEP_DATA" --save ""'
 STORES: dict[str, dict[str, Any]] = {
