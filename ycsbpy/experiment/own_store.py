@@ -9,6 +9,7 @@ import sys
 import tempfile
 import time
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
@@ -17,6 +18,7 @@ from ycsbpy.errors import ClusterError, RunError, YcsbpyError
 from ycsbpy.experiment.store_rules import DATA_VARIABLE, PORT_VARIABLE, env_var_name
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.table_queries import fetch_table_config, is_table_empty
+from ycsbpy.observe.pd_http import PdHttp, StoreView, answer_or
 from ycsbpy.processes import subreaper
 from ycsbpy.processes.child import ProcessSupervisor, log_tail
 from ycsbpy.processes.listeners import choose_free_port, listener_inodes
@@ -28,6 +30,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.experiment.plan import SweepPlan, SweepRun
     from ycsbpy.processes.child import Child
+    from ycsbpy.report.document import Document
 
 __all__ = ["OwnStore"]
 
@@ -84,6 +87,14 @@ class OwnStore:
             await asyncio.sleep(_POLL_INTERVAL_S)
         limit = format_seconds(self._options.server_timeout)
         raise self._server_error(f"has not responded within {limit} (--server-timeout): {reason}")
+
+    async def with_server_named(self, document: Document) -> Document:
+        """Add the build of TiKV's stores to a report, which otherwise names only PD's. Other drivers name theirs."""
+        if not self.run.case.job.declared_capabilities.needs_tikv:
+            return document
+        stores = await asyncio.to_thread(answer_or, PdHttp(self.config.items("tikv.pd")).stores, list[StoreView]())
+        names = dict.fromkeys(f"TiKV {store.version} of commit {store.git_hash[:12]}" for store in stores)
+        return replace(document, driver={**document.driver, "server": ", ".join(names)}) if names else document
 
     @contextmanager
     def blaming_ended_server(self) -> Iterator[None]:

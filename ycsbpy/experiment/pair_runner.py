@@ -130,9 +130,12 @@ class PairRunner(SweepRunner):
             for index, store in enumerate(stores):
                 with _blaming_side(index):
                     store.check_server_is_running()
-        for index, result in enumerate(results or ()):
+        if results is None:
+            return None
+        for index, result in enumerate(results):
             if script_errors := select_user_script_errors(result.document.headlines):
                 raise SideError(index, ScriptError(script_errors))
+            results[index] = result._replace(document=await stores[index].with_server_named(result.document))
         return results
 
     def _notify_indented(self, line: str) -> None:

@@ -172,7 +172,9 @@ class SweepRunner:
                 return None
             with store.blaming_ended_server():
                 await self._start_and_load(store, database, make_worker_executor(self._workers_for_load))
-                return None if self._stop.reason else await self._measure(run.case, database, store.config)
+                if self._stop.reason:
+                    return None
+                return await store.with_server_named(await self._measure(run.case, database, store.config))
 
     async def _run_before_command(self, run: SweepRun, config: Config, store_variables: Mapping[str, str]) -> None:
         if command := self._options.before:

@@ -157,4 +157,5 @@ def test_the_guides_recipe_for_tikv(tmp_path, monkeypatch):
     given = {"pd": "127.0.0.1:${SWEEP_PORT}", "server": "sh tikv.sh", "repeat": 5, "duration": 0.4, "threadcount": 8}
     result = ycsbpy.sweep("workloada", vary={"env.build": "old,new"}, interleave=True, quiet=True, **given)
     assert (result.exit_code, [row.name for row in result.comparisons[0].rows][:2]) == (0, ["rate", "cpu"])
+    assert len(re.findall(r"^(?:old|new): TiKV \d", str(result), re.MULTILINE)) == 2
     assert list(processes_in(tmp_path)) == [os.getpid()]
