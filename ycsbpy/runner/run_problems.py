@@ -129,7 +129,8 @@ def find_problems(summary: Summary, job: JobFacts | None = None) -> tuple[Proble
         _popular_keys_warning(summary),
         *(verdict.problem for verdict in summary.objectives),
     ]
-    return worst_first([*filter(None, problems), *facts.observed])
+    delays = (one for one in facts.observed if one.kind == ProblemKind.DELAYED_BY_PYTHON)  # they explain the others
+    return worst_first([*delays, *filter(None, problems), *facts.observed])
 
 
 def has_failed(summary: Summary) -> bool:
