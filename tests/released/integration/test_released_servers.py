@@ -93,7 +93,7 @@ def test_a_sweep_leaves_no_table_of_its_beginning(server, tmp_path, monkeypatch)
     line = f"sweep {SWEEP} --out out"
     with monkeypatch.context() as release:
         release.setattr("ycsbpy.experiment.data_plan._table_location_settings", lambda _: ["earlier"])
-        release.setattr("ycsbpy.experiment.execute._SweepRunner._drop_table", lambda *_: asyncio.sleep(0))
+        release.setattr("ycsbpy.experiment.runner.SweepRunner._drop_table", lambda *_: asyncio.sleep(0))
         left = re.findall(r"the table (\w+) stays", command(server, "swept", line))
     assert left
     next(tmp_path.glob("out/*threadcount=2*")).unlink()
