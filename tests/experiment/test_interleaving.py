@@ -60,6 +60,17 @@ def test_refusals_have_one_line(words, named):
     assert named in result.stderr
 
 
+@pytest.mark.parametrize(
+    ("arguments", "runs"),
+    [({}, 1), ({"fail_on": "rate -99%"}, 3), ({"fail_on": "rate -99%", "repeat": 1}, 1)],
+)
+def test_a_gate_has_enough_runs_to_measure_the_noise(arguments, runs):
+    sides = {"vary": {"env.build": ["old", "new"]}, "before": lambda values: None}
+    small = {"recordcount": 5, "operationcount": 5}
+    result = ycsbpy.sweep("workloadc", database="memory", quiet=True, **sides, **small, **arguments)
+    assert [len(side.points) for side in result.variants] == [runs, runs]
+
+
 @pytest.mark.parametrize("line", ["server=touch x", "go-ycsb=.", "vary=go-ycsb=a,b"])
 def test_no_file_can_run_code(tmp_path, line):
     (tmp_path / "shared.properties").write_text(line)

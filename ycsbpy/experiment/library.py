@@ -111,7 +111,7 @@ def sweep(
     gate = Gate(parse_fail_on_conditions(added.pop("fail_on", ())), added.pop("fail_inconclusive", False))
     options = SweepOptions(
         default_database,
-        SweepOptions.default_repeat(interleave=added.get("interleave", False)) if repeat is None else repeat,
+        SweepOptions.default_repeat(gate, interleave=added.get("interleave", False)) if repeat is None else repeat,
         capacity,
         minutes,
         max_rate,

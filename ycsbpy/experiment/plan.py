@@ -100,6 +100,8 @@ _SETTING_NAME_ALIASES = {
 }
 _MAX_SETTING_COMBINATIONS, _MAX_RUNS = 1000, 10_000
 _DEFAULT_PAIRS = 20
+_DEFAULT_RUNS_FOR_GATE = 3
+"""Fewer runs cannot measure the machine's noise, which would then fail the gates of equal builds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,8 +134,10 @@ class SweepOptions:
     needs_comparisons: bool = False
 
     @staticmethod
-    def default_repeat(*, interleave: bool) -> int:
-        return _DEFAULT_PAIRS if interleave else 1
+    def default_repeat(gate: Gate, *, interleave: bool) -> int:
+        if interleave:
+            return _DEFAULT_PAIRS
+        return _DEFAULT_RUNS_FOR_GATE if gate.conditions else 1
 
     def __post_init__(self) -> None:
         if not isinstance(self.repeat, int) or self.repeat < 1:

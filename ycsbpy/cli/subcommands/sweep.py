@@ -90,7 +90,12 @@ class _SweepProgressPrinter(NullObserver):
     help="Values of a property, workload (files or scripts), database, file, pd, go-ycsb or env.NAME. Repeatable.",
 )
 @click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
-@click.option("--repeat", type=click.IntRange(1), metavar="N", help="Runs per variant. [default: 1; interleaved 20]")
+@click.option(
+    "--repeat",
+    type=click.IntRange(1),
+    metavar="N",
+    help="Runs per variant. [default: 1; 3 with --fail-on; 20 with --interleave]",
+)
 @click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
 @click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
 @click.option("--before", metavar="COMMAND", help="Shell command before each run; gets the values as $SWEEP_NAME.")
@@ -167,10 +172,10 @@ def sweep(
         flags = {**arguments.flags, **flags}
         return replace(arguments, database=database, property_files=tuple(files), flags=flags).config(tolerates)
 
-    options["gate"] = Gate(parse_fail_on_conditions(options.pop("fail_on")), options.pop("fail_inconclusive"))
-    options["repeat"] = options["repeat"] or SweepOptions.default_repeat(interleave=options["interleave"])
+    gate = Gate(parse_fail_on_conditions(options.pop("fail_on")), options.pop("fail_inconclusive"))
+    options["repeat"] = options["repeat"] or SweepOptions.default_repeat(gate, interleave=options["interleave"])
     options["needs_comparisons"] = markdown or bool(junit_file)
-    shared = SweepOptions(arguments.database, go_ycsb=arguments.go_ycsb_checkout, **options)
+    shared = SweepOptions(arguments.database, go_ycsb=arguments.go_ycsb_checkout, gate=gate, **options)
     plan = SweepPlan.build(arguments.property_files, map(parse_vary_option, vary), configure, shared, suite=suite)
     folder = Path(out) if out else default_output_folder(plan)
     if dry_run:
