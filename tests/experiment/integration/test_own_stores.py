@@ -50,7 +50,7 @@ def processes_in(folder):
 @pytest.mark.parametrize("flags", ["", "--daemonize yes --pidfile pid"])
 def test_each_run_loads_a_new_server_that_ends_with_it(tmp_path, flags):
     (tmp_path / "mine").mkdir()
-    result = sweep(tmp_path, f"{REDIS} {flags}", fail_on="rate -99%", fail_inconclusive=False)
+    result = sweep(tmp_path, f"{REDIS} {flags}", fail_on="rate -99%", repeat=1)
     assert (result.exit_code, len(result.points), len(result.comparisons)) == (0, 2, 1)
     assert "unequal_runs" not in [problem.kind for problem in result.problems]
     assert ([path.name for path in tmp_path.iterdir() if path.is_dir()], processes_in(tmp_path)) == (["mine"], {})
@@ -123,6 +123,40 @@ def test_nothing_stays_suspended_or_running(tmp_path, victim, number, code):
         assert process.wait(50) == code
         assert until(lambda: not processes_in(tmp_path))
         assert until(lambda: not any(path.is_dir() for path in (tmp_path / "out").iterdir()))
+
+
+PLUGIN = """
+from pathlib import Path
+from ycsbpy import Outcome, Result, SyncDriver
+from ycsbpy.config import Kind, Property
+
+class FilePerRecord(SyncDriver):
+    properties = [Property("files.dir", Kind.TEXT, ".", "The folder.")]
+
+    @classmethod
+    def from_config(cls, config):
+        driver = cls()
+        driver.folder = Path(config.text("files.dir"))
+        return driver
+
+    def insert(self, table, key, values):
+        (self.folder / key.hex()).touch(exist_ok=False)
+        return Result(Outcome.OK)
+
+    def read(self, table, key, fields):
+        return Result(Outcome.OK, {"field0": (self.folder / key.hex()).read_bytes()})
+
+    update = delete = None
+"""
+
+
+def test_a_plugin_is_loaded_into_each_new_folder(tmp_path, monkeypatch):
+    (tmp_path / "file_per_record.py").write_text(PLUGIN)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    given = {"database": "file_per_record:FilePerRecord", "files.dir": "${SWEEP_DATA}", "recordcount": 10}
+    result = ycsbpy.sweep("workloadc", repeat=2, operationcount=50, quiet=True, **given)
+    assert (result.exit_code, len(result.points), sum(point.errors for point in result.points)) == (0, 2, 0)
 
 
 @needs_go
