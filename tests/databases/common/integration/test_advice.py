@@ -88,9 +88,10 @@ def test_one_master_that_stops_is_named_and_the_others_have_not_stopped(table, e
         assert any(before == after for before, after in itertools.pairwise(counts(run)))
         assert any("-FAILED" in line for line in run.stdout)
         problems = problems_after_interrupt(run, path)
-    text = " ".join(problems.values())
-    assert f"127.0.0.1:{cluster.ports[1]} stopped responding, while 2 other servers responded" in text
-    assert "the server stopped responding" not in text
+    [outage] = read_document(str(path)).phases[-1].impacts
+    assert [port for port in cluster.ports if f"127.0.0.1:{port} " in outage.servers] == [cluster.ports[1]]
+    assert ("while 2 other servers responded" in outage.servers) == (fault == signal.SIGSTOP)
+    assert "the server stopped responding" not in " ".join(problems.values())
 
 
 @contextlib.contextmanager
