@@ -116,6 +116,14 @@ def test_all_changes_are_percentages() -> None:
     )
 
 
+@pytest.mark.parametrize(
+    ("high", "text"), [(-0.011, "-1.1%"), (-0.0004, "-0.04%"), (-0.00004, "-0.004%"), (0.00004, "+0.0%")]
+)
+def test_an_interval_that_proves_a_change_is_not_rounded_to_zero(high, text):
+    change = MetricChange(100, 98, -0.044, high, 0.01, PerformanceVerdict.SLOWER)
+    assert format_confidence_interval(change, 1) == f"-4.4% to {text}"
+
+
 def test_labels_stay_text_and_fit(tmp_path: Path) -> None:
     label = "<img src=x> | [a](http://b) @all\n# **\x1b[2J" + "long" * 20
     old, new = (replace(run(6, by, 1), everything={"label": name}) for by, name in ((1, "v8.5"), (5, label)))

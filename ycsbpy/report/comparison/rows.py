@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from itertools import count
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -244,9 +245,14 @@ def format_confidence_interval(change: MetricChange, decimals: int = 0) -> str:
         return f"{format_percent_change(high)} or less" if high < 0 else ""
     excludes_zero = low * high > 0  # then rounding must not make it reach zero
     return " to ".join(
-        format_percent_change(end, decimals + (excludes_zero and abs(end) < 0.005 / 10**decimals))
+        format_percent_change(end, _decimals_to_show(end, decimals) if excludes_zero else decimals)
         for end in (low, high)
     )
+
+
+def _decimals_to_show(change: float, at_least: int) -> int:
+    """Return how many decimals a percentage needs so that it is not rounded to zero."""
+    return next(decimals for decimals in count(at_least) if abs(change) > 0.005 / 10**decimals)
 
 
 def format_max_plausible_change(*changes: MetricChange, decimals: int = 0) -> str:
