@@ -76,7 +76,7 @@ class Session final : public servers::Session {
             _first_tick_ns = now_ns;
         }
         if (!_http.has_peer_settings() && now_ns - _first_tick_ns > _settings_timeout_ns) {
-            throw servers::ConnectionLost("the server does not respond");
+            throw servers::ConnectionTimedOut("the server does not respond");
         }
     }
 

@@ -10,4 +10,9 @@ struct ConnectionLost : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 
+/// Thrown if we give up a connection because the server is silent. Unlike other losses, this is no sign of a restart.
+struct ConnectionTimedOut : ConnectionLost {
+    using ConnectionLost::ConnectionLost;
+};
+
 }  // namespace ycsbpy::servers

@@ -154,7 +154,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
                     connection->session().on_periodic_timer(now);
                     const bool is_useless = connection->calls == 0 && !connection->session().can_start_operation();
                     if (is_useless && now - connection->opening_ns > _plan.timeout_ns) {
-                        throw ConnectionLost("it does not get ready");
+                        throw ConnectionTimedOut("it does not get ready");
                     }
                 });
             }
@@ -232,6 +232,8 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
             close_if_outdated_and_idle(connection);
         } catch (const BadReply& error) {
             close(connection, "bad_reply", std::string("the reply is not understood: ") + error.what());
+        } catch (const ConnectionTimedOut& error) {
+            close(connection, "connection_lost", error.what(), /*has_timed_out=*/true);
         } catch (const ConnectionLost& error) {
             close(connection, "connection_lost", error.what());
         }

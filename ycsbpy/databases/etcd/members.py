@@ -13,6 +13,7 @@ from ycsbpy.config.tls import explain_connection_error
 from ycsbpy.databases.common.connections import ConnectionSource, Connector, SharedConnection, one_line_message
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.settings import format_address, read_go_duration_s
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto import etcdpb_pb2 as etcdpb
@@ -282,6 +283,9 @@ class MemberConnections(ConnectionSource[Channel]):
             try:
                 async with asyncio.timeout(connector.connect_timeout_s):
                     await connector.check_serves_reads(channel)
+            except TimeoutError:
+                current_connection_log().record_timeout(channel)
+                member.discard(channel)
             except (OSError, grpc.aio.AioRpcError):
                 member.discard(channel)
         return (await member.take()).auth_token

@@ -47,6 +47,11 @@ def reading(server, table, engine, path, **changes):
         yield run
 
 
+def only_outage(path):
+    [outage] = read_document(str(path)).phases[-1].impacts
+    return outage
+
+
 def problems_after_interrupt(run, path):
     run.send_signal(signal.SIGINT)
     run.stdout.read()
@@ -69,8 +74,9 @@ def test_a_frozen_server_is_no_queue(server, table, engine, tmp_path):
     path = tmp_path / "run.json"
     with reading(server, table, engine, path, giveupafter=5, **server.impatient) as run, server.frozen():
         output = run.stdout.read()
-    (text,) = (each.text for each in read_document(str(path)).headlines if "stopped responding" in each.text)
-    assert text.endswith("until the end")
+    outage = only_outage(path)
+    assert outage.servers.endswith(" stopped responding")
+    assert not outage.has_ended
     assert not any(
         advice in output for advice in ("may queue", "--threads", "Too few clients", "No bottleneck stands out")
     )
@@ -88,7 +94,7 @@ def test_one_master_that_stops_is_named_and_the_others_have_not_stopped(table, e
         assert any(before == after for before, after in itertools.pairwise(counts(run)))
         assert any("-FAILED" in line for line in run.stdout)
         problems = problems_after_interrupt(run, path)
-    [outage] = read_document(str(path)).phases[-1].impacts
+    outage = only_outage(path)
     assert [port for port in cluster.ports if f"127.0.0.1:{port} " in outage.servers] == [cluster.ports[1]]
     assert ("while 2 other servers responded" in outage.servers) == (fault == signal.SIGSTOP)
     assert "the server stopped responding" not in " ".join(problems.values())
@@ -110,9 +116,8 @@ def locked(server, table):
 
 
 def assert_is_alive(path):
-    text = " ".join(each.text for each in read_document(str(path)).headlines)
-    assert "the server responded to other requests meanwhile" in text
-    assert "stopped responding" not in text
+    assert only_outage(path).servers.startswith("the server responded to other requests meanwhile")
+    assert not any("stopped responding" in each.text for each in read_document(str(path)).headlines)
 
 
 @both_paths
