@@ -72,7 +72,7 @@ def documented(words):
     for row in table.splitlines():
         names, kinds = row.strip("|").split("|")
         has_database = "memory" in words and "find no cluster" in names
-        if not has_database and any(name.split()[0] in words for name in re.findall("`(.+?)`", names)):
+        if not has_database and any(set(name.split()) <= set(words) for name in re.findall("`(.+?)`", names)):
             found.update(kinds.strip().split(", "))
     return found
 
