@@ -2,6 +2,8 @@
 
 A busy machine can add further true findings. ``test_recorded_server_causes.py`` tests that there are no false ones."""
 
+import re
+
 import pymongo
 import pytest
 from pgbouncer import PgBouncer
@@ -98,8 +100,8 @@ def test_the_counters_of_a_run_with_workers_cover_all_shards(loaded):
 
 @on(*SLOW_DISKS)
 @pytest.mark.release
-def test_a_restart(server, loaded):
-    command = "run --duration 2m --target 50 --allow-errors 100%"
+def test_a_restart(server, loaded, tmp_path):
+    command = f"run --duration 2m --target 50 --allow-errors 100% --json {tmp_path}/run.json"
     with started(server, command, table=loaded.name, operationcount=0, **READS) as process:
         reports = (line for line in process.stdout if line.startswith("TOTAL "))
         for _ in range(20):  # 4 s: the server may just have started, and its uptime has only whole seconds
@@ -107,7 +109,9 @@ def test_a_restart(server, loaded):
         with server.killed():
             pass
         process.terminate()
-        assert f"Server restarted: {server.address} has restarted" in " ".join(process.communicate()[0].split())
+        output = " ".join(process.communicate()[0].split())
+    assert "server_restarted" in [problem.kind for problem in read_document(f"{tmp_path}/run.json").headlines]
+    assert len(re.findall(f"{server.address} (?:has )?restarted", output)) == 1  # in an outage's block, or a warning
 
 
 @on(SlowRedis)

@@ -319,7 +319,7 @@ def test_a_long_search_for_a_prefix_shows_progress(server, table, tmp_path, monk
 @pytest.mark.parametrize(
     "fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.release)], ids=["killed", "frozen"]
 )
-def test_a_run_goes_on_when_a_replica_takes_over(fault):
+def test_a_run_goes_on_when_a_replica_takes_over(fault, tmp_path):
     with RedisWithReplica() as cluster:
         said(cluster, "load -P leaderboard --threads 8", recordcount=4000)
         cluster.wait_for_replica()
@@ -327,14 +327,15 @@ def test_a_run_goes_on_when_a_replica_takes_over(fault):
         def ranks_on_replica():
             return "cmdstat_zrevrank:calls=" in cluster.cli("info", "commandstats", port=cluster.replica)
 
-        command = "run -P leaderboard --threads 16 --target 200 --duration 5m"
+        command = f"run -P leaderboard --threads 16 --target 200 --duration 5m --json {tmp_path}/run.json"
         with started(cluster, command, giveupafter=0, **cluster.impatient) as running:
             assert until(lambda: "TOTAL" in running.stdout.readline())
             cluster.processes()[0].send_signal(fault)
             assert until(lambda: "role:master" in cluster.cli("info", "replication", port=cluster.replica))
             assert until(ranks_on_replica)
             running.send_signal(signal.SIGINT)
-            assert "broke or timed out" in " ".join(running.communicate()[0].split())
+            running.communicate()
+        assert "connections_lost" in [one.kind for one in ycsbpy.read_document(f"{tmp_path}/run.json").headlines]
         assert "holds" in said(cluster, "verify data -P leaderboard", **{"redis.addr": f"127.0.0.1:{cluster.replica}"})
 
 
