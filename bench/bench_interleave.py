@@ -158,11 +158,15 @@ def measure_widths(options: argparse.Namespace) -> None:
     ratios = []
     for store in options.stores:
         arguments = {**equal_sides(store), "repeat": options.pairs, "duration": 3}
-        turns, plain = sweep(**arguments, interleave=True), sweep(**arguments)
-        ratios.append(half_width(turns) / half_width(plain))
-        widths = f"±{half_width(turns):.1%} in turns, ±{half_width(plain):.1%} without, ratio {ratios[-1]:.2f}"
+        turns = sweep(**arguments, interleave=True)
+        widths = f"±{half_width(turns):.1%} in turns"
+        if not options.only_turns:
+            plain = sweep(**arguments)
+            ratios.append(half_width(turns) / half_width(plain))
+            widths += f", ±{half_width(plain):.1%} without, ratio {ratios[-1]:.2f}"
         print(f"{store}: {widths}; {describe_mean_change([turns])}; proven: {proven_changes(turns)}", flush=True)
-    print(f"geometric mean of the ratios: {geometric_mean(ratios):.2f} (target 0.33)")
+    if ratios:
+        print(f"geometric mean of the ratios: {geometric_mean(ratios):.2f} (target 0.33)")
 
 
 def measure_planted(options: argparse.Namespace) -> None:
@@ -219,6 +223,7 @@ def main() -> None:
     parser.add_argument("--stores", nargs="+", choices=STORES, default=list(STORES))
     parser.add_argument("--pairs", type=int, default=20)
     parser.add_argument("--sweeps", type=int)
+    parser.add_argument("--only-turns", action="store_true", help="leave out the sweeps without turns")
     parser.add_argument("--background", action="store_true")
     options = parser.parse_args()
     print(machine())
