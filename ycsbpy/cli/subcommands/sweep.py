@@ -91,10 +91,7 @@ class _SweepProgressPrinter(NullObserver):
 )
 @click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
 @click.option(
-    "--repeat",
-    type=click.IntRange(1),
-    metavar="N",
-    help="Runs per variant. [default: 1; 3 with --fail-on; 20 with --interleave]",
+    "--repeat", type=click.IntRange(1), metavar="N", help="Runs of each. [default: 1; gated 3; interleaved 20]"
 )
 @click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
 @click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
