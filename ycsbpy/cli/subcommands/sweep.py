@@ -90,9 +90,7 @@ class _SweepProgressPrinter(NullObserver):
     help="Values of a property, workload (files or scripts), database, file, pd, go-ycsb or env.NAME. Repeatable.",
 )
 @click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
-@click.option(
-    "--repeat", type=click.IntRange(1), metavar="N", help="Runs of each. [default: 1; gated 3; interleaved 20]"
-)
+@click.option("--repeat", type=click.IntRange(1), metavar="N", help="Runs each. [default: 1; gated 3; interleaved 20]")
 @click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
 @click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
 @click.option("--before", metavar="COMMAND", help="Shell command before each run; gets the values as $SWEEP_NAME.")
