@@ -101,7 +101,7 @@ _SETTING_NAME_ALIASES = {
 _MAX_SETTING_COMBINATIONS, _MAX_RUNS = 1000, 10_000
 _DEFAULT_PAIRS = 20
 _DEFAULT_RUNS_FOR_GATE = 3
-"""Fewer runs cannot measure the machine's noise, which would then fail the gates of equal builds."""
+"""With fewer runs, the run-to-run variance is unknown, and noise would often fail the gate of an unchanged build."""
 
 
 @dataclass(frozen=True, slots=True)
