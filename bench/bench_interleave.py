@@ -226,7 +226,7 @@ def main() -> None:
     parser.add_argument("--only-turns", action="store_true", help="leave out the sweeps without turns")
     parser.add_argument("--background", action="store_true")
     options = parser.parse_args()
-    print(machine())
+    print(*machine(), sep="\n")
     for part in options.parts:
         parts[part](options)
 
