@@ -21,7 +21,8 @@ WRONG = {
 def test_the_run_ends_with_the_place_and_the_statement(server):
     call, statement = WRONG[server.database]
     summary, _ = perform(server, call, operationcount=0, duration="1h", target=200)
-    [problem] = (one for one in summary.problems if one.kind != "delayed_by_python")  # true on a busy machine
+    # On a busy machine, the run may also warn, correctly, that Python delayed its operations.
+    [problem] = (one for one in summary.problems if one.kind != "delayed_by_python")
     assert (summary.stopped_by, summary.recovery) == (MISTAKE, None)
     assert (problem.kind, problem.cause, problem.exit_code) == ("operations_failed", "mistake", 1)
     assert problem.text.startswith("scenariokit.py:")
