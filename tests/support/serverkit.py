@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import subprocess
 import sys
 from typing import TYPE_CHECKING
@@ -16,10 +17,12 @@ from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.drivers.server_names import missing_library_message
 from ycsbpy.jobs import table_queries
 from ycsbpy.processes.child import python_environment
+from ycsbpy.report.document import read_document
 from ycsbpy.testing.driver_contract import Session
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
+    from pathlib import Path
 
     from click.testing import Result
     from servers import Server
@@ -54,6 +57,15 @@ def started(server: Server, command: str, /, **properties: object) -> Iterator[s
             yield process
         finally:
             process.kill()
+
+
+def assert_tells_restart(server: Server, report: Path, output: str) -> None:
+    """Check that a run's JSON report has the restart, and that its output names the server once.
+
+    The output has a warning after a quick restart, and an outage's block after a slow one.
+    """
+    assert "server_restarted" in [problem.kind for problem in read_document(str(report)).headlines], output
+    assert len(re.findall(rf"{re.escape(server.address)}\s+(?:has\s+)?restarted", output)) == 1, output
 
 
 def config_of(database, values):

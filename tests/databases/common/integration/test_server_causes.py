@@ -2,7 +2,6 @@
 
 A busy machine can add further true findings. ``test_recorded_server_causes.py`` tests that there are no false ones."""
 
-import re
 
 import pymongo
 import pytest
@@ -11,7 +10,7 @@ from planted_causes import CALM, PLANTED, READS, SLOW_DISKS, UPDATES, Table, mea
 from planted_statements import OrdinaryUserMongoDB, sleep_with_a_lock
 from processes import until
 from redis_servers import Twemproxy
-from serverkit import invoke, started
+from serverkit import assert_tells_restart, invoke, started
 from servers import Etcd, MongoDB
 from shared_servers import on
 from slow_disk import SlowMariaDB, SlowMongoDB, SlowMySQL, SlowPostgreSQL, SlowRedis
@@ -109,9 +108,8 @@ def test_a_restart(server, loaded, tmp_path):
         with server.killed():
             pass
         process.terminate()
-        output = " ".join(process.communicate()[0].split())
-    assert "server_restarted" in [problem.kind for problem in read_document(f"{tmp_path}/run.json").headlines]
-    assert len(re.findall(f"{server.address} (?:has )?restarted", output)) == 1  # in an outage's block, or a warning
+        output = process.communicate()[0]
+    assert_tells_restart(server, tmp_path / "run.json", output)
 
 
 @on(SlowRedis)

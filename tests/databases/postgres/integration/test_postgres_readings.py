@@ -5,7 +5,7 @@ import asyncio
 import psutil
 import pytest
 from processes import until
-from serverkit import driver_for, invoke, started
+from serverkit import assert_tells_restart, driver_for, invoke, started
 from servers import PostgreSQL, eventually
 from shared_servers import on
 from slow_disk import SlowPostgreSQL
@@ -76,19 +76,21 @@ def test_the_line_with_synchronous_standbys(settings, line):
 
 
 @on(PostgreSQL)
-def test_a_recovery_from_a_crash_is_a_restart_also_for_an_ordinary_user(server, table):
+def test_a_recovery_from_a_crash_is_a_restart_also_for_an_ordinary_user(server, table, tmp_path):
     """The postmaster goes on, and so does the server's uptime."""
     server.sql(f"CREATE USER {table}; CREATE SCHEMA AUTHORIZATION {table}")
     properties = {"table": table, "recordcount": 5, "pg.user": table}
     invoke(server, "load", **properties)
     writer = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'"
-    with started(server, "run -P workloadc --duration 2m --target 20", operationcount=0, **properties) as run:
+    command = f"run -P workloadc --duration 2m --target 20 --json {tmp_path}/run.json"
+    with started(server, command, operationcount=0, **properties) as run:
         assert until(lambda: "TOTAL" in run.stdout.readline())
         before = server.sql(writer)
         psutil.Process(int(before)).kill()
         assert eventually(lambda: server.sql(writer) not in ("", before))
         run.terminate()
-        assert f"{server.address} has restarted during this phase" in " ".join(run.communicate()[0].split())
+        output = run.communicate()[0]
+    assert_tells_restart(server, tmp_path / "run.json", output)
 
 
 @on(PostgreSQL)

@@ -6,7 +6,7 @@ import signal
 import pytest
 from processes import until
 from redis_servers import Sentinel, Twemproxy
-from serverkit import invoke, started
+from serverkit import assert_tells_restart, invoke, started
 from servers import Redis
 
 COMPLETE = "40 of 40 records are there"
@@ -145,17 +145,18 @@ def test_a_record_above_a_limit_of_the_server_is_refused(redis, table, setting, 
     invoke(redis, "load", **properties)
 
 
-def test_a_restart_is_named(redis, table):
+def test_a_restart_is_named(redis, table, tmp_path):
     # A restart is detected by a drop in uptime of over 2 s, so the server must have run for longer than that.
     assert until(lambda: int(re.search(r"uptime_in_seconds:(\d+)", redis.cli("info", "server"))[1]) >= 4)
     invoke(redis, "load", table=table, recordcount=40)
-    command = "run -P workloadc --target 50 --duration 2m --allow-errors 100%"
+    command = f"run -P workloadc --target 50 --duration 2m --allow-errors 100% --json {tmp_path}/run.json"
     with started(redis, command, table=table, recordcount=40) as run:
         assert until(lambda: "TOTAL" in run.stdout.readline())
         with redis.killed():
             pass
         run.send_signal(signal.SIGINT)
-        assert "has restarted" in run.communicate()[0]
+        output = run.communicate()[0]
+    assert_tells_restart(redis, tmp_path / "run.json", output)
 
 
 def test_evictions_are_named(table):
