@@ -13,9 +13,11 @@ from browser import needs_browser
 from devtools import Tab, opened
 
 from ycsbpy.experiment.library import sweep
+from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 from ycsbpy.report.compare_documents import Comparison, ComparisonRow
 from ycsbpy.report.page.comparison_report import comparison_report
 from ycsbpy.report.page.run_report import write_html_report
+from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.statistics.comparison import MetricChange, PerformanceVerdict
 
 if TYPE_CHECKING:
@@ -155,6 +157,19 @@ def test_labels_of_axes_are_whole(page: str, request: pytest.FixtureRequest) -> 
     async def look() -> None:
         async with opened(address) as tab:
             assert min(await tab.evaluate("[...document.querySelectorAll('text.tick')].map((t) => t.getBBox().x)")) >= 0
+
+    asyncio.run(look())
+
+
+@pytest.mark.release
+def test_the_label_of_a_low_bar_is_whole_beside_a_deep_one(tmp_path: Path) -> None:
+    panel = ChartPanel("change", [ChartLine("change", [(0, -60), (1, 18.1)], 1)], unit="change", bars=True)
+    chart = render_chart("bars", "Bars", [panel, panel], begin=-0.5, end=1.5, axis="names", names=["1", "2"])
+    (tmp_path / "bars.html").write_text(render_standalone_page("Bars", chart))
+
+    async def look() -> None:
+        async with opened((tmp_path / "bars.html").as_uri()) as tab:
+            assert min(await tab.evaluate("[...document.querySelectorAll('text.note')].map((t) => t.getBBox().y)")) >= 0
 
     asyncio.run(look())
 

@@ -364,8 +364,8 @@ class Chart {
     const low = values.reduce((a, b) => Math.min(a, b), Infinity);
     const high = values.reduce((a, b) => Math.max(a, b), -Infinity);
     if (panel.bars) { // leaves space for the label above a bar
-      const bottom = Math.min(0, low);
-      return roundSteps(bottom, Math.max(1.1 * high, -0.2 * bottom) || 1, 4);
+      const [bottom, top] = [Math.min(0, low), Math.max(0, high)];
+      return roundSteps(bottom, top + 0.1 * (top - bottom) || 1, 4);
     }
     if (panel.log && high > 0) return logSteps(Math.max(low, high / 1e6, 0.01), high);
     const top = high > 0 || low < 0 ? Math.max(0, high) : 1;
