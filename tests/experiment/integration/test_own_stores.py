@@ -53,6 +53,7 @@ def test_each_run_loads_a_new_server_that_ends_with_it(tmp_path, flags):
     result = sweep(tmp_path, f"{REDIS} {flags}", fail_on="rate -99%", repeat=1)
     assert (result.exit_code, len(result.points), len(result.comparisons)) == (0, 2, 1)
     assert "unequal_runs" not in [problem.kind for problem in result.problems]
+    assert (tmp_path / "sweep.html").read_text().count("<dt>Server</dt>") == 1
     assert ([path.name for path in tmp_path.iterdir() if path.is_dir()], processes_in(tmp_path)) == (["mine"], {})
 
 

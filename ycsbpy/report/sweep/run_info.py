@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.deprecated import install_deprecated_aliases
@@ -64,6 +64,8 @@ class RunEnvironment:
     @classmethod
     def from_report(cls, named: NamedReport) -> RunEnvironment:
         document = named.document
+        if document.environment.get("own_store"):  # each run has another address, which says nothing about the server
+            document = replace(document, driver={**document.driver, "address": ""})
         setup = (*describe_measured_server(document), *describe_client_environment(document))
         if not named.has_metrics:
             return cls(ClientImplementation.from_report(named), environment_details=setup, properties=document.config)
