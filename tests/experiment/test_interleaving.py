@@ -184,7 +184,8 @@ def test_a_limited_client_passes_no_gate_on_throughput(planted):
 
 def test_uncounted_writes_pass_no_gate(planted):
     planted.written_bytes = 0
-    assert "written" not in verdicts(planted.sweep())
+    result = planted.sweep()
+    assert ("written" in verdicts(result), "written" in " ".join(result.notes)) == (False, False)
     assert planted.sweep(fail_on="written +5%", fail_inconclusive=True).exit_code == 5
 
 

@@ -122,7 +122,9 @@ class InterleavedResult(SweepResult):
         if not measured:
             return []
         pairs = min(len(row.changes(THROUGHPUT_METRIC_KEY)) for row in measured)
-        notes = [f"{format_count(pairs, 'pair')} took turns; cpu and written are the store's, per operation"]
+        shows_written = any(one.name == WRITTEN_METRIC_NAME for row in measured for one in row.comparison.rows)
+        costs = "cpu and written are" if shows_written else "cpu is"
+        notes = [f"{format_count(pairs, 'pair')} took turns; {costs} the store's, per operation"]
         rates = [row.comparison.rows[0].change for row in measured]
         if pairs < MIN_PAIRS:
             notes.append(f"an interval needs {MIN_PAIRS} pairs")
