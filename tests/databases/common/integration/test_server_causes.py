@@ -2,7 +2,6 @@
 
 A busy machine can add further true findings. ``test_recorded_server_causes.py`` tests that there are no false ones."""
 
-
 import pymongo
 import pytest
 from pgbouncer import PgBouncer
