@@ -1,4 +1,7 @@
-"""Keeps verdicts derived from facts: no code decides by a message's text, or edits a finished message or result."""
+"""Keeps verdicts derived from facts: no code decides by a message's text, or edits a finished message or result.
+
+It also keeps warnings from being lost: they are typed, so only ``WarningLine`` may know their prefix.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,8 @@ _CONCLUDING = ("conclusion/", "diagnosis/")
 _MESSAGE_FIELDS = {"text", "title", "heading", "example", "evidence", "advice", "notes"}
 _OWNERS_OF_OTHER_TEXT = {"FAILURES", "call", "check", "row", "script_statement", "step"}
 """Variables whose ``text`` is a statement or the name of a counter."""
-_VERDICT_FIELDS = {"problems", "findings", "proofs"}
+_VERDICT_FIELDS = {"problems", "findings", "proofs", "recovery"}
+_REPORT_NAMES = {"document", "report"}
 _MESSAGE_NAMES = {"problem", "finding", "verdict"}
 _TEXT_METHODS = {
     *("startswith", "endswith", "find", "index", "count", "replace"),
@@ -35,6 +39,7 @@ _EXCEPTIONS = {
     "measure/script_errors.py:_auto_increment_hint": "reads the server's message, which alone has the duplicate key",
     "measure/script_errors.py:describe_script_errors": "reports each error once",
     "measure/summary.py:merged": "is public, and keeps the verdicts of both summaries",
+    "observe/events.py:with_recovery_stats": "is a step of the conclusion",
     "report/document.py:_redact_phase_errors": "masks secrets",
     "report/document.py:_sanitize_fields": "masks secrets",
     "report/page/sweep_report.py:sweep_report": "finds the short form of a sentence",
@@ -47,6 +52,9 @@ _EXCEPTIONS = {
 def broken_message_rules(path: str, tree: ast.Module) -> Iterator[tuple[int, str]]:
     """Yield the line and the fault for each place in a module, such as ``ycsbpy/api.py``, that breaks a rule."""
     path = path.removeprefix("ycsbpy/")
+    if path != "wording.py":
+        for text in filter(_has_warning_prefix, ast.walk(tree)):
+            yield getattr(text, "lineno", 1), "a warning as plain text reaches no report; pass a WarningLine to notify"
     if path.startswith(_UNCHECKED) or path.endswith("/legacy.py"):  # old reports have only their texts
         return
     for function in _outermost_functions(tree):
@@ -59,10 +67,19 @@ def broken_message_rules(path: str, tree: ast.Module) -> Iterator[tuple[int, str
                 yield node.lineno, "edits a finished message; derive it from facts instead"
             elif (
                 isinstance(node, ast.Call)
-                and _edited_fields(node) & _VERDICT_FIELDS
+                and (_edited_fields(node) & _VERDICT_FIELDS or _edits_warnings_of_report(node))
                 and not path.startswith(_CONCLUDING)
             ):
                 yield node.lineno, "edits a verdict; attach a fact, from which ycsbpy.conclusion derives it"
+
+
+def _has_warning_prefix(node: ast.AST) -> bool:
+    is_text = isinstance(node, ast.Constant) and isinstance(node.value, str)
+    return is_text and ast.literal_eval(node).lstrip().lower().startswith("warning:")
+
+
+def _edits_warnings_of_report(node: ast.Call) -> bool:
+    return "warnings" in _edited_fields(node) and any(getattr(one, "id", "") in _REPORT_NAMES for one in node.args)
 
 
 def _outermost_functions(node: ast.Module | ast.ClassDef) -> Iterator[ast.FunctionDef | ast.AsyncFunctionDef]:

@@ -33,6 +33,7 @@ from ycsbpy.commands.find_capacity import build_capacity_job, make_capacity_sear
 from ycsbpy.commands.replay import prepare_trace_replay
 from ycsbpy.commands.verify_data import Verification
 from ycsbpy.commands.verify_data import verify_data as verified
+from ycsbpy.conclusion.report import with_later_warnings
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.config import to_property_text
 from ycsbpy.drivers.base import Driver, SyncDriver
@@ -558,7 +559,7 @@ def _is_event_loop_running() -> bool:
 def _finalize_report(job: Job, document: Document) -> Document:
     own = {**document.environment, "arguments": []}  # sys.argv belongs to the program that uses the library
     if warning := wrong_extension_warning(job.json_file, "JSON"):
-        document = replace(document, warnings=(*document.warnings, f"save={warning}"))
+        document = with_later_warnings(document, f"save={warning}")
     return finalize_report(job, replace(document, environment=own))[0]
 
 

@@ -1,17 +1,45 @@
-"""Formats counts and times for messages."""
+"""The common parts of messages: counts, times, and the type of a warning."""
 
 from __future__ import annotations
 
+from typing import Self
+
 __all__ = [
+    "WarningLine",
     "format_count",
     "format_elapsed_hms",
     "format_go_duration",
     "format_latency",
     "format_rate",
     "format_seconds",
+    "without_warning_prefix",
 ]
 
 _LATENCY_UNITS = ((1e9, "s"), (1e6, "ms"), (1e3, "µs"))
+
+
+class WarningLine(str):
+    """A warning as it is printed. The one way to warn is to pass it to the ``notify`` that shows other lines too.
+
+    A job recognises it by its type, and keeps ``message`` for the report (``RunningJob.notify``). It is a ``str``
+    because users' callbacks, such as ``print``, get it too. Pass it on unchanged: a text made from it is a plain line.
+    """
+
+    __slots__ = ("message",)
+    message: str
+
+    def __new__(cls, message: str) -> Self:
+        line = super().__new__(cls, f"warning: {message}")
+        line.message = message
+        return line
+
+    def __reduce__(self) -> tuple[type[Self], tuple[str]]:
+        return type(self), (self.message,)
+
+
+def without_warning_prefix(line: str) -> str:
+    """Return a line as a report has it."""
+    return line.message if isinstance(line, WarningLine) else line
 
 
 def format_count(number: int, noun: str) -> str:

@@ -302,6 +302,6 @@ def test_a_search_stays_within_the_connections_of_the_server():
     clock, lines = VirtualClock(), []
     found = RateSearch([Objective.parse("p99<500ms")], 60, lines.append)
     plan, driver = PhasePlan(Phase.RUN, None, clients=10), Limited(one_at_a_time(clock))
-    clock.run(found(run_in_process, RunPhaseArguments(plan, Numbered(), driver, clock)))
+    clock.run(found(run_in_process, RunPhaseArguments(plan, Numbered(), driver, clock, notify=lines.append)))
     assert lines[0] == "warning: too many clients; the search goes on with 10 clients (--threads)"
     assert (found.capacity.clients, found.capacity.rate > 0) == (10, True)

@@ -109,7 +109,11 @@ def test_replicas_that_are_still_missing() -> None:
         assert recovery is not None
         assert recovery.text.endswith("replicas were still missing at the end")
     later = event(60, "replicas", is_recovery=True)
-    assert measure_recovery(rates, START, [lost, missing, later]) == recovery
+    restored = measure_recovery(rates, START, [lost, missing, later])  # as chaos sees it after its run
+    assert (restored.replicas_missing, restored.replicas_ns) == (False, 58 * 10**9)
+    for ignored in (event(60, "replicas", "2 Regions"), event(60, "pd", "PD does not respond")):
+        assert measure_recovery(rates, START, [lost, missing, ignored]) == recovery
+    assert measure_recovery(rates, START, [lost, later]).replicas_ns is None
     unknown = measure_recovery(rates, START, [lost])
     assert unknown is not None
     assert "replicas" not in unknown.text

@@ -21,6 +21,11 @@ TOOLS = Path(__file__).parents[2] / ".ci"
         ("conclusion/phase.py", "replace(summary, problems=more)", False),
         ("jobs/job.py", 'problem.kind == "target_missed"', False),
         ("databases/tidb/statement_summary.py", '"for update" in row.text', False),
+        ("databases/sql/catalog.py", 'notify(f"warning: lost {index}")', True),
+        ("config/config.py", 'line.startswith("warning: ")', True),
+        ("databases/sql/catalog.py", 'notify(WarningLine(f"lost {index}"))', False),
+        ("commands/chaos.py", "replace(document, warnings=more)", True),
+        ("commands/chaos.py", "replace(phase, recovery=better)", True),
         ("report/legacy.py", "problem.text.startswith(example)", False),
     ],
 )

@@ -14,7 +14,7 @@ import click
 from ycsbpy.cli.flags.env_vars import assign_env_vars
 from ycsbpy.cli.flags.help_pages import SHORT_HELP_CONTEXT_KEY, enable_grouped_help
 from ycsbpy.cli.java import JVM_FLAGS, WRITTEN_WORDS_KEY, has_java_flag, is_java_link
-from ycsbpy.cli.terminal.echo import CliError, CliUsageError, notify
+from ycsbpy.cli.terminal.echo import CliError, CliUsageError, warn_of_command_line
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
 
 if TYPE_CHECKING:
@@ -234,7 +234,7 @@ def _warn_of_repeated_outputs(ctx: click.Context, command: click.Command, words:
             names_output = option.metavar in _PATH_METAVARS or option.name in _OTHER_OUTPUTS
             if names_output and not option.multiple and given.count(option) > 1:
                 flag = max(option.opts, key=len)
-                notify(f"warning: {flag} is given {given.count(option)} times, and only the last one is used")
+                warn_of_command_line(f"{flag} is given {given.count(option)} times, and only the last one is used")
         if isinstance(command, click.Group) and rest and rest[0] in command.commands:
             _warn_of_repeated_outputs(own_context, command.commands[rest[0]], rest[1:])
 

@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING
 import click
 
 from ycsbpy.cli.java import runs_job_for_java_link
+from ycsbpy.cli.terminal.echo import command_line_warnings
 from ycsbpy.cli.terminal.printers import make_result_printer
 from ycsbpy.cli.terminal.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.cli.terminal.streams import tolerate_output_errors
-from ycsbpy.conclusion.report import with_later_problems
+from ycsbpy.conclusion.report import with_later_problems, with_later_warnings
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.build import LoadAlreadyComplete, build_job, build_resume_job
@@ -25,6 +26,7 @@ from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.report.storage.file_messages import files_written_message
 from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -89,7 +91,7 @@ def _print_warnings_on_failure(warnings: Sequence[str], notify: Callable[[str], 
         yield
     except ClusterError:
         for warning in warnings:
-            notify(f"warning: {warning}")
+            notify(WarningLine(warning))
         raise
 
 
@@ -195,7 +197,7 @@ def run_and_report(
         if format_opening_message is not None:
             printer.notify(format_opening_message(complete))
         for warning in complete.warnings:
-            printer.notify(f"warning: {warning}")
+            printer.notify(WarningLine(warning))
 
     if job.config_to_complete_from_db is None:
         begin(job)
@@ -215,7 +217,7 @@ def run_and_report(
     with sigterm_as_interrupt(), tolerate_output_errors(on_lost_output):
         with line or nullcontext(), _print_warnings_on_failure(unprinted_warnings, printer.notify):
             document = run_job(job, observer=printer, notify=printer.notify, stop=stop, executor=executor)
-        document = add_checks(document)
+        document = with_later_warnings(add_checks(document), *command_line_warnings())
         is_long = sum(len(phase.windows) for phase in document.phases) > _LONG_RUN_MIN_TIME_SERIES_POINTS
         document = _save_and_print_result(job, document, printer, show_before_saving=is_long)
         if not (script_errors := _script_errors_that_failed_job(document)):

@@ -17,7 +17,7 @@ from dataclasses import replace
 from itertools import cycle
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.conclusion.report import conclude
+from ycsbpy.conclusion.report import conclude, with_later_warnings
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.measure.events import ClusterEvent
@@ -28,7 +28,7 @@ from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.connections import cut_connections
 from ycsbpy.report.document import job_facts_of
 from ycsbpy.runner.stop import INTERRUPT
-from ycsbpy.wording import format_count
+from ycsbpy.wording import WarningLine, format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -127,8 +127,8 @@ async def run_jobs_under_faults(
             run_job_async(job, **job_options), *(run_job_async(other, stop=job_options["stop"]) for other in other_jobs)
         )
     events = sorted((*document.events, *injector.faults), key=lambda event: event.wall_ns)
-    warnings = (*document.warnings, *dict.fromkeys(injector.failures))
-    return conclude(replace(document, events=tuple(events), warnings=warnings))  # names each outage's fault
+    document = with_later_warnings(document, *injector.failures)
+    return conclude(replace(document, events=tuple(events)))  # names each outage's fault
 
 
 def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Document) -> Document:
@@ -152,22 +152,11 @@ def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Docume
             if number == 0:
                 replicated_wall_ns = time.time_ns()
     observed = (*job_facts_of(document).observed, *problems)
-    document = conclude(document, observed=observed, passed_checks=tuple(proofs), leaves_writes_unchecked=False)
-    return _mark_replicas_recovered(document, replicated_wall_ns) if replicated_wall_ns else document
-
-
-def _mark_replicas_recovered(document: Document, wall_ns: int) -> Document:
-    """Return a copy of a chaos test's report which records that all Regions are fully replicated again at ``wall_ns``.
-
-    If no replicas were missing when the workload ended, the report is returned unchanged.
-    """
-    *earlier, phase = document.phases
-    if phase.recovery is None or not phase.recovery.replicas_missing:
-        return document
-    event = ClusterEvent(wall_ns, "replicas", REPLICAS_RESTORED_TEXT, is_recovery=True)
-    after_ns = event.wall_ns - phase.started_wall_ns - phase.recovery.first_error_ns
-    phase = replace(phase, recovery=replace(phase.recovery, replicas_missing=False, replicas_ns=after_ns))
-    return replace(document, phases=(*earlier, phase), events=(*document.events, event))
+    recovery = document.phases[-1].recovery
+    if replicated_wall_ns and recovery is not None and recovery.replicas_missing:
+        restored = ClusterEvent(replicated_wall_ns, "replicas", REPLICAS_RESTORED_TEXT, is_recovery=True)
+        document = replace(document, events=(*document.events, restored))
+    return conclude(document, observed=observed, passed_checks=tuple(proofs), leaves_writes_unchecked=False)
 
 
 class FaultInjector:
@@ -218,7 +207,7 @@ class FaultInjector:
 
     def _record_failed_injection(self, text: str) -> None:
         self.failures.append(f"chaos: {text}")
-        self._notify(f"warning: {self.failures[-1]}")
+        self._notify(WarningLine(f"{self.failures[-1]}"))
 
     def _record_fault(self, text: str, store_id: int = 0) -> None:
         self.faults.append(ClusterEvent(time.time_ns(), "fault", f"chaos: {text}", store_id))

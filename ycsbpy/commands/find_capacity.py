@@ -48,7 +48,7 @@ from ycsbpy.runner.stop import BINDING_FAILED, StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.actions.record_range import workload_without_deleted_records
 from ycsbpy.tables.records.lookup import first_unused_record
-from ycsbpy.wording import format_count, format_latency, format_rate
+from ycsbpy.wording import WarningLine, format_count, format_latency, format_rate
 from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
@@ -348,10 +348,10 @@ class _ProgressOnlyObserver(NullObserver):
 class _RateTrialRunner:
     """Runs the workload for a capacity search: briefly at full speed, then once at each target rate to try."""
 
-    def __init__(self, run: PhaseRunner, request: RunPhaseArguments, notify: Notify) -> None:
+    def __init__(self, run: PhaseRunner, request: RunPhaseArguments) -> None:
         plan, driver = request.plan, request.driver
         self.stop = request.stop
-        self._notify = notify
+        self._notify = request.notify
         self._accepted_clients = plan.clients
         """The highest client count that the database has accepted; initially the configured count."""
         self._run = run
@@ -444,7 +444,7 @@ class _RateTrialRunner:
                 raise
             self.clients = self._max_clients = self._accepted_clients
             self._notify(
-                f"warning: {error}; the search goes on with {format_count(self.clients, 'client')} (--threads)"
+                WarningLine(f"{error}; the search goes on with {format_count(self.clients, 'client')} (--threads)")
             )
             return await self._run_phase(replace(request, plan=replace(plan, clients=self.clients)))
         self._accepted_clients = plan.clients
@@ -493,7 +493,7 @@ class RateSearch:
 
     async def __call__(self, run: PhaseRunner, order: RunPhaseArguments) -> Summary:
         plan, stop = order.plan, order.stop
-        steps = _RateTrialRunner(run, order, self._notify)
+        steps = _RateTrialRunner(run, order)
         summary = await steps.probe_peak_rate(self._max_rate)
         if has_failed(summary) or stop.reason == BINDING_FAILED:
             return summary

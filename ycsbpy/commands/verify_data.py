@@ -22,7 +22,7 @@ from ycsbpy.tables.actions.record_range import RecordsToVerify
 from ycsbpy.tables.checks.before_run import check_load_complete, check_workload_data
 from ycsbpy.tables.columns import ColumnManager
 from ycsbpy.tables.lifecycle.factory import open_table
-from ycsbpy.wording import format_count
+from ycsbpy.wording import WarningLine, format_count
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.legacy import is_defined_by_ycsbpy
 from ycsbpy.workload.registry import (
@@ -112,7 +112,7 @@ def verify_data(
     if config.text("workload") not in (*CORE_WORKLOAD_NAMES, BANK_TRANSFER_WORKLOAD_NAME) and not logs:
         if make_workload(config, 0).checks_table:
             for warning in config.warnings:
-                notify(f"warning: {warning}")
+                notify(WarningLine(warning))
             return Verification(verify_workload_invariants(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
@@ -123,7 +123,7 @@ def verify_data(
     if logs:  # the logs determine which records must exist
         expected_records = RecordsToVerify([config], unacknowledged_inserts=expected_records.unacknowledged_inserts)
     for warning in expected_records.config_per_record_range[0].warnings:
-        notify(f"warning: {warning}")
+        notify(WarningLine(warning))
     results = []
     gaps = expected_records.unacknowledged_inserts
     for part in expected_records.config_per_record_range:
@@ -229,7 +229,7 @@ async def _read_columns_of_class(driver: DriverBase, config: Config, workload: W
         await table.refresh_metadata()
 
     def warn(line: str) -> None:
-        notify(f"warning: {line}")
+        notify(WarningLine(line))
 
     declared = declared_fields(workload)
     await ColumnManager(table, table.catalog, config, declared, is_run=True, notify=notify, warn=warn).open()

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["conclude", "with_later_problems", "without_measurements"]
+__all__ = ["conclude", "with_later_problems", "with_later_warnings", "without_measurements"]
 
 
 def conclude(document: Document, **later_facts: Any) -> Document:
@@ -54,6 +54,11 @@ def with_later_problems(document: Document, *problems: Problem) -> Document:
     facts = job_facts_of(document)
     facts = replace(facts, observed=(*facts.observed, *problems))
     return replace(document, problems=(*document.problems, *problems), _facts=facts)
+
+
+def with_later_warnings(document: Document, *warnings: str) -> Document:
+    """Add warnings that arose around the job, where no ``RunningJob`` could keep them."""
+    return replace(document, warnings=tuple(dict.fromkeys((*document.warnings, *warnings))))
 
 
 def without_measurements(document: Document, problems: Sequence[Problem]) -> Document:

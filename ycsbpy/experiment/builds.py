@@ -12,6 +12,7 @@ from ycsbpy.jobs.database import make_database
 from ycsbpy.report.document import read_document
 from ycsbpy.report.sweep.comparability import server_choice
 from ycsbpy.report.sweep.variants import CHECKOUT_SETTING_NAME
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -117,7 +118,7 @@ class SweepBuilds:
     def _warn(self, text: str) -> None:
         if text not in self._warnings:
             self._warnings.add(text)
-            self._notify(f"warning: {text}; another --out repeats them")
+            self._notify(WarningLine(f"{text}; another --out repeats them"))
 
 
 def _is_built(case: SweepCase) -> bool:

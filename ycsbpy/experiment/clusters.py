@@ -11,6 +11,7 @@ from ycsbpy.config import Rank
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.database import DatabaseUnderTest, make_database
 from ycsbpy.jobs.table_queries import is_table_empty
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -65,7 +66,7 @@ class SweepClusterManager:
         if errors and len(errors) == len(case_by_cluster) and not may_be_down:
             raise errors[0]
         for reason in errors:
-            self._notify(f"warning: {reason}")
+            self._notify(WarningLine(reason))
 
     def config_with_cluster_address(self, case: SweepCase) -> Config:
         """Return the configuration of ``case``, with the database cluster's address filled in."""

@@ -16,6 +16,7 @@ from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.export.junit import sweep_junit
 from ycsbpy.report.files import check_writable, write_file
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -63,7 +64,7 @@ async def run_sweep(
             for line in plan.describe(folder.remaining_runs):
                 notify(line)
             for warning in dict.fromkeys(warning for run in folder.remaining_runs for warning in run.case.job.warnings):
-                notify(f"warning: {warning}")
+                notify(WarningLine(warning))
             if folder.remaining_runs or folder.state.tables:
                 runner = (PairRunner if plan.options.interleave else SweepRunner)(
                     plan, folder, builds, stack, stop, notify, observer

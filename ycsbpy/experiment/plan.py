@@ -51,7 +51,7 @@ from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
 from ycsbpy.statistics.paired_runs import MIN_PAIRS
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.manifest import properties_that_define_dataset
-from ycsbpy.wording import format_count, format_seconds
+from ycsbpy.wording import WarningLine, format_count, format_seconds
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.registry import workload_names
 
@@ -455,7 +455,7 @@ class SweepPlan:
         if shared := dict.fromkeys(
             file.file_description for file, count in writers.items() if count * self.options.repeat > 1
         ):
-            yield f"warning: each run replaces {' and '.join(shared)} of the one before; see each run's JSON report"
+            yield WarningLine(f"each run replaces {' and '.join(shared)} of the one before; see each run's JSON report")
         if any(case.has_own_store for case in self.cases):
             yield "each run loads a new store, which is deleted afterwards"
         if len(remaining) < total:

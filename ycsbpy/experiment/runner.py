@@ -32,7 +32,7 @@ from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_or_save_elsewhere
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.wording import format_seconds
+from ycsbpy.wording import WarningLine, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -106,7 +106,7 @@ class SweepRunner:
             self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_cluster_address
         )
         for warning in self._tables.data_plan.warnings:
-            self._notify(f"warning: {warning}")
+            self._notify(WarningLine(warning))
         for line in self._tables.data_plan.describe_planned_data_loads(self._folder.remaining_runs):
             self._notify(line)
         with suppress(ClusterError):  # remaining tables are listed at the end of the sweep
@@ -232,7 +232,7 @@ class SweepRunner:
         try:
             await self._tables.drop(case, self._clusters.config_with_cluster_address(case))
         except YcsbpyError as error:
-            self._notify(f"warning: {error}")
+            self._notify(WarningLine(str(error)))
 
     def _notify_indented(self, line: str) -> None:
         self._notify(f"  {line}")

@@ -22,6 +22,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.state import SweepOwnedTable
 from ycsbpy.report.sweep.variants import variant_name
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.wording import WarningLine
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.registry import make_workload
 from ycsbpy.workload.table_override import with_default_table
@@ -125,7 +126,7 @@ class SweepTableManager:
             f"{line}; each run finds the changes of those before it" if names or case.may_change_row_count else line
         )
         if self._options.reload == "always":
-            self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
+            self._notify(WarningLine("--reload always has no effect on tables that the sweep has not loaded"))
 
     async def _resolve_table_name_collisions(self, case: SweepCase, config: Config) -> None:
         """Reuse or drop an earlier run's tables if the next run needs the same table names.

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.conclusion.report import with_later_warnings
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.property_class import Section
@@ -18,11 +19,10 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import error_if_job_cannot_use_workers
 from ycsbpy.ops import Phase
-from ycsbpy.report.document import deduplicated_warnings, replace_document_fields
 from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
 from ycsbpy.runner.process_count import choose_process_count, max_auto_processes
 from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD, WORKERS_PROPERTY, workers_setting
-from ycsbpy.wording import format_count
+from ycsbpy.wording import WarningLine, format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -70,10 +70,10 @@ def make_worker_executor(
                 or workers.pool.has_started
             ):
                 raise
-            notify("warning: several processes could not begin, so one tries")
-            warning = f"--workers auto: one process ran all clients, because several could not begin: {error}"
+            warning = f"--workers auto: one process runs all clients, because several could not begin: {error}"
+        notify(WarningLine(warning))
         document = await run_job_async(job, notify=notify, **options)
-        return replace_document_fields(document, warnings=(*deduplicated_warnings(document), warning))
+        return with_later_warnings(document, warning)
 
     return run_job
 

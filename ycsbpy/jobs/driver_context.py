@@ -13,6 +13,7 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
 from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
 from ycsbpy.runner.blocking import call_lifecycle_method
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -26,7 +27,7 @@ CLOSE_TIMEOUT_S = 5.0
 
 
 @asynccontextmanager
-async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify | None = None) -> AsyncIterator[None]:
+async def open_driver(driver: Driver | SyncDriver, notify: Notify) -> AsyncIterator[None]:
     """Open the driver for the duration of the context."""
     if set_wait_notifier := capabilities_of(driver).register_progress_callback:
         set_wait_notifier(driver, notify)
@@ -35,11 +36,10 @@ async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify 
             await call_lifecycle_method(driver.open, may_block=isinstance(driver, SyncDriver))
             yield
     finally:
-        warn = warn or (lambda line: notify(f"warning: {line}"))
         try:
-            await wait_for_cancellations(driver, lambda problem: warn(str(problem)))
+            await wait_for_cancellations(driver, lambda problem: notify(WarningLine(str(problem))))
         finally:
-            await _close_driver(driver, warn)
+            await _close_driver(driver, notify)
 
 
 async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[Problem], object]) -> None:
@@ -53,7 +53,7 @@ async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[
         report(problem)
 
 
-async def _close_driver(driver: Driver | SyncDriver, warn: Notify) -> None:
+async def _close_driver(driver: Driver | SyncDriver, notify: Notify) -> None:
     """Close a driver. If that hangs or fails, only warn, so that the results are not lost."""
     if isinstance(driver, SyncDriver) and not iscoroutinefunction(driver.close):
         closing = _run_on_daemon_thread(driver.close)
@@ -61,9 +61,9 @@ async def _close_driver(driver: Driver | SyncDriver, warn: Notify) -> None:
         closing = asyncio.ensure_future(call_lifecycle_method(driver.close, may_block=False))
     await asyncio.wait([closing], timeout=CLOSE_TIMEOUT_S)
     if closing.cancel():
-        warn(f"driver {driver.name}: close() did not return within {CLOSE_TIMEOUT_S:g} s")
+        notify(WarningLine(f"driver {driver.name}: close() did not return within {CLOSE_TIMEOUT_S:g} s"))
     elif not closing.cancelled() and (error := closing.exception()) is not None:
-        warn(f"driver {driver.name}: close() raised {type(error).__name__}")
+        notify(WarningLine(f"driver {driver.name}: close() raised {type(error).__name__}"))
 
 
 def _run_on_daemon_thread(call: Callable[[], None]) -> asyncio.Future[None]:

@@ -171,7 +171,7 @@ class DuringRun:
             has_pd = self._running.job.database == "tikv" or "TiDB" in self._running.driver_info.get("server", "")
             return None, f"PD was not asked, {_END_WITHOUT_PD}" if has_pd else ""
         if not self._watcher.stores:
-            self._running.warn_once(f"--during: cannot wait for the cluster: {self._change.obstacle}")
+            self._running.warn(f"--during: cannot wait for the cluster: {self._change.obstacle}")
             return None, f"PD could not be read, {_END_WITHOUT_PD}"
         if not self._commands and (self._change.obstacle or self._change.moves):
             self._running.warn(f"--during: the cluster was not at rest before the command: {self._change.awaited()}")

@@ -117,9 +117,7 @@ async def run_job_async(
 async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | None, stack: AsyncExitStack) -> None:
     job, stop = running.job, running.stop
     is_remote = workers is not None and workers.uses_remote_workers
-    database = validate_job_without_connecting(
-        job, running.warn_once, is_local=not is_remote, is_worker=running.is_worker
-    )
+    database = validate_job_without_connecting(job, running.warn, is_local=not is_remote, is_worker=running.is_worker)
     running.observer = await stack.enter_async_context(
         serve_live_metrics_over_http(running.observer, job, running.notify)
     )

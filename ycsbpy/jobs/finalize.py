@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.conclusion.report import with_later_problems
+from ycsbpy.conclusion.report import with_later_problems, with_later_warnings
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.job_files import input_files, measurement_output_files
 from ycsbpy.jobs.journal import PartialResultsJournal
@@ -131,7 +131,7 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     advice += hint_to_repeat_size(job.config)
     if any(error.is_mistake for phase in document.phases for error in phase.errors):
         advice = _SCRIPT_ERROR_ADVICE
-    return replace(document, warnings=(*document.warnings, advice))
+    return with_later_warnings(document, advice)
 
 
 def _save_reports(job: Job, document: Document, *, user_has_result: bool) -> Document:

@@ -79,7 +79,7 @@ async def run_phases(
                 else None
             )
             await stop.unless_requested(
-                make_data_lifecycle(workload).begin_run(job, driver, table, partial(_show_message, running), broadcast)
+                make_data_lifecycle(workload).begin_run(job, driver, table, running.notify, broadcast)
             )
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
@@ -118,14 +118,6 @@ async def run_phases(
         from ycsbpy.jobs.strict_checks import save_write_log
 
         running.problems += map(file_write_problem, save_write_log(workload, job.outputs.write_log, began_ns))
-
-
-def _show_message(running: RunningJob, line: str) -> None:
-    """Show a message of a hook. If it is a warning, also keep it for the report."""
-    if line.startswith("warning: "):
-        running.warn_once(line.removeprefix("warning: "))
-    else:
-        running.notify(line)
 
 
 async def _store_final_checkpoint(

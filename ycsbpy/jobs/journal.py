@@ -18,7 +18,7 @@ from ycsbpy.report.files import is_pipe_or_device
 from ycsbpy.report.storage.journal_folder import ReportAutosaveFolder, report_autosave_path_prefixes
 from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.stop import KILLED
-from ycsbpy.wording import format_seconds
+from ycsbpy.wording import WarningLine, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -111,7 +111,7 @@ class PartialResultsJournal(NullObserver):
         ):
             return
         if self._pending_save is not None and (reason := self._pending_save.exception() or self._pending_save.result()):
-            self._notify(f"warning: results are no longer saved during the run, only at its end: {reason}")
+            self._notify(WarningLine(f"results are no longer saved during the run, only at its end: {reason}"))
             self._thread = None
             return
         self._next_save_ns = progress.elapsed_ns + min(_MAX_SAVE_INTERVAL_NS, progress.elapsed_ns * 3 // 4)

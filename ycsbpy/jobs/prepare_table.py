@@ -80,7 +80,7 @@ async def _prepare_table(
 async def _repeat_server_checks(running: RunningJob, database: DatabaseUnderTest, resources: JobConnection) -> None:
     """Check the table for the columns that the first operations of a user's workload have shown."""
     if database.capabilities.check_server_can_run_job is not None:
-        intent = to_job_to_validate(running.job, running.warn_once, is_new=resources.database_starts_empty)
+        intent = to_job_to_validate(running.job, running.warn, is_new=resources.database_starts_empty)
         await database.capabilities.check_server_can_run_job(resources.driver, replace(intent, drops_table=False))
 
 
@@ -93,7 +93,8 @@ async def drop_data(job: Job, table: BenchmarkTable, notify: Notify) -> None:
     with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh_metadata()
     dropped = await TableDropper(with_metadata, job.config, notify).run(job.workload)
-    for line in f"dropdata: {dropped}".splitlines():
+    first, *others = dropped._lines() or [""]  # noqa: SLF001  not for users
+    for line in (f"dropdata: {first}", *others):
         notify(line)
     await table.refresh_metadata()
 

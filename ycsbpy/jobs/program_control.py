@@ -8,12 +8,12 @@ import math
 import threading
 import time
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.conclusion.report import conclude
+from ycsbpy.conclusion.report import conclude, with_later_warnings
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.wording import format_count
@@ -118,7 +118,7 @@ def with_progress_callback(executor: JobExecutor, callback: Callable[[Progress],
             document = await executor(job, observer=observers, **options)
         finally:
             await calls.close()
-        return replace(document, warnings=(*document.warnings, *calls.warnings(document)))
+        return with_later_warnings(document, *calls.warnings(document))
 
     return run_job
 

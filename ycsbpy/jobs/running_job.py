@@ -15,6 +15,7 @@ from ycsbpy.observe.events import with_ddl_job_events
 from ycsbpy.runner.phase_runner import run_watched
 from ycsbpy.runner.stop import BINDING_FAILED, LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -49,7 +50,8 @@ class RunningJob:
 
     job: Job
     observer: ProgressObserver
-    notify: Notify
+    show: Notify
+    """Shows a line to the user. The steps of the job call ``notify`` or ``warn`` instead."""
     stop: StopSignal
     start_barrier: PhaseStartBarrier | None = None
     is_worker: bool = False
@@ -64,7 +66,7 @@ class RunningJob:
     """Saves a load's progress for ``--resume``. ``None`` for a run, and for a load that cannot store checkpoints."""
     cluster_info: dict[str, str] = field(default_factory=dict)
     driver_info: dict[str, str] = field(default_factory=dict)
-    warnings: list[str] = field(default_factory=list)
+    _warnings: dict[str, None] = field(default_factory=dict, init=False)
     problems: list[Problem] = field(default_factory=list)
     passed_checks: list[str] = field(default_factory=list)
     events: list[ClusterEvent] = field(default_factory=list)
@@ -99,15 +101,17 @@ class RunningJob:
             return is_ok
         return bool(await self.stop.unless_requested(self.start_barrier.wait_and_check_all_workers_ok(is_ok)))
 
-    def warn(self, line: str) -> None:
-        """Show a warning now, and keep it for the report."""
-        self.warnings.append(line)
-        self.notify(f"warning: {sanitize_for_output(line)}")
+    def notify(self, line: str) -> None:
+        """Show a line. If it is a ``WarningLine``, show it only once, and keep it for the report."""
+        if not isinstance(line, WarningLine):
+            self.show(line)
+        elif line.message not in self._warnings:
+            self._warnings[line.message] = None
+            self.show(WarningLine(sanitize_for_output(line.message)))
 
-    def warn_once(self, line: str) -> None:
-        """Show and record a warning, unless the same warning was already given."""
-        if line not in self.warnings:
-            self.warn(line)
+    def warn(self, message: str) -> None:
+        """Show a warning now, and keep it for the report."""
+        self.notify(WarningLine(message))
 
     def report_problem(self, problem: Problem) -> None:
         """Show a problem now, and keep it for the report."""
@@ -140,7 +144,7 @@ class RunningJob:
             phases,
             cluster=self.cluster_info,
             driver=driver,
-            warnings=(*self.job.warnings, *self.warnings),
+            warnings=(*self.job.warnings, *self._warnings),
             facts=facts,
             events=with_ddl_job_events(self.events, phases),
         )

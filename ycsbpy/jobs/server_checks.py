@@ -127,7 +127,7 @@ async def _check_table_has_data(table: BenchmarkTable) -> None:
 async def _open_job_driver(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> None:
     driver = database.driver()
     if database.user_driver is None:
-        await stack.enter_async_context(open_driver(driver, running.notify, running.warn))
+        await stack.enter_async_context(open_driver(driver, running.notify))
     stack.push_async_callback(wait_for_cancellations, driver, running.problems.append)
     running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
@@ -145,7 +145,7 @@ async def _build_job_connection(running: RunningJob, database: DatabaseUnderTest
         if is_users_class and database.user_driver is None and isinstance(table.catalog, ColumnCatalog):
             from ycsbpy.jobs.workload_columns import JobColumns
 
-            running.columns = JobColumns(job, table, table.catalog, running.notify, running.warn_once)
+            running.columns = JobColumns(job, table, table.catalog, running.notify, running.warn)
             await running.columns.open()
     return JobConnection(driver, table, job.workload, is_new)
 
@@ -162,7 +162,7 @@ async def validate_job_against_server(
     records that currently exist.
     """
     job, driver, table = running.job, resources.driver, resources.table
-    intent = to_job_to_validate(job, running.warn_once, is_new=resources.database_starts_empty)
+    intent = to_job_to_validate(job, running.warn, is_new=resources.database_starts_empty)
     check_driver_supports_job(job, driver, intent)
     get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
     await stack.enter_async_context(database.protect_server_during_job(running, driver, intent))
@@ -226,8 +226,7 @@ async def _workload_for_existing_records(
             loaded = job.workload.settings.insertcount
             running.records_left = min(workload.settings.insertcount, loaded), loaded
         if line:
-            running.warnings.append(line)
-            running.notify(line)
+            running.warn(line)
     elif job.skipped_records and isinstance(workload, CoreWorkload):
         workload = with_record_range(workload, initial_record_range(workload), job.skipped_records)
     if job.config_matches_workload and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
@@ -255,12 +254,10 @@ async def _set_next_insert_key(running: RunningJob, driver: Driver | SyncDriver,
         )
     if free == workload.appends_from:
         return workload
-    line = (
+    running.warn(
         f"the table has records up to {free - 1}, beyond recordcount={workload.appends_from}: inserts begin at {free} "
         "(insertfrom=recordcount writes over them)"
     )
-    running.warnings.append(line)
-    running.notify(line)
     return inherit_table_override(workload, workload.with_inserts_from(free))
 
 

@@ -123,12 +123,16 @@ async def run_on_workers(
         files.sinks, plan, replace(running.build_report(), driver={}), running.notify
     )
     with closing(SystemClock()) as clock, suppress(Interrupted):
-        request = RunPhaseArguments(plan, job.workload, None, clock, running.stop, running.observer, sinks)
+        request = RunPhaseArguments(
+            plan, job.workload, None, clock, running.stop, running.observer, sinks, notify=running.notify
+        )
         await running.run_measured_phase(workers.run_phase, request)
     shards = await workers.finish()
     running.cluster_info = {**shards.cluster, **running.cluster_info}
     running.driver_info = dict(shards.driver or running.driver_info)
-    running.warnings += deduplicated_warnings(shards)
+    for warning in deduplicated_warnings(shards):
+        if warning not in job.warnings:  # those are shown before a job starts
+            running.warn(warning)
     running.problems += job_facts_of(shards).observed
     running.passed_checks += job_facts_of(shards).passed_checks
     running.records_left = shards.environment.get("records_left", ())

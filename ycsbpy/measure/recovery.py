@@ -95,7 +95,7 @@ def measure_recovery(
     occur on a healthy cluster, and ``windows`` does not record why an operation failed.
 
     - ``windows``: the per-second metrics.
-    - ``events``: the cluster events. Events after the phase are ignored.
+    - ``events``: the cluster events. Of those after the phase, only the return of missing replicas counts.
     - ``conflicts``: the number of failures from transaction conflicts or script bugs.
     - ``is_steady``: whether the target rate is constant. If not, low throughput outside the fault may be planned, and
       is ignored.
@@ -106,8 +106,8 @@ def measure_recovery(
     if not windows:
         return None
     timed = sorted((event.wall_ns - started_wall_ns, event.kind, event.is_recovery) for event in events)
-    timed = [event for event in timed if event[0] <= windows[-1].end_ns]
-    lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and at_ns >= 0]
+    phase_end_ns = windows[-1].end_ns
+    lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and 0 <= at_ns <= phase_end_ns]
     index = get_time_series_cache(windows)
     faults = lost[:1] if conflicts else [*lost[:1], *islice(compress(index.starts_ns, index.failures), 1)]
     if not faults:
@@ -139,7 +139,7 @@ def measure_recovery(
         None if end_ns is None else max(0, end_ns - fault_ns),
         index.failed - conflicts,
         index.unknown,
-        *_measure_time_to_restore_replicas(timed, fault_ns),
+        *_measure_time_to_restore_replicas(timed, fault_ns, phase_end_ns),
         worst_ns=None if worst in during else index.starts_ns[worst],
     )
 
@@ -155,7 +155,7 @@ def _impact_at(impacts: Iterable[Impact], at_ns: int) -> Impact | None:
 
 
 def _measure_time_to_restore_replicas(
-    events: Iterable[tuple[int, str, bool]], fault_ns: int
+    events: Iterable[tuple[int, str, bool]], fault_ns: int, phase_end_ns: int
 ) -> tuple[int | None, bool]:
     """Measure how long the cluster took to restore its replicas after a fault. Return a pair:
 
@@ -165,6 +165,8 @@ def _measure_time_to_restore_replicas(
     """
     changed_ns, is_complete, is_known = -1, True, True
     for at_ns, kind, is_recovery in events:
+        if at_ns > phase_end_ns and (is_complete or (kind, is_recovery) != ("replicas", True)):
+            continue
         if kind == "replicas":
             changed_ns, is_complete, is_known = at_ns, is_recovery, True
         elif kind == "pd":

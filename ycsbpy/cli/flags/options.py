@@ -249,7 +249,7 @@ def _choose_database(name: str, checkout: str | None) -> str:
         and not is_varied
         and (warning := unused_checkout_warning(database))
     ):
-        echo.notify(f"warning: {warning}")
+        echo.warn_of_command_line(warning)
     return database
 
 
@@ -260,7 +260,7 @@ def _warn_of_wrong_extension(
     from ycsbpy.report.storage.file_messages import wrong_extension_warning
 
     if file and not ctx.resilient_parsing and (warning := wrong_extension_warning(file, file_format)):
-        echo.notify(f"warning: {option.opts[0]} {warning}")
+        echo.warn_of_command_line(f"{option.opts[0]} {warning}")
     return file
 
 

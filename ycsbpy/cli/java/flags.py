@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from ycsbpy.cli.java import JVM_FLAGS, has_java_flag
-from ycsbpy.cli.terminal.echo import notify
+from ycsbpy.cli.terminal.echo import warn_of_command_line
 from ycsbpy.config import Placed
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.values import printable
@@ -64,7 +64,7 @@ def _rewrite_flag_with_value(
     context: click.Context, flag: str, value: str, following: list[str], own_flags: set[str]
 ) -> list[str]:
     if flag in JVM_FLAGS:
-        notify(f"warning: {no_effect_warning(flag, 'there is no JVM')}")
+        warn_of_command_line(no_effect_warning(flag, "there is no JVM"))
         return []
     if flag == "-db":
         context.meta[DATABASE_KEY] = _binding_of_class(value)

@@ -33,6 +33,7 @@ from ycsbpy.report.formatting.details import format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.impacts import format_impacts
 from ycsbpy.version import __version__
+from ycsbpy.wording import WarningLine, without_warning_prefix
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -78,14 +79,14 @@ class JavaPrinter(ResultPrinter):
         if job.database == BASIC_DRIVER and job.config.boolean("basicdb.verbose"):
             click.echo("\n".join(format_properties(job.properties_for_display())))
         if job.settings.batch > 1:
-            self.notify("warning: each record is shown with the latency of its whole batch")
+            self.notify(WarningLine("each record is shown with the latency of its whole batch"))
         if job.settings.interval_seconds:
             self._print_status(0, "0 operations; ")
 
     def notify(self, text: str) -> None:
         """Print a message. Parsers take any line that has ``", "`` twice for a result, so it gets no-break spaces."""
+        self._printed_messages.add(sanitize_for_output(without_warning_prefix(text)))
         text = sanitize_for_output(text)
-        self._printed_messages.add(text.removeprefix("warning: "))
         echo.notify(text.replace(", ", ",\N{NO-BREAK SPACE}") if text.count(", ") > 1 else text)
 
     def progress(self, progress: PhaseProgress) -> None:

@@ -19,6 +19,7 @@ from ycsbpy.cli.terminal import echo
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
 from ycsbpy.report.storage.file_messages import files_written_message
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -83,6 +84,6 @@ def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], 
     problems = comparison.problems
     for problem in problems:
         if not problem.exit_code:
-            echo.notify(f"warning: {problem}")
+            echo.notify(WarningLine(str(problem)))
     if problems and (error := problems[0].error()):
         raise error

@@ -32,7 +32,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.user_command import describe_action
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, check_outputs_safe_to_write, list_report_files
-from ycsbpy.wording import format_count, format_rate, format_seconds
+from ycsbpy.wording import WarningLine, format_count, format_rate, format_seconds
 from ycsbpy.workload.explain import HOT_KEY_COUNT, OLD_TIKV_REGION_SIZE_MIB, REGION_MIB, WorkloadEstimates
 from ycsbpy.workload.region_boundaries import DEFAULT_STORE_COUNT, region_boundaries, suggested_region_count
 
@@ -99,7 +99,7 @@ def dry_run(
         check_no_overwrites(baseline.report_files, list_report_files(arguments.json_file))
     is_local = not make_launcher(job, workers).uses_remote_workers
     database = validate_job_without_connecting(
-        job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True
+        job, lambda line: echo.notify(WarningLine(line)), is_local=is_local, is_dry_run=True
     )
     print_benchmark_plan({command: job}, arguments)
     for action in during.actions if during else ():
@@ -119,7 +119,7 @@ def print_benchmark_plan(jobs: dict[Command, Job | UsageError], arguments: Bench
     check_outputs_safe_to_write(input_files(usable[0].config), list_report_files(arguments.json_file))
     workload = usable[0].workload
     for warning in dict.fromkeys(line for job in usable for line in job.warnings):
-        echo.notify(f"warning: {warning}")
+        echo.notify(WarningLine(warning))
     plan = workload.explanation()
     if not isinstance(plan, WorkloadEstimates):
         if arguments.json_file:

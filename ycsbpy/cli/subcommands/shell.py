@@ -19,6 +19,7 @@ from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import Interrupted, YcsbpyError
 from ycsbpy.jobs.table_queries import fetch_table_config
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -51,7 +52,7 @@ def shell(arguments: BenchArguments, commands: tuple[str, ...], as_json: bool) -
             stream.reconfigure(errors="backslashreplace")  # for unsupported characters
     config = fetch_table_config(arguments.database, arguments.config())
     for warning in config.warnings:
-        _print_to_stderr(f"warning: {warning}")
+        _print_to_stderr(WarningLine(warning))
     terminal = not commands and sys.stdin.isatty()
     width = shutil.get_terminal_size().columns if sys.stdout.isatty() else None
     with ShellDatabase(arguments.database, config, _print_to_stderr) as database:

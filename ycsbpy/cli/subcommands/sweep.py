@@ -39,6 +39,7 @@ from ycsbpy.report.sweep.gate import Gate
 from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
 from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -79,7 +80,7 @@ class _SweepProgressPrinter(NullObserver):
     def problem(self, problem: Problem) -> None:
         if str(problem) not in self._printed_warnings:  # warn once; the final result lists all affected variants
             self._printed_warnings.add(str(problem))
-            self.notify(f"  warning: {problem}")
+            self.notify(f"  {WarningLine(str(problem))}")
 
 
 @click.command()

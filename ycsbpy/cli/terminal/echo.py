@@ -15,7 +15,15 @@ import click
 if TYPE_CHECKING:
     from ycsbpy.errors import YcsbpyError
 
-__all__ = ["CliError", "CliUsageError", "notify", "print_result", "wrap_for_terminal"]
+__all__ = [
+    "CliError",
+    "CliUsageError",
+    "command_line_warnings",
+    "notify",
+    "print_result",
+    "warn_of_command_line",
+    "wrap_for_terminal",
+]
 
 _LABEL_BEFORE_VALUE_PATTERN = re.compile(r".* {2,}(?=\S)|scenario ")
 """Matches the label before the value in an output line, such as ``driver`` in ``driver   memory``.
@@ -75,6 +83,20 @@ def notify(text: str) -> None:
     from ycsbpy.config.masking import sanitize_for_output
 
     click.echo(wrap_for_terminal(sanitize_for_output(text), sys.stderr), err=True)
+
+
+def warn_of_command_line(message: str) -> None:
+    """Print a warning about the flags, and keep it for the report of the job that they will start."""
+    from ycsbpy.wording import WarningLine
+
+    command_line_warnings().append(message)
+    notify(WarningLine(message))
+
+
+def command_line_warnings() -> list[str]:
+    """Return the warnings about the flags of the current command, which have been printed."""
+    context = click.get_current_context(silent=True)
+    return [] if context is None else context.meta.setdefault("ycsbpy.warnings", [])
 
 
 def print_result(text: str) -> None:

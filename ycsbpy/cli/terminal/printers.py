@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.terminal.echo import wrap_for_terminal
+from ycsbpy.cli.terminal.echo import command_line_warnings, wrap_for_terminal
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import Latency
@@ -32,7 +32,7 @@ from ycsbpy.report.formatting.impacts import format_impacts
 from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.report.terminal.live_progress import without_zero_errors
 from ycsbpy.runner.stop import MISTAKE
-from ycsbpy.wording import format_rate
+from ycsbpy.wording import WarningLine, format_rate, without_warning_prefix
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
@@ -44,7 +44,6 @@ if TYPE_CHECKING:
 
 __all__ = ["HumanReadablePrinter", "MachineReadablePrinter", "ResultPrinter", "make_result_printer"]
 
-_WARNING_PREFIX = "warning: "
 _ASSUMED_SCREEN_LINES = 20
 
 
@@ -77,7 +76,7 @@ class ResultPrinter(ABC):
         self._job = job
         self._live_line = line
         self._verbose = verbose
-        self._printed_messages: set[str] = set()
+        self._printed_messages = set(map(sanitize_for_output, command_line_warnings()))
         self._few_clients_warning: Problem | None = None
         """The warning about too few clients, if one was printed during the run."""
         self._queries: int | None = None
@@ -105,8 +104,8 @@ class ResultPrinter(ABC):
 
     def notify(self, text: str) -> None:
         """Print a message to standard error."""
+        self._printed_messages.add(sanitize_for_output(without_warning_prefix(text)))
         text = sanitize_for_output(text)
-        self._printed_messages.add(text.removeprefix(_WARNING_PREFIX))
         if self._live_line is not None:
             self._live_line.print(wrap_for_terminal(text, sys.stderr), whole=True)
         else:
@@ -125,7 +124,7 @@ class ResultPrinter(ABC):
             if self._few_clients_warning is not None:  # the warm-up and each worker report this separately
                 return
             self._few_clients_warning = problem
-        self.notify(f"{_WARNING_PREFIX}{problem}")
+        self.notify(WarningLine(str(problem)))
 
     def print_warnings(self, document: Document) -> None:
         """Print the report's problems and warnings that have not been printed yet.
@@ -139,7 +138,7 @@ class ResultPrinter(ABC):
             *self._retract_advice_on_clients(document),
         ):
             if text not in self._printed_messages:
-                self.notify(f"{_WARNING_PREFIX}{text}")
+                self.notify(WarningLine(text))
 
     def _retract_advice_on_clients(self, document: Document) -> list[str]:
         """Return a correction if the user can still see a warning about the clients that the result contradicts."""

@@ -17,7 +17,7 @@ import click
 from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.report.terminal.live_progress import format_progress, make_live_progress
-from ycsbpy.wording import format_count
+from ycsbpy.wording import WarningLine, format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -99,7 +99,7 @@ class LogProgressObserver(NullObserver):
 
     def problem(self, problem: Problem) -> None:
         """Print the problem as a warning."""
-        notify(f"warning: {problem}")
+        notify(WarningLine(str(problem)))
 
 
 class _LiveProgressObserver(NullObserver):
@@ -113,4 +113,4 @@ class _LiveProgressObserver(NullObserver):
 
     def problem(self, problem: Problem) -> None:
         """Print the problem as a warning above the live status line."""
-        self._line.print(wrap_for_terminal(f"warning: {problem}", sys.stderr), whole=True)
+        self._line.print(wrap_for_terminal(WarningLine(str(problem)), sys.stderr), whole=True)

@@ -213,4 +213,6 @@ def _use_background_writer(*outputs: FailSafeOutputBuffer) -> Iterator[None]:
                 if not complete:
                     output.redirect_to_devnull()
         if writer.dropped:
-            click.echo("warning: some lines are missing, because nobody read the output for a long time", err=True)
+            from ycsbpy.wording import WarningLine
+
+            click.echo(WarningLine("some lines are missing, because nobody read the output for a long time"), err=True)

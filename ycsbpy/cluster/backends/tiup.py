@@ -42,6 +42,7 @@ from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import log_tail
 from ycsbpy.processes.folders import ensure_writable_folder
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -174,8 +175,10 @@ class TiupBackend:
         (folder / "output.log").unlink(missing_ok=True)  # contains the addresses of the last run
         self._context.notify(f"Start tiup playground: {self._tag}")
         self._context.notify(
-            "warning: TiUP opens its command port (9527, or another free one) on all interfaces, without a password. "
-            "Whoever can reach it can start programs as you; use a firewall or --backend binaries"
+            WarningLine(
+                "TiUP opens its command port (9527, or another free one) on all interfaces, without a password. "
+                "Whoever can reach it can start programs as you; use a firewall or --backend binaries"
+            )
         )
         environment = {**os.environ, "NO_PROXY": _no_proxy_hosts(), "no_proxy": _no_proxy_hosts()}
         self._child = self._context.supervisor.start(

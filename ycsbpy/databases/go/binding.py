@@ -18,6 +18,7 @@ from ycsbpy.databases.go.library import GoLibrary
 from ycsbpy.drivers.go_bindings import LETTER_OF_BYTE
 from ycsbpy.errors import ClusterError, DriverError, UsageError
 from ycsbpy.measure.statement_progress import report_elapsed_time
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -76,7 +77,7 @@ class Binding:
             raise
         finally:
             if creating.cancelled() and not self._is_open:
-                self._notify(f"warning: {self.name}: Create has not returned, so the store is not closed")
+                self._notify(WarningLine(f"{self.name}: Create has not returned, so the store is not closed"))
         creating.result()
 
     async def _load_library(self) -> None:
@@ -99,7 +100,7 @@ class Binding:
             try:
                 response = await self._run_step("Profiler", self.settings.call_timeout_s, Address=address)
             except ClusterError as error:  # nor does this stop go-ycsb
-                self._notify(f"warning: debug.pprof: {error}")
+                self._notify(WarningLine(f"debug.pprof: {error}"))
             else:
                 self._notify(f"note: Go's profiler is at http://{response['Message']}/debug/pprof/")
 

@@ -14,6 +14,7 @@ from ycsbpy.databases.mongodb.layout import CollectionLayout, read_collection_la
 from ycsbpy.databases.mongodb.write_concern import is_mongos
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.errors import UsageError
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
@@ -131,7 +132,7 @@ class MongoCatalog(Catalog):
         if not selection.all_keys:
             await self._check_options_and_indexes(table, found[0], selection)
             await self._check_records_droppable(table, selection)
-        notices = []
+        notices: list[str] = []
         if table in self._tables_to_reload:
             layout = await self.fetch_collection_layout(table)
             if not layout.is_default or home.name == ADMIN_DB:
@@ -141,7 +142,7 @@ class MongoCatalog(Catalog):
                     await self._delete_records(table, selection)
                     return [] if layout.is_default else [f"it keeps its layout: {layout}"]
                 if not layout.is_default:
-                    notices = [f"warning: lost with the table: {layout}", f"it could not stay, because {reason}"]
+                    notices = [WarningLine(f"lost with the table: {layout}; it could not stay, because {reason}")]
         if home.name == ADMIN_DB and is_mongos(await self.run_command_if_allowed(ADMIN_DB, {"isMaster": 1})):
             await self.run_in_session(partial(self._collection(table).delete_many, {}), UNMEASURED_S)
             selection.emptied_whole()

@@ -19,6 +19,7 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -183,12 +184,12 @@ class SqlTableAdmin(ColumnCatalog):
         indexes, partitions and other options that are kept or lost."""
         layout, lost_with_rows = self._statements.layout(table), self._dialect.what_truncate_also_discards
         parts = _describe_customisations(layout)
-        remarks = []
+        remarks: list[str] = []
         if why_replaced:
             await self._run_command_on_table("DROP TABLE IF EXISTS", table)
             selection.dropped_whole()
             if parts:
-                remarks += [f"warning: lost with the table: {parts}", f"it could not stay, because {why_replaced}"]
+                remarks.append(WarningLine(f"lost with the table: {parts}; it could not stay, because {why_replaced}"))
         elif lost_with_rows and await self.is_empty(table):
             selection.emptied_whole()
             return []
@@ -244,7 +245,9 @@ class SqlTableAdmin(ColumnCatalog):
             return []
         await self._run_command_on_table("DROP TABLE IF EXISTS", table)
         if parts := _describe_customisations(layout):
-            return [f"lost with the table: {parts}; it could not stay, because {self._recreate_reasons[table]}"]
+            return [
+                WarningLine(f"lost with the table: {parts}; it could not stay, because {self._recreate_reasons[table]}")
+            ]
         return []
 
     async def add_columns(self, table: str, names: Sequence[str]) -> None:

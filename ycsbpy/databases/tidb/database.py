@@ -47,9 +47,7 @@ class TidbDatabase(DatabaseUnderTest):
                 await check_same_cluster(_as_mysql_driver(driver), cluster)
                 self._tikv_settings, self._scenario_tables = cluster, intent.scenario_tables
             else:
-                running.warn_once(
-                    f"--pd: has no effect: it needs TiDB, and the server is {running.driver_info['server']}"
-                )
+                running.warn(f"--pd: has no effect: it needs TiDB, and the server is {running.driver_info['server']}")
         yield
 
     async def check_pre_split_supported(self, notify: Notify) -> None:

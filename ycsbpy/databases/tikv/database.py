@@ -22,6 +22,7 @@ from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type
+from ycsbpy.wording import WarningLine
 from ycsbpy.workload.legacy import settings_of
 
 if TYPE_CHECKING:
@@ -127,7 +128,7 @@ class TikvDatabase(DatabaseUnderTest):
         return Cluster(self.cluster_info, self.config, self.tikv, self.is_fresh)
 
     def _new_safety_checker(self, notify: Notify) -> ClusterSafetyChecker:
-        return ClusterSafetyChecker(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
+        return ClusterSafetyChecker(self._cluster(), lambda problem: notify(WarningLine(str(problem))), notify=notify)
 
     @asynccontextmanager
     async def protect_server_during_job(
@@ -208,7 +209,8 @@ class TikvDatabase(DatabaseUnderTest):
             if job.outputs.write_log or job.settings.start_at_ns is not None:
                 from ycsbpy.observe.clock_check import clock_skew_warnings
 
-                running.warnings += await asyncio.to_thread(clock_skew_warnings, pd, tls)
+                for warning in await asyncio.to_thread(clock_skew_warnings, pd, tls):
+                    running.warn(warning)
             yield
 
     def list_store_watchers(self, job: Job) -> list[PhaseWatcher]:

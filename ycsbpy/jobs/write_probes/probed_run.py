@@ -114,7 +114,7 @@ class ProbedRun:
             )
             driver = await stack.enter_async_context(connecting)
             if not is_first and driver is self._database.user_driver:
-                self._running.warn_once(
+                self._running.warn(
                     f"{_FLAG}: the probes are read on your driver's old connections, which may lead to a former "
                     "primary; pass database= instead"
                 )

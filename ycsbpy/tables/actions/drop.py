@@ -69,8 +69,11 @@ class Dropped:
     has no key counts."""
 
     def __str__(self) -> str:
+        return "\n".join(self._lines())
+
+    def _lines(self) -> list[str]:
         if self._were_scenario_tables_dropped:
-            return "\n".join(self.remarks)
+            return list(self.remarks)
         table = printable(self.table)
         line = f"there is no table {table}; nothing was deleted"
         if self._was_table_truncated:
@@ -84,7 +87,7 @@ class Dropped:
         if self.kept:
             line += f"\nkept {format_count(self.kept, 'key')} of another table or application (--all-keys deletes them)"
             line += f"\nthe first: {repr(self.example[:60])[1:]}"
-        return "\n".join([line, *self.remarks])
+        return [*line.splitlines(), *self.remarks]
 
 
 class _KeyScanAborted(Exception):  # noqa: N818  not an error

@@ -63,9 +63,19 @@ def test_dropdata_empties_the_table_and_keeps_its_layout(server, table, definiti
 def test_a_table_that_cannot_hold_the_records_is_replaced_with_a_warning(server, table):
     create(server, table, INDEXED)
     told = invoke(server, "load", table=table, **SMALL | {"fieldcount": 2}).output
-    assert f"warning: lost with the table: the index {table}_index\n" in told
+    assert f"warning: lost with the table: the index {table}_index; it could not stay" in told
     assert "because it has no column field1" in told
     assert "Layout" not in told
+
+
+@on(MariaDB, PostgreSQL)
+@pytest.mark.parametrize("workers", [None, 2])
+def test_the_loss_of_an_index_reaches_the_summary_and_the_report(server, table, tmp_path, workers):
+    create(server, table, INDEXED)
+    file = tmp_path / "load.json"
+    summary = load(server, table, fieldcount=2, workers=workers, save=file)
+    (warning,) = (problem.text for problem in summary.problems if f"{table}_index" in problem.text)
+    assert warning in ycsbpy.read_document(file).warnings
 
 
 @on(MariaDB)

@@ -31,6 +31,7 @@ from ycsbpy.drivers.scenario_tables import (
     ScenarioOwnedObjects,
     ScriptRefusedError,
 )
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -154,7 +155,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                     texts += [f"{removal}, and CASCADE may follow {key}" for key in keys]
                 for text in texts:
                     self.permissions.show_message(
-                        f"warning: before_run {printable(text, 400)}, which the scenario has not created"
+                        WarningLine(f"before_run {printable(text, 400)}, which the scenario has not created")
                     )
 
     async def find_write_to_preexisting_table(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
@@ -296,7 +297,7 @@ class DestructiveSqlGuard(DestructiveStatementGuard):
                 ):
                     self.permissions.user_tables_with_name_clash.add(table.reference)
                     self.permissions.show_message(
-                        f"warning: {printable(str(table))} exists already, and is not this scenario's"
+                        WarningLine(f"{printable(str(table))} exists already, and is not this scenario's")
                     )
 
     def _written_tables(self, statement: AnalyzedStatement) -> list[ObjectReference]:

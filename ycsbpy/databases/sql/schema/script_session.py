@@ -19,6 +19,7 @@ from ycsbpy.drivers.scenario_tables import ACTIVE_DESTRUCTIVE_SQL_GUARD
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Outcome
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
@@ -225,5 +226,5 @@ async def _send_and_record_outcome(
     guard.record_success(statement)
     if may_be_repeated and _UNNAMED_INDEX_PATTERN.match(text):
         shown = printable(" ".join(text.split()), 200)
-        notify(f"warning: has no name, so it is there twice if after_load ran before: {shown}")
+        notify(WarningLine(f"has no name, so it is there twice if after_load ran before: {shown}"))
     return rows
