@@ -6,9 +6,9 @@ determines the exit code.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import astuple, dataclass, replace
 from enum import StrEnum, auto
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.deprecated import install_deprecated_aliases
@@ -188,8 +188,22 @@ _ERRORS_BY_SEVERITY = (DataIntegrityError, Interrupted, ClusterError, RunError, 
 """The errors that a run can end with, the worst first."""
 
 
+class _WithSubject:
+    """Gives a problem a slot for its server, store or worker, if there can be one problem of its kind for each.
+
+    As a field, that would appear in ``asdict`` and ``astuple``.
+    """
+
+    __slots__ = ("_subject",)
+
+    def __reduce__(self: Any) -> tuple[object, ...]:
+        if hasattr(self, "_subject"):
+            return _with_subject, (replace(self), self._subject)
+        return type(self), astuple(self)
+
+
 @dataclass(frozen=True, slots=True)
-class Problem:
+class Problem(_WithSubject):
     """An error or warning about a run, shown at the top of its result.
 
     - ``title``: a heading of two or three words.
@@ -207,8 +221,6 @@ class Problem:
     exit_code: int = 0
     kind: str = ""
     cause: str = ""
-    _subject: str = field(default="", repr=False, compare=False)
-    """The server, store or worker, if there can be one problem of this kind for each."""
 
     def __post_init__(self) -> None:
         for name in ("title", "text"):  # they can quote drivers, servers and files
@@ -230,17 +242,23 @@ def make_problem(
     kind: ProblemKind, text: str, exit_code: int = 0, *, cause: ProblemCause | None = None, subject: str = ""
 ) -> Problem:
     """Create a problem with the standard title for its kind."""
-    return Problem(kind.heading, text, exit_code, kind, cause or "", subject)
+    return _with_subject(Problem(kind.heading, text, exit_code, kind, cause or ""), subject)
+
+
+def _with_subject(problem: Problem, subject: str) -> Problem:
+    if subject:
+        object.__setattr__(problem, "_subject", subject)
+    return problem
 
 
 def problem_group_key(problem: Problem) -> tuple[str, str, str]:
     """Return a key that is the same for the problems with which several load generators report one event."""
-    return problem.kind, problem.cause, problem._subject  # noqa: SLF001  this module
+    return problem.kind, problem.cause, getattr(problem, "_subject", "")
 
 
 def quote_problem(problem: Problem, source: str, remark: str = "") -> Problem:
     """Return a problem of one load generator or report, for a result that merges several."""
-    return replace(problem, text=f"{source}: {problem.text}{remark}")
+    return _with_subject(replace(problem, text=f"{source}: {problem.text}{remark}"), getattr(problem, "_subject", ""))
 
 
 def has_problem(problems: Iterable[Problem], kind: str) -> bool:
