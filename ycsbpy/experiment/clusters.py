@@ -66,7 +66,7 @@ class SweepClusterManager:
         if errors and len(errors) == len(case_by_cluster) and not may_be_down:
             raise errors[0]
         for reason in errors:
-            self._notify(WarningLine(reason))
+            self._notify(WarningLine(str(reason)))
 
     def config_with_cluster_address(self, case: SweepCase) -> Config:
         """Return the configuration of ``case``, with the database cluster's address filled in."""
