@@ -208,18 +208,21 @@ class Interval:
 
 
 class _WithReport:
-    """Gives a summary a slot for its ``Document``. As a field, that would appear in JSON and in ``asdict``."""
+    """Gives a summary slots for its ``Document`` and its job's problems. As fields, they would be in ``asdict``."""
 
-    __slots__ = ("_report",)
+    __slots__ = ("_job_problems", "_report")
 
     def __getstate__(self: Any) -> dict[str, object]:
-        return {name: getattr(self, name, None) for name in ("_report", *(one.name for one in fields(self)))}
+        return {
+            name: getattr(self, name, None) for name in (*_WithReport.__slots__, *(one.name for one in fields(self)))
+        }
 
     def __setstate__(self: Any, state: dict[str, Any] | list[Any]) -> None:
         if isinstance(state, list):  # from an earlier release; fields that were added since get their defaults
             Summary.__init__(self, *state)
         else:
-            object.__setattr__(self, "_report", state.pop("_report"))
+            for name in _WithReport.__slots__:
+                object.__setattr__(self, name, state.pop(name, None))
             Summary.__init__(self, **state)
 
 
@@ -553,12 +556,12 @@ class Summary(_WithReport):
         notebook.save_report(report, str(path))
 
     def __repr__(self) -> str:
-        verdict = list_verdict_lines(self, self.problems)[0]
+        verdict = list_verdict_lines(self, problems_with_those_of_job(self))[0]
         prefix = "" if verdict.level == "good" else f"{verdict.sign} {verdict.title}; "
         return f"<{prefix}{self.phase} of {self.seconds:.1f} s: {self.glance(records=True).text()}>"
 
     def __str__(self) -> str:
-        lines = (f"{line.sign} {line}" for line in list_verdict_lines(self, self.problems))
+        lines = (f"{line.sign} {line}" for line in list_verdict_lines(self, problems_with_those_of_job(self)))
         return "\n".join([*lines, self.glance(records=True).text()])
 
     def _repr_html_(self) -> str:
@@ -605,6 +608,20 @@ class Summary(_WithReport):
 del Summary.__getstate__, Summary.__setstate__  # those that dataclass generates would hide the inherited ones
 
 _FIELDS_FROM_PHASE_COUNTS = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")
+
+
+def in_job_with_problems(summary: Summary, problems: tuple[Problem, ...]) -> Summary:
+    """Return a phase that shows the ``problems`` of its job too, so that it does not look successful by itself."""
+    if (getattr(summary, "_job_problems", None) or ()) != problems:
+        summary = replace(summary)
+        object.__setattr__(summary, "_job_problems", problems)
+    return summary
+
+
+def problems_with_those_of_job(summary: Summary) -> tuple[Problem, ...]:
+    """Return the problems with which the views of a single phase begin."""
+    others = getattr(summary, "_job_problems", None)
+    return worst_first((*others, *summary.problems)) if others else summary.problems
 
 
 def summary_from_counts(counts: PhaseCounts) -> Summary:

@@ -42,7 +42,7 @@ from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.facts import JobFacts
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, worst_first
-from ycsbpy.measure.summary import Summary
+from ycsbpy.measure.summary import Summary, in_job_with_problems
 from ycsbpy.measure.windows import added, window_json_lines
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.report.files import check_writable, has_restricted_read_access, write_whole
@@ -198,7 +198,9 @@ def _sanitize_fields(document: Document) -> dict[str, Any]:
     safe["proofs"] = tuple(map(sanitize_for_output, document.proofs))
     safe["unchecked"] = sanitize_for_output(document.unchecked)
     safe["events"] = tuple(replace(event, text=sanitize_for_output(event.text)) for event in document.events)
-    safe["phases"] = tuple(map(_redact_phase_errors, document.phases))
+    safe["phases"] = tuple(
+        in_job_with_problems(_redact_phase_errors(one), document.problems) for one in document.phases
+    )
     return safe
 
 

@@ -6,6 +6,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.overview import downsample_max, format_headline_metrics, result_columns
+from ycsbpy.measure.summary import problems_with_those_of_job
 from ycsbpy.measure.verdict_lines import list_verdict_lines
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
@@ -36,7 +37,7 @@ def html(summary: Summary) -> str:
         f"{one.text_before_value}<b>{one.value}</b>{one.text_after_value}"
         for one in format_headline_metrics(summary.glance(records=True))
     )
-    verdict = list_verdict_lines(summary, summary.problems)
+    verdict = list_verdict_lines(summary, problems_with_those_of_job(summary))
     stages = build_rate_stage_table(summary)
     pairs = [(escape(title), escape(text)) for title, text in (*phase_details(summary), *format_diagnosis(summary))]
     return "".join([
