@@ -51,8 +51,8 @@ from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_files
 from ycsbpy.jobs.program_control import Progress, with_progress_callback, with_stop_signal
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.measure.summary import Accounting, Summary
-from ycsbpy.report.document import deduplicated_warnings, write_document
+from ycsbpy.measure.summary import Accounting, Summary, problems_with_those_of_job
+from ycsbpy.report.document import Document, deduplicated_warnings, write_document
 from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.definition import Scenario
@@ -70,7 +70,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job, JobExecutor
-    from ycsbpy.report.document import Document
     from ycsbpy.report.storage.report_sources import ReportSources
 
 __all__ = ["capacity", "compare", "drop", "load", "load_async", "replay", "run", "run_async", "table", "verify_data"]
@@ -382,13 +381,19 @@ def drop(
     return dropping.drop(call.database_name, call.config_without_workload_object(), all_keys=all_keys, driver=driver)
 
 
-def table(summary: Summary) -> str:
+def table(summary: Summary | Document) -> str:
     """Format a benchmark's results as a text table, as on the command line but without colours."""
     from ycsbpy.report.formatting.details import format_report_footer
     from ycsbpy.report.terminal.result_view import ResultView, as_text
 
+    if isinstance(summary, Document):
+        if not summary.phases:
+            raise UsageError("table: this report has no measurements; its headlines say why")
+        summary = _last_phase_summary(summary)
     report = getattr(summary, "_report", None)
-    return as_text(ResultView(summary, summary.problems, notes=format_report_footer(report) if report else ()))
+    return as_text(
+        ResultView(summary, problems_with_those_of_job(summary), notes=format_report_footer(report) if report else ())
+    )
 
 
 @dataclass(frozen=True, slots=True)
