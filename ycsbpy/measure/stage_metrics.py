@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import groupby, pairwise
 from typing import TYPE_CHECKING
@@ -12,9 +12,10 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import Glance  # noqa: TC001  documents read the annotations
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.windows import Window
+from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Sequence
 
 __all__ = ["RateStageMetrics", "compute_metrics_per_rate_stage", "mean_target_rate"]
 
@@ -23,6 +24,7 @@ __all__ = ["RateStageMetrics", "compute_metrics_per_rate_stage", "mean_target_ra
 class RateStageMetrics:
     """The throughput and latencies during one stage of a target rate schedule, such as a ramp.
 
+    - ``start_s``, ``end_s``: the planned times, unless the run ended earlier.
     - ``target``: the stage's mean target rate.
     - ``total``, ``kinds``: the metrics of all operations together, and of each operation type.
 
@@ -54,22 +56,32 @@ def mean_target_rate(points: Sequence[tuple[float, float]], start_ns: int, end_n
 
 
 def compute_metrics_per_rate_stage(
-    points: Sequence[tuple[float, float]], windows: Iterable[Window], batch: int, *, service: bool = False
+    points: Sequence[tuple[float, float]], windows: Sequence[Window], batch: int, *, service: bool = False
 ) -> tuple[RateStageMetrics, ...]:
     """Compute the throughput and latencies for each stage of a target rate schedule.
 
     ``points`` is the schedule, as (second, rate) pairs. Stages without measurements are omitted. Operations that ended
-    after the schedule count towards the last stage.
+    after the schedule count towards the latencies and counts of the last stage, but not towards its throughput.
     """
-    starts_ns = [since * NS_PER_SECOND for (since, _), (until, _) in pairwise(points) if since < until]
-    if not starts_ns:
+    spans = [(since, until) for (since, _), (until, _) in pairwise(points) if since < until]
+    if not spans:
         return ()
-    stages = []
-    for number, group in groupby(windows, lambda each: bisect_right(starts_ns, (each.start_ns + each.end_ns) / 2)):
-        whole = reduce(Window.until, (Window(each.start_ns, each.end_ns, each.series) for each in group))
-        target = (mean_target_rate(points, whole.start_ns, whole.end_ns) or 0.0) / batch
-        names = sorted({operation_name_of(name) for name in whole.series})
-        kinds = tuple(whole.glance(name, service=service) for name in names)
-        start_s, end_s = whole.start_ns / NS_PER_SECOND, whole.end_ns / NS_PER_SECOND
-        stages.append(RateStageMetrics(number, start_s, end_s, target, whole.glance(service=service), kinds))
+    starts_s, stages = [since for since, _ in spans], []
+    for number, group in groupby(windows, lambda each: bisect_right(starts_s, _middle_s(each))):
+        start_s, end_s = spans[number - 1]
+        first, *others = (Window(each.start_ns, each.end_ns, each.series) for each in group)
+        in_time = reduce(Window.until, (each for each in others if _middle_s(each) < end_s), first)
+        whole = reduce(Window.until, (each for each in others if _middle_s(each) >= end_s), in_time)
+        if whole.end_ns == windows[-1].end_ns and whole.end_ns / NS_PER_SECOND < end_s - 0.5:  # the run was stopped
+            end_s = whole.end_ns / NS_PER_SECOND
+        target = mean_target_rate(points, round(start_s * NS_PER_SECOND), round(end_s * NS_PER_SECOND)) or 0.0
+        total, *kinds = (
+            replace(whole.glance(name, service=service), rate=in_time.glance(name).rate)
+            for name in (TOTAL, *sorted({operation_name_of(name) for name in whole.series}))
+        )
+        stages.append(RateStageMetrics(number, start_s, end_s, target / batch, total, tuple(kinds)))
     return tuple(stages)
+
+
+def _middle_s(window: Window) -> float:
+    return (window.start_ns + window.end_ns) / 2 / NS_PER_SECOND
