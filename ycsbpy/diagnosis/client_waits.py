@@ -31,6 +31,8 @@ __all__ = [
 ]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
+_MAX_TURN_NS = 100_000_000
+"""A thread gets its next turn on a core within this time, which is also the default period of a container's quota."""
 
 
 def with_latency_components(breakdown: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
@@ -97,7 +99,9 @@ def add_client_side_delays(
         scenario_ns = sum(each.of("scenario") * each.count for each in breakdowns)
         busy_ns = busy * summary.elapsed_ns * load.threads
         waited_ns = busy_ns / (1 - busy * (clients - 1) / clients or 1) - min(scenario_ns, busy_ns)
-        waited_ns = max(waited_ns, load.waiting * calls_ns)  # all responses arrive during a wait for a core
+        # All responses may arrive during a wait for a core, but that wait does not grow with their latency.
+        each_ns = (each.count * min(each.service_ns - each.of("scenario"), _MAX_TURN_NS) for each in breakdowns)
+        waited_ns = max(waited_ns, load.waiting * sum(each_ns))
     # An operation can wait only while the thread is busy. At low rates, the busy time coincides with the operations.
     max_fraction = min(1.0, busy * max(1.0, summary.elapsed_ns * load.threads / calls_ns))
     thread, for_core = "engine" if summary.engine == "native" else "python", min(1.0, load.waiting / busy)

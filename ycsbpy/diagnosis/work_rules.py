@@ -500,12 +500,16 @@ def detect_latency_of_unknown_cause(server: ServerMetrics, operation: Breakdown)
 def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:
     """Describe an operation type's stalls (extreme latency outliers) for a finding. Return an empty string if stalls
     account for little of its total time."""
-    series = server.phase_metrics.summary.series.get(operation.operation)
+    summary = server.phase_metrics.summary
+    series = summary.series.get(operation.operation)
     if series is None:
         return ""
-    share = (
-        sum_stall_latencies_ns(series.service.coarse(), series.service.value_at_percentile(10)) / series.service.sum_ns
-    )
+    stalled_ns = sum_stall_latencies_ns(series.service.coarse(), series.service.value_at_percentile(10))
+    if summary.windows and stalled_ns >= _MIN_STALL_FRACTION * series.service.sum_ns:
+        # In a queue, the other requests of the same second are slow too.
+        parts = filter(None, (window.get(operation.operation) for window in summary.windows))
+        stalled_ns = sum(sum_stall_latencies_ns(one.service, one.service.value_at_percentile(10)) for one in parts)
+    share = stalled_ns / series.service.sum_ns
     text = (
         f"{operation.operation} stalls for up to {format_latency(series.service.max_ns)}, "
         f"which takes {share:.0%} of its time"
