@@ -44,12 +44,12 @@ def test_the_backlog_of_an_early_stall_is_no_usual_latency(start):
 
 
 @pytest.mark.parametrize("limit", [{"duration": 6}, {"operationcount": 1500}])
-def test_the_wait_for_a_few_stragglers_misses_nothing(limit):
+def test_the_wait_for_a_few_stragglers_misses_nothing_and_is_named(limit):
     store = Store(outages=(Outage(5.9, 16, share=0.1),))
     summary = simulate(store, threadcount=64, target=250, slo="rate>=99%", **{"slo.abort": "3s"}, **limit)
     assert summary.seconds > 16
     assert (exit_code(summary), causes_of_missed_target(summary)) == (0, [])
-    assert "operationcount" in limit or not summary.problems
+    assert "late_responses" in [problem.kind for problem in summary.problems]
 
 
 def test_a_store_that_stays_frozen_misses_the_target():

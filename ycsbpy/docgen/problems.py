@@ -40,6 +40,7 @@ _PROBLEM_KINDS_BY_DOC_LINK = {
     "../guide/capacity.md#troubleshooting": "this_client_is_the_limit not_held rare_stalls wide_interval",
     "../coming-from/go-ycsb.md#keep-your-existing-scripts": "write_conflicts",
     "../guide/compare.md#gate-ci-on-a-regression": "got_slower not_compared inconclusive baseline_kept",
+    "../guide/target-rates.md#the-share-of-the-target": "late_responses",
     "outages.md#statement-cancellation": "not_cancelled",
     "../guide/failover.md#check-for-lost-writes": "writes_lost split_brain writes_unknown writes_not_checked",
     "../databases/go-ycsb-bindings.md": "empty_reads binding_failed",

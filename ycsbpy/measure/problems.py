@@ -52,6 +52,7 @@ class ProblemKind(StrEnum):
     OUTCOME_UNKNOWN = "outcome_unknown", "More writes got no response than --allow-errors allows."
     NO_ANSWERS = "no_answers", "For a second or more, operations waited and none got a response.", "No responses"
     TARGET_MISSED = "target_missed", "The run was slower than its target rate."
+    LATE_RESPONSES = "late_responses", "The wait for a few last operations has lowered the throughput."
     OBJECTIVE_MISSED = "objective_missed", "The run missed an SLO, or has no data to evaluate it.", "SLO missed"
     SERVER_RESTARTED = "server_restarted", "The server's counters show a restart during the phase."
     KEYS_EVICTED = "keys_evicted", "The server's counters show that it evicted keys during the phase."

@@ -1,34 +1,32 @@
 """Measures how far a phase has fallen behind its target rate, for the ``rate`` SLO and the warning "Target missed".
 
-A phase waits for its last responses. That wait is no lag if the store is merely slow, and a few stragglers cost only
-themselves. But with enough clients, an overloaded store's whole backlog is among these responses. So the phase is
-judged at the best moment after its last operation was due and sent. Later responses count if their latency was usual.
+It compares the operations that had a response when the schedule ended with those that were due, apart from the ones
+that are normally under way. By Little's law, these are the rate times the mean latency. A later moment counts instead
+if that gives more, as when a phase goes on until it has sent a number of operations.
 """
 
 from __future__ import annotations
 
-from statistics import median_low
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+import math
+from statistics import fmean
+from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.normal_latency import find_calm_cohorts, slice_latencies
+from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
 
-    from ycsbpy.measure.count_types import Series
     from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.windows import Window, WindowSeries
 
 __all__ = ["TargetLag", "measure_target_lag"]
 
-_Part = TypeVar("_Part", "Series", "WindowSeries")
-_FIRST_WINDOWS = 60
-"""So many windows show the usual latency."""
-_MIN_WINDOWS_FOR_TAIL = 3
-_MAX_LATENCY_GROWTH = 1.5
-"""The first operations are few, so the slowest of later ones may take this many times as long by chance."""
+_MISSED_SHARE = 0.98
+_MIN_MISSED_NS = 100_000_000
+_CHANCE_DEVIATIONS = 3
 _MAX_LAST_WINDOWS = 600
 """Limits the reading after a phase that was hours late. No operation waits longer for its response."""
 
@@ -50,6 +48,11 @@ class TargetLag(NamedTuple):
         """The time in which the schedule has as many records as are missing."""
         return (self.due - self.served) / self.rate * NS_PER_SECOND
 
+    @property
+    def is_missed(self) -> bool:
+        """Whether so much is missing that the phase has not kept up."""
+        return self.share <= _MISSED_SHARE and self.late_ns >= _MIN_MISSED_NS
+
 
 def measure_target_lag(phase: PhaseCounts, rate: float, unused_slots: int, *, counts_failures: bool) -> TargetLag:
     """Return how far a phase was behind a schedule of ``rate`` records a second.
@@ -62,62 +65,75 @@ def measure_target_lag(phase: PhaseCounts, rate: float, unused_slots: int, *, co
     due: float = (outcomes.done + outcomes.dropped) * phase.batch - unused_slots
     if phase.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
         due = min(due, max(served, rate * phase.elapsed_ns / NS_PER_SECOND))
-    fastest_ns = min((part.service.min_ns for part in _responses(phase.series) if part.count), default=0)
+    responses = (part for name, part in phase.series.items() if not name.endswith(FAILED_SERIES_SUFFIXES))
+    fastest_ns = min((part.service.min_ns for part in responses if part.count), default=0)
 
-    def lag_at(at_ns: float, later_operations: int) -> TargetLag:
-        in_time = served * (1 - later_operations / max(1, ended))
-        return TargetLag(in_time, max(due, rate * (at_ns - fastest_ns) / NS_PER_SECOND), rate)
+    def lag_at(at_ns: float, waiting: float = 0, under_way: float = 0) -> TargetLag:
+        size = served / max(1, ended)
+        answered, due_by_then = served - waiting * size, max(due, rate * at_ns / NS_PER_SECOND)
+        share = answered / max(size, 1, due_by_then - under_way * size)
+        return TargetLag(min(served, share * due_by_then), due_by_then, rate)
 
-    candidates = [lag_at(phase.elapsed_ns, 0)]
-    if phase.windows and phase.windows[0].has_histograms:
+    candidates = [lag_at(phase.elapsed_ns - fastest_ns)]
+    if ended and phase.windows and phase.windows[0].has_histograms:
         end_ns = due / rate * NS_PER_SECOND
-        usual_ns = _longest_usual_latency_ns(phase.windows, end_ns) or 2 * fastest_ns
-        for at_ns, count in _count_late_operations(phase.windows, end_ns, usual_ns, counts_failures=counts_failures):
-            if count > phase.clients:  # some of them were not sent yet
-                break
-            candidates.append(lag_at(at_ns, count))
+        moments = _count_later_responses(phase.windows, end_ns, counts_failures=counts_failures)
+        # With more, some operations were not sent yet.
+        if waiting := {at_ns: count for at_ns, count in moments if count <= phase.clients}:
+            usual, most = _normally_under_way(phase, end_ns, fastest_ns, waiting[min(waiting)])
+            candidates += [lag_at(at_ns, count, usual) for at_ns, count in waiting.items()]
+            if waiting.get(end_ns, math.inf) <= most:
+                candidates.append(lag_at(end_ns))
     return max(candidates, key=lambda lag: lag.share)
 
 
-def _count_late_operations(
-    windows: Sequence[Window], end_ns: float, usual_ns: int, *, counts_failures: bool
-) -> Iterator[tuple[int, int]]:
-    """Yield moments from the last window back to ``end_ns``, with the unusually slow operations that ended later."""
-    late, window_end_ns = 0, windows[-1].end_ns
+def _count_later_responses(
+    windows: Sequence[Window], end_ns: float, *, counts_failures: bool
+) -> Iterator[tuple[float, float]]:
+    """Yield moments from the last window back to ``end_ns``, each with the number of operations that ended after it."""
+    later, window_end_ns = 0, windows[-1].end_ns
     for number in reversed(range(len(windows))[-_MAX_LAST_WINDOWS:]):
         window = windows[number]
         if window.end_ns <= end_ns or window.end_ns < window_end_ns:  # a worker keeps only some of its windows
             return
-        for part in window.series.values() if counts_failures else _responses(window.series):
-            latencies = part.latencies()
-            late += min(part.count, latencies.total - latencies.at_or_below(usual_ns))  # it has dropped ones too
-        window_end_ns = window.start_ns
-        yield window.start_ns, late
+        parts = [
+            part
+            for name, part in window.series.items()
+            if part.count and (counts_failures or not name.endswith(FAILED_SERIES_SUFFIXES))
+        ]
+        if window.start_ns <= end_ns:
+            yield end_ns, later + sum(_count_after(end_ns, part, window) for part in parts)
+            return
+        later, window_end_ns = later + sum(part.count for part in parts), window.start_ns
+        yield window.start_ns, later
 
 
-def _longest_usual_latency_ns(windows: Sequence[Window], end_ns: float) -> int:
-    """Return the longest latency that is no sign of a backlog; 0 if no window before ``end_ns`` shows it.
-
-    It is the longest of a typical second, unless the first second's operations, which met no backlog, were much faster.
-    """
-    seconds = [(one, _response_times(one)) for one in windows[:_FIRST_WINDOWS] if one.end_ns <= end_ns]
-    seconds = [(window, latencies) for window, latencies in seconds if latencies.total]
-    if not seconds:
-        return 0
-    first_ns = opening_ns = seconds[0][1].max_ns
-    for window, latencies in seconds:
-        was_all_slower = latencies.value_at_percentile(1) > opening_ns  # as after a stall
-        if latencies.max_ns >= window.start_ns and not was_all_slower:
-            first_ns = max(first_ns, latencies.max_ns)
-    typical_ns = median_low(latencies.max_ns for _, latencies in seconds)
-    if len(seconds) >= _MIN_WINDOWS_FOR_TAIL:  # by chance, the last operations can exceed it by the length of its tail
-        typical_ns += median_low(one.max_ns - min(one.max_ns, one.value_at_percentile(90)) for _, one in seconds)
-    return min(round(_MAX_LATENCY_GROWTH * first_ns), typical_ns)
+def _count_after(end_ns: float, part: WindowSeries, window: Window) -> float:
+    """Estimate how many of a window's responses came after the schedule's end, which lies in it."""
+    latencies, later = part.latencies(), 0.0
+    if not window.start_ns:  # in so short a phase, only the fastest are sure not to belong to a backlog
+        return min(part.count, latencies.total - latencies.at_or_below(2 * latencies.value_at_percentile(1)))
+    for ns, count in slice_latencies(latencies):
+        first_ns, last_ns = max(window.start_ns, ns), min(window.end_ns, end_ns + ns)  # it was due within the schedule
+        later += count if first_ns >= end_ns else count * (last_ns - end_ns) / (last_ns - first_ns)
+    return later * part.count / max(1, latencies.total)  # the total includes dropped operations
 
 
-def _response_times(window: Window) -> CoarseCounts:
-    return sum((part.latencies() for part in _responses(window.series) if part.count), CoarseCounts())
+def _normally_under_way(phase: PhaseCounts, end_ns: float, fastest_ns: int, waiting: float) -> tuple[float, float]:
+    """Return how many operations a store that keeps up has under way at the end, and the most that chance explains."""
+    rate = (phase.accounting.done + phase.accounting.dropped) * NS_PER_SECOND / max(1, end_ns)
 
+    def due_in_last(ns: float) -> float:
+        last_rate = mean_target_rate(phase.targets, round(end_ns - ns), round(end_ns))
+        return (rate if last_rate is None else last_rate / phase.batch) * ns / NS_PER_SECOND
 
-def _responses(series: Mapping[str, _Part]) -> list[_Part]:
-    return [part for name, part in series.items() if not name.endswith(FAILED_SERIES_SUFFIXES)]
+    usual = least = due_in_last(fastest_ns)
+    cohorts, earlier_backlog = find_calm_cohorts(phase.windows, end_ns, rate), 0.0
+    if cohorts:
+        usual = fmean(sum(due_in_last(ns) * count for ns, count in one.latencies) / one.size for one in cohorts)
+        # A backlog that has grown from the start had lengthened those latencies too.
+        sent_ns = fmean(one.sent_ns for one in cohorts)
+        earlier_backlog = max(0, waiting - usual) * sent_ns / (end_ns - sent_ns)
+    variance = usual if phase.scheduled_ns else max(0, usual - least)  # even arrivals and latencies have none
+    most = usual + _CHANCE_DEVIATIONS * math.sqrt(variance)
+    return min(phase.clients, max(least, usual - earlier_backlog)), most

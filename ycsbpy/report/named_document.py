@@ -134,10 +134,14 @@ class NamedReport:
         ignored = (*_COMPARISON_AND_OUTPUT_PROBLEMS, *kinds)
         return next((each for each in self.document.headlines if each.exit_code and each.kind not in ignored), None)
 
-    @property
+    @cached_property
     def has_missed_target_rate(self) -> bool:
-        """Whether this run fell behind its target rate."""
-        return has_problem(self.measured_phase.problems, ProblemKind.TARGET_MISSED)
+        """Whether this run fell behind its target rate. A stored warning may follow the rule of another release."""
+        run = self.measured_phase
+        if not (run.windows and run.windows[0].has_histograms):
+            return has_problem(run.problems, ProblemKind.TARGET_MISSED)
+        lag = run._target_lag(counts_failures=True)  # noqa: SLF001  ours
+        return lag is not None and lag.is_missed
 
     @property
     def has_valid_response_times(self) -> bool:

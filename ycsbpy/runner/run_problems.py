@@ -18,6 +18,7 @@ from ycsbpy.measure.call_counts import reads_rows, rows_not_found
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
 from ycsbpy.measure.facts import JobFacts, count_misses, facts_of, has_observed
+from ycsbpy.measure.late_responses import late_responses_warning
 from ycsbpy.measure.problems import (
     PROBLEM_KIND_BY_DIAGNOSIS,
     Problem,
@@ -34,6 +35,7 @@ from ycsbpy.measure.script_errors import (
 )
 from ycsbpy.measure.stalls import find_stalls, stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
+from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.ops import READING_KINDS, OpKind, is_error_from_python_exception
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import (
@@ -93,11 +95,7 @@ _MISSED_TARGET_REASON_BY_PROBLEM = {
 }
 """Maps each kind of worker or shard failure to the text that explains why the target rate was missed."""
 
-MAX_SCHEDULE_LAG_FRACTION = 0.02
-MAX_SCHEDULE_LAG_NS = 100_000_000
-"""How far a phase may fall behind schedule before its target rate counts as missed. The lag must also exceed
-``MAX_SCHEDULE_LAG_FRACTION`` of the phase."""
-
+_BUSY_CLIENTS_SHARE = 0.8
 _MAX_EXCEPTION_CHARS = 160
 _KEY_WAITS_TO_WARN_FRACTION, _MIN_KEY_WAITS_TO_WARN = 0.1, 100
 
@@ -126,6 +124,7 @@ def find_problems(summary: Summary, job: JobFacts | None = None) -> tuple[Proble
         ),
         stall_warning(summary),
         _detect_missed_target_rate(summary, was_baseline_faster=job.was_baseline_faster),
+        late_responses_warning(summary),
         _popular_keys_warning(summary),
         *(verdict.problem for verdict in summary.objectives),
     ]
@@ -404,6 +403,8 @@ def _target_rate_missed_warning(summary: Summary, cause: ProblemCause, reason: s
     """Build the warning that the target rate was not reached. ``reason`` is the explanation shown to the user."""
     unsuccessful = _op_counts_without_lost_workers(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
+    if late_responses_warning(summary) and (lag := summary._target_lag(counts_failures=True)):  # noqa: SLF001  ours
+        reached = lag.share * lag.rate
     target = f"{format_rate(summary.target or 0)} per second{' on average' if summary.targets else ''}"
     return make_problem(ProblemKind.TARGET_MISSED, f"{format_rate(reached)} of {target}; {reason}", cause=cause)
 
@@ -415,9 +416,7 @@ def has_missed_target(summary: Summary) -> bool:
 
 def _lag_behind_target_ns(summary: Summary) -> float:
     lag = summary._target_lag(counts_failures=True)  # noqa: SLF001  ours
-    if lag is None or TOTAL not in summary.series:
-        return 0
-    return 0 if lag.late_ns < MAX_SCHEDULE_LAG_NS or lag.share > 1 - MAX_SCHEDULE_LAG_FRACTION else lag.late_ns
+    return lag.late_ns if lag is not None and lag.is_missed and TOTAL in summary.series else 0
 
 
 def _detect_missed_target_rate(summary: Summary, *, was_baseline_faster: bool = False) -> Problem | None:
@@ -510,21 +509,32 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
     if _is_delayed_by_python(summary) and not has_measured_cause:
         return ProblemCause.PYTHON_TOO_SLOW, "Python was the bottleneck"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
-    all_ns = sum(counts.sum_ns for counts in latencies)
-    waited_ns = sum(part.latencies().sum_ns for name, part in summary.series.items() if name != TOTAL) - all_ns
-    # The lag far exceeds the time spent on requests. Clients that were never needed spend none.
-    late_by_themselves = all_ns / summary.clients < late_ns / 2 and (summary.accounting.dropped or waited_ns > all_ns)
     if is_client_bound(summary) and not has_measured_cause:
         return (
             ProblemCause.CLIENT_CPU,
             f"this client's CPU was the bottleneck: give it {advice_for_cpu_bound_client(summary)}",
         )
-    if late_by_themselves:
+    if _has_sent_late_with_free_clients(summary, late_ns):
         why = "it began late, was paused, or lacked a free core"
         return ProblemCause.SENT_LATE, f"this client sent late, not because of the cluster: {why}"
     if evidence := describe_contention(summary):
         return ProblemCause.CONTENTION, f"contention: {evidence}, and more clients would compete more"
     return _diagnose_low_throughput(summary, latencies)
+
+
+def _has_sent_late_with_free_clients(summary: Summary, late_ns: float) -> bool:
+    """Whether the lag consists of operations that were sent late or never, although clients were always free."""
+    parts = [part for name, part in summary.series.items() if name != TOTAL]
+    service_ns = sum(part.service.sum_ns for part in parts)
+    waited_ns = sum(part.latencies().sum_ns for part in parts) - service_ns
+    dropped_ns = summary.accounting.dropped * summary.batch / (summary.due_rate or 1) * NS_PER_SECOND
+    if service_ns / summary.clients >= late_ns / 2 or (waited_ns <= service_ns and dropped_ns < late_ns / 2):
+        return False
+    index = get_time_series_cache(summary.windows)
+    seconds = zip(index.total_service_ns, index.starts_ns, index.ends_ns, strict=True)
+    return all(
+        ns < _BUSY_CLIENTS_SHARE * summary.clients * max(NS_PER_SECOND, end - start) for ns, start, end in seconds
+    )
 
 
 def _refer_to_outages(summary: Summary) -> str:

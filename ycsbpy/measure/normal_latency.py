@@ -1,0 +1,105 @@
+"""Finds the latencies that a phase's operations had before any backlog, for the share of the target rate.
+
+The time line files a response under the second in which it came, so its first seconds lack the slow ones. Here, each
+is filed under the time at which its request was sent instead.
+"""
+
+from __future__ import annotations
+
+import math
+from itertools import pairwise
+from statistics import fmean
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy._native.recording import CoarseCounts
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ycsbpy.measure.windows import Window
+
+__all__ = ["Cohort", "find_calm_cohorts", "slice_latencies"]
+
+_FIRST_WINDOWS = 60
+_MAX_COHORTS = 10
+_MIN_COHORT_SIZE = 100
+_STANDARD_ERRORS = 4
+_SLICE_RATIO = 1.25
+_MIN_QUEUED_RESPONSES = 10
+_QUEUED_RATIO = 1.5
+"""A second had a backlog if even its fastest responses took this many times the first second's median."""
+
+
+class Cohort(NamedTuple):
+    """The operations that were sent around ``sent_ns``. ``latencies`` has pairs of nanoseconds and a count."""
+
+    sent_ns: float
+    latencies: list[tuple[float, float]]
+
+    @property
+    def size(self) -> float:
+        return sum(count for _, count in self.latencies)
+
+    @property
+    def mean_ns(self) -> float:
+        return sum(ns * count for ns, count in self.latencies) / self.size
+
+    @property
+    def standard_error_ns(self) -> float:
+        mean_ns = self.mean_ns
+        return math.sqrt(sum((ns - mean_ns) ** 2 * count for ns, count in self.latencies)) / self.size
+
+
+def find_calm_cohorts(windows: Sequence[Window], end_ns: float, rate: float) -> list[Cohort]:
+    """Return those of the first seconds whose operations were fastest on average, apart from chance.
+
+    The schedule has ``rate`` operations a second until ``end_ns``. At a low rate, several seconds form one cohort.
+    """
+    length_ns = max(NS_PER_SECOND, min(_MIN_COHORT_SIZE / rate * NS_PER_SECOND, end_ns / 2))
+    if end_ns <= length_ns:  # nothing tells its beginning from its end
+        return []
+    count = max(1, min(_MAX_COHORTS, int(end_ns / 2 / length_ns)))
+    cohorts = [Cohort((number + 0.5) * length_ns, []) for number in range(count)]
+    for window, latencies in _windows_without_queue(windows, end_ns):
+        if window.start_ns - latencies.max_ns >= count * length_ns:
+            continue
+        for ns, responses in slice_latencies(latencies):
+            if ns > end_ns - length_ns / 2:  # it has hung for the whole run
+                continue
+            first_ns, last_ns = max(0, window.start_ns - ns), max(1, window.end_ns - ns)
+            for number, cohort in enumerate(cohorts):
+                overlap_ns = min(last_ns, (number + 1) * length_ns) - max(first_ns, number * length_ns)
+                if overlap_ns > 0:
+                    cohort.latencies.append((ns, responses * overlap_ns / (last_ns - first_ns)))
+    largest = max(cohort.size for cohort in cohorts)
+    cohorts = [cohort for cohort in cohorts if cohort.size > largest / 2]  # the mean of a few says little
+    lowest_ns = min((cohort.mean_ns for cohort in cohorts), default=0)
+    return [one for one in cohorts if one.mean_ns <= lowest_ns + _STANDARD_ERRORS * one.standard_error_ns]
+
+
+def _windows_without_queue(windows: Sequence[Window], end_ns: float) -> Iterator[tuple[Window, CoarseCounts]]:
+    """Yield the first windows with the service times of their responses, unless all of these have queued."""
+    median_ns = 0
+    for window in windows[:_FIRST_WINDOWS]:
+        parts = (part for name, part in window.series.items() if not name.endswith(FAILED_SERIES_SUFFIXES))
+        latencies = sum((part.service for part in parts), CoarseCounts())
+        if not latencies.total:
+            continue
+        median_ns = median_ns or latencies.value_at_percentile(50)
+        has_queue = latencies.value_at_percentile(1) > _QUEUED_RATIO * median_ns
+        if not has_queue or latencies.total < _MIN_QUEUED_RESPONSES or window.start_ns >= end_ns:
+            yield window, latencies
+
+
+def slice_latencies(latencies: CoarseCounts) -> list[tuple[float, float]]:
+    """Return a histogram as pairs of nanoseconds and a count, which have its exact total and mean."""
+    below, edge_ns = [0], max(1.0, latencies.value_at_percentile(1))
+    while edge_ns < latencies.max_ns:
+        below.append(latencies.at_or_below(round(edge_ns)))
+        edge_ns *= _SLICE_RATIO
+    ranks = [(low, high) for low, high in pairwise([*below, latencies.total]) if high > low]
+    slices = [(latencies.value_at_percentile(100 * fmean(each) / latencies.total), each[1] - each[0]) for each in ranks]
+    scale = latencies.sum_ns / max(1, sum(ns * count for ns, count in slices))
+    return [(ns * scale, count) for ns, count in slices]
