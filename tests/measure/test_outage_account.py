@@ -50,10 +50,10 @@ def test_a_server_that_only_refuses_writes_is_down():
     assert [judged(f"during.downtime<{limit}", summary).met for limit in ("2s", "3s")] == [False, True]
 
 
-def test_downtime_is_unknown_without_a_frequent_operation():
+def test_a_rare_operation_is_down_from_its_first_blocked_attempt():
     summary = account(queue(40, [(12, 5)], target=5), command(11, 1))
-    assert summary.impacts[0].during.downtime_s is None
-    assert not judged("during.downtime<1h", summary).met
+    assert summary.impacts[0].during.downtime_s == pytest.approx(5, abs=0.2)
+    assert [judged(f"during.downtime<{limit}", summary).met for limit in ("4s", "6s")] == [False, True]
 
 
 def test_a_limit_below_the_shortest_visible_downtime_is_not_met():

@@ -122,7 +122,7 @@ def _find_symptoms(summary: Summary, events: Sequence[ClusterEvent]) -> set[str]
     """Return the kinds of warnings whose events all lie within impacts, and so are told there."""
     if not summary.impacts:
         return set()
-    start_ns, breaks = summary.started_wall_ns, facts_of(summary).breaks
+    start_ns, breaks, impacts = summary.started_wall_ns, facts_of(summary).breaks, summary.impacts
     spans_by_kind = {
         ProblemKind.NO_ANSWERS: [(start_ns + one.start_ns, start_ns + one.end_ns) for one in find_stalls(summary)],
         ProblemKind.STORE_UNREACHABLE: [(one.wall_ns, one.wall_ns) for one in events if one.kind == "lost"],
@@ -133,11 +133,17 @@ def _find_symptoms(summary: Summary, events: Sequence[ClusterEvent]) -> set[str]
     symptoms: set[str] = {
         kind
         for kind, spans in spans_by_kind.items()
-        if all(any(_overlaps(impact, summary, *span) for impact in summary.impacts) for span in spans)
+        if all(any(_tells(impact, kind) and _overlaps(impact, summary, *span) for impact in impacts) for span in spans)
     }
     if _impact_with_all_breaks(summary) is not None:
         symptoms.add(ProblemKind.SERVER_RESTARTED)
     return symptoms
+
+
+def _tells(impact: Impact, kind: ProblemKind) -> bool:
+    """Whether an impact's account can stand for a warning. That of a command tells a stall only by its downtime."""
+    has_downtime = bool(impact.during and impact.during.downtime_s)
+    return kind != ProblemKind.NO_ANSWERS or impact.kind == "outage" or has_downtime
 
 
 def _describe_servers(impact: Impact, summary: Summary, document: Document) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import time
 from dataclasses import replace
+from statistics import median_high
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -17,7 +18,6 @@ from ycsbpy.measure.disturbance import (
     find_end_of_disturbance,
     steady_windows_before,
 )
-from ycsbpy.measure.downtime import Downtime
 from ycsbpy.measure.facts import CommandFacts, with_facts, with_observed
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.period_metrics import windows_of_operation
@@ -130,19 +130,12 @@ class DuringRun:
         self._problems.append(make_problem(kind, text, RunError.exit_code))
         return False
 
-    def _time_without_success(self) -> Downtime:
-        """Return how long the worst operation has not succeeded. If none is frequent, whole seconds count."""
-        if (down := self._normal.downtime.ongoing()).seconds is not None:
-            return down
-        index = self._index
-        return Downtime(index.seconds(range(index.has_responses.rfind(True) + 1, len(index.ends_ns))))
-
     def _gives_up(self) -> bool:
         """Fail the run if the database has stayed down for too long since the last command returned."""
         returned_s = self._commands[-1].returned_s if self._commands else None
         if returned_s is None or not self._plan.give_up_s:
             return False
-        seconds, operation = self._time_without_success()
+        seconds, operation = self._normal.downtime.ongoing()
         since_return_s = self._origin_wall_ns / NS_PER_SECOND + self._now_s - returned_s
         if min(seconds or 0, since_return_s) < self._plan.give_up_s:
             return False
@@ -182,7 +175,7 @@ class DuringRun:
         change, note = self._begin_cluster_change()
         before = steady_windows_before(self._index, len(self._index.ends_ns), self._plan.steady_s)
         self._normal = NormalLevel(self._index, before)
-        self._usually_in_flight = max(self._in_flight[before.start : before.stop], default=0)
+        self._usually_in_flight = median_high(self._in_flight[before.start : before.stop] or [0])
         self._period = "during"
         command = UserCommand(action)
         self._commands.append(command)
@@ -236,7 +229,7 @@ class DuringRun:
             spans = [one for one in normal.find_spans(latest, calm_s) if not normal.is_mild_dip(one)]
             if all(normal.is_blip(one) and one.stop < latest.stop for one in spans) and not self._are_hanging():
                 return True
-            if (self._time_without_success().seconds or 0) < 1:  # a standstill has a limit of its own
+            if (self._normal.downtime.ongoing().seconds or 0) < 1:  # a standstill has a limit of its own
                 served_s += index.seconds(latest[-1:])
             if served_s >= STEADY_PERIODS_TO_RECOVER * steady_s:
                 reason = self._why_waiting_is_futile()
@@ -244,8 +237,8 @@ class DuringRun:
             yield "an outage after the command is not over"
 
     def _are_hanging(self) -> bool:
-        """Whether far more operations are in flight than before the command. No latency shows them until they end."""
-        usual = self._usually_in_flight
+        """Whether far more operations are in flight than before the command, and than their latency explains."""
+        usual = max(self._usually_in_flight, self._index.total_service_ns[-1] / NS_PER_SECOND)
         return self._in_flight[-1] > 2 * usual + 6 * math.sqrt(usual + 1)
 
     def _why_waiting_is_futile(self) -> str:
@@ -254,11 +247,12 @@ class DuringRun:
         latest = range(index.window_at(self._now_s - steady_s - 0.5), len(index.ends_ns))
         if not index.has_responses[-1] or normal.downtime.down_windows(latest[-1:]):
             return ""  # an outage has a limit of its own
-        earlier_ns = max(index.mean_waits_ns[one] for one in latest[:2])  # the first after a stall shows only a part
-        if normal.has_backlog(latest[0]) and index.mean_waits_ns[-1] >= earlier_ns:
+        means_ns = index.mean_latencies_ns
+        earlier_ns = max(means_ns[one] for one in latest[:2])  # the first after a stall shows only a part
+        if (normal.lacks_clients(latest[0]) or normal.backlog_trend(latest[1:]) > 0) and means_ns[-1] >= earlier_ns:
             return "the clients' backlog does not shrink: the database no longer sustains the target rate"
         if self._are_hanging() and self._in_flight[-1] > 1.1 * self._in_flight[latest[0]]:
-            return "more and more operations get no response"
+            return "more and more operations were waiting for a response"
         half = len(latest) // 2
         is_failing = all(any(map(normal.has_new_errors, part)) for part in (latest[:half], latest[half:]))
         return "operations keep failing since the command" if is_failing else ""

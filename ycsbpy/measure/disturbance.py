@@ -8,6 +8,7 @@ from __future__ import annotations
 import math
 from bisect import bisect_right
 from itertools import groupby
+from statistics import fmean, median_low
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -35,6 +36,8 @@ STEADY_PERIODS_TO_RECOVER = 5
 CALM_S = 10.0
 """A disturbed span has ended once the clients are undisturbed for this long."""
 _MIN_BACKLOG_NS = 100_000_000
+_MIN_BACKLOG_CHANGE = 0.005
+"""A backlog changes if the throughput differs from the target rate by this share."""
 _MIN_RATE_WITHOUT_GAPS = 10
 _DEEP_SHARE = 2 / 3
 _CLEAR_DIP_SHARE = 0.8
@@ -50,28 +53,59 @@ class NormalLevel:
     """How the clients behaved in the ``steady`` windows, as the reference for other windows.
 
     Without such windows, as when an outage begins in the first seconds, the run's first quiet stretch serves.
-    Without ``has_one_rate``, the run changes its rate on purpose, and only a standstill counts as low throughput.
+    Without ``has_one_rate``, the run changes its rate on purpose, and only a standstill in a downtime counts as a dip.
     """
 
     def __init__(self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True) -> None:
         self._index = index
         steady = steady or _find_quiet_windows(index)
-        self.downtime = DowntimeMeter(index, steady if has_one_rate else None)
-        self.rate = index.mean_rate(steady)
+        self.downtime = DowntimeMeter(index, steady, has_one_rate=has_one_rate)
+        calm = self._without_stalls(steady)
+        rates = [index.rate(number) for number in calm]
+        self.rate = fmean(rates or [0])
         """The normal number of successful operations per second; 0 if it is unknown."""
-        rates = [index.rate(number) for number in steady]
         self._noise = Noise.of(rates if has_one_rate else ())
         self._has_one_rate = has_one_rate
         lowest = min(rates, default=0.0)
-        self._surely_low_rate = 0.0 if lowest < _MIN_RATE_WITHOUT_GAPS else lowest / 4 if has_one_rate else 1.0
-        self._backlog_ns = max([_MIN_BACKLOG_NS, *(2 * index.mean_waits_ns[number] for number in steady)])
-        self._slow_ns = 3 * max(index.max_latencies_ns[steady.start : steady.stop], default=0)
-        failures = sum(index.failures[steady.start : steady.stop])
-        self._failed_share = failures / max(1, failures + sum(index.successes[steady.start : steady.stop]))
+        self._surely_low_rate = lowest / 4 if lowest >= _MIN_RATE_WITHOUT_GAPS else 0.0
+        self._backlog_ns = max([_MIN_BACKLOG_NS, *(2 * index.mean_waits_ns[number] for number in calm)])
+        self._queued_ns = math.inf
+        if has_one_rate and self.rate:
+            means_ns = [index.mean_latencies_ns[number] for number in calm]
+            chance_ns = max(2 * (max(means_ns) - min(means_ns)), 4 * max(means_ns) / math.sqrt(self.rate))
+            self._queued_ns = max(means_ns) + max(_MIN_BACKLOG_NS, chance_ns)
+        self._slow_ns = 3 * max((index.max_latencies_ns[number] for number in calm), default=0)
+        failures = sum(index.failures[number] for number in calm)
+        self._failed_share = failures / max(1, failures + sum(index.successes[number] for number in calm))
+
+    def _without_stalls(self, steady: range) -> list[int]:
+        """Leave out the seconds with a downtime or a backlog. As the norm, they would excuse the next outage."""
+        index, down = self._index, self.downtime.down_windows(steady)
+        up = [number for number in steady if number not in down]
+        queued_ns = _MIN_BACKLOG_NS + 2 * median_low([index.mean_latencies_ns[number] for number in up] or [0])
+        has_few = index.mean_rate(steady) < _MIN_RATE_WITHOUT_GAPS
+        return [number for number in up if has_few or index.mean_latencies_ns[number] <= queued_ns] or list(steady)
 
     def has_backlog(self, number: int) -> bool:
+        """Whether the operations of a window waited unusually long, for a free client or in the database."""
+        return self.lacks_clients(number) or self._index.mean_latencies_ns[number] > self._queued_ns
+
+    def lacks_clients(self, number: int) -> bool:
         """Whether the operations of a window waited unusually long for a free client."""
         return self._index.mean_waits_ns[number] > self._backlog_ns
+
+    def backlog_trend(self, latest: range) -> int:
+        """Return 1 if a backlog grows in these windows, -1 if it shrinks, and 0 if their latency is a lasting one.
+
+        All their seconds must be slower, or all faster, than those of an equal time that lies well before them.
+        """
+        first, means_ns = latest.start - 2 * len(latest), self._index.mean_latencies_ns
+        if first < 0 or not self.has_backlog(latest[-1]):
+            return 0
+        old, new = means_ns[first : first + len(latest)], means_ns[latest.start : latest.stop]
+        if abs(fmean(new) - fmean(old)) < _MIN_BACKLOG_CHANGE * 2 * self._index.seconds(latest) * NS_PER_SECOND:
+            return 0
+        return (min(new) > max(old)) - (max(new) < min(old))
 
     def has_new_errors(self, number: int) -> bool:
         """Whether far more operations failed in a window than usual. Without errors before, one is enough."""
@@ -164,6 +198,9 @@ class NormalLevel:
     def _find_dips(self, span: range) -> list[range]:
         index = self._index
         span = range(span.start, min(span.stop, index.whole_window_count))
+        if not self._has_one_rate:
+            down = self.downtime.down_windows(span)
+            return list(_consecutive(span, lambda number: number in down and index.rate(number) < min(1, self.rate)))
         return [
             self._without_chance_edges(dip, span)
             for dip in _consecutive(span, lambda number: index.rate(number) < LOW_SHARE * self.rate)
@@ -191,7 +228,7 @@ class NormalLevel:
         rate = self._index.mean_rate(dip)
         if self.rate - rate > self._noise.margin(len(dip), max(_SEARCHED_SECONDS, len(searched))):
             return True
-        if not self._has_one_rate or len(dip) < 2 or rate > _CLEAR_DIP_SHARE * self.rate:
+        if len(dip) < 2 or rate > _CLEAR_DIP_SHARE * self.rate:
             return False
         hung = _find_hung_windows(self._index, dip, max(NS_PER_SECOND, self._slow_ns))
         return 2 * sum(number in hung or self.has_new_errors(number) for number in dip) > len(dip)
@@ -327,7 +364,8 @@ def _is_new_level(index: TimeSeriesCache, normal: NormalLevel, latest: range) ->
     return bool(
         index.has_responses[latest[0]]
         and index.has_responses[latest[-1]]
-        and not all(map(normal.has_backlog, latest[: len(latest) // 2 + 1]))
+        and not all(map(normal.lacks_clients, latest[: len(latest) // 2 + 1]))
+        and not normal.backlog_trend(latest)
         and not any(map(normal.has_new_errors, latest))
         and (normal.downtime.ongoing().seconds or 0) < index.seconds(latest) / 2
     )

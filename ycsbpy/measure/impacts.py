@@ -48,8 +48,8 @@ class Period:
     - ``changes``: the relative change from the period before, by field, such as ``{"rate": -0.2}``. A change within
       the noise is 0. A field is missing if it cannot be compared.
     - ``max_ns``: the longest latency of any operation, also of one that timed out.
-    - ``downtime_s``: the sum of the stretches without a success, for the worst of the operations that were frequent
-      before; ``None`` if it is unknown. ``down_operation`` names that operation, or is ``TOTAL`` for all.
+    - ``downtime_s``: the sum of the stretches from a failed or blocked attempt to the next success, for the worst
+      operation; ``None`` if it is unknown. ``down_operation`` names that operation, or is ``TOTAL`` for all.
     - ``lowest_rate``: the rate in the worst second; ``None`` in reports before version 0.12.0.
     """
 
@@ -94,6 +94,7 @@ class Impact:
       or downtime.
     - ``client_limit``: how the number or the timeout of the clients has shaped the downtime, if it has.
     - ``servers``: which servers were affected and what they did, as far as that is known.
+    - ``has_one_rate``: false if the rate changes on purpose, as with stages, so that the periods cannot be compared.
     """
 
     kind: str
@@ -115,6 +116,7 @@ class Impact:
     probes_succeeded: bool | None = None
     client_limit: str = ""
     servers: str = ""
+    has_one_rate: bool = True
 
     @property
     def periods(self) -> dict[str, Period]:

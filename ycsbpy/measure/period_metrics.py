@@ -12,10 +12,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.disturbance import DisturbanceEnd, NormalLevel, find_end_of_disturbance, steady_windows_before
-from ycsbpy.measure.downtime import MIN_FREQUENT_RATE, Downtime, shortest_downtime_ns
+from ycsbpy.measure.downtime import Downtime, shortest_downtime_ns
 from ycsbpy.measure.impacts import BUCKET_WIDTH, DEFAULT_STEADY_S, LOW_SHARE, PERIOD_NAMES, Impact, Period
 from ycsbpy.measure.objectives import TimeSpanMetrics, Verdict
-from ycsbpy.measure.stalls import find_stalls
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
@@ -125,6 +124,7 @@ class _ImpactMeter:
             recovered_s=recovered_s,
             low_s=self._normal.low_seconds(during),
             notes=tuple(dict.fromkeys(notes)),
+            has_one_rate=has_one_rate(self._summary),
         )
         timed = self._with_periods(timed, during, after)
         if timed.after and timed.after.changes.get("rate", 0) < LOW_SHARE - 1 and not end.others:
@@ -144,8 +144,6 @@ class _ImpactMeter:
                 # The signs of an outage can come a second after its last success.
                 starts_early = name == "during" and impact.kind == "outage" and span.start > 0
                 downtime = self._normal.downtime.measure(range(span.start - starts_early, span.stop))
-                if not has_one_rate(summary):
-                    downtime = _stalled_time(summary, span)
                 periods[name] = _MeasuredPeriod(summary, span, downtime, self._worst_rate(span, name))
         before, *others = map(periods.get, PERIOD_NAMES)
         if before and has_one_rate(summary):
@@ -178,14 +176,6 @@ class _ImpactMeter:
             elif name == "during" and normal:
                 rates.append((index.mean_rate(inside) * seconds + normal * (_WORST_S - seconds)) / _WORST_S)
         return min(rates, default=index.mean_rate(whole))
-
-
-def _stalled_time(summary: Summary, span: range) -> Downtime:
-    """Return the downtime of a phase whose rate varies. A gap may be planned there, unless operations waited in it."""
-    index = get_time_series_cache(summary.windows)
-    start_ns, end_ns = index.starts_ns[span[0]], index.ends_ns[_with_last_responses(index, span)[-1]]
-    stalled_ns = sum(max(0, min(end_ns, one.end_ns) - max(start_ns, one.start_ns)) for one in find_stalls(summary))
-    return Downtime(stalled_ns / NS_PER_SECOND or None)
 
 
 def _whole_windows(index: TimeSeriesCache, span: range) -> range:
@@ -301,5 +291,5 @@ def _judge_downtime(slo: PeriodObjective, period: Period, rate_before: float) ->
             return verdict
         reason = f"only stretches of {format_seconds(shortest_downtime_ns(rate_before) / NS_PER_SECOND)} or more show"
     else:
-        reason = f"no operation succeeded steadily {MIN_FREQUENT_RATE} times a second before"
+        reason = "the times of the successes are not known"
     return Verdict(slo, None, met=False, text=f"{slo} cannot be judged, because {reason}")

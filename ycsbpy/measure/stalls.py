@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import get_server_counters
+from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.success_gaps import MIN_GAP_NS
@@ -182,10 +183,11 @@ def find_stalls(summary: Summary) -> list[_Stall]:
     )
     min_stall_ns = max(_MIN_STALL_NS, _MIN_STALL_TO_LATENCY_RATIO * fastest_ns)
     scenario_ns = sum(counts.own_ns for name, counts in summary.calls.items() if has_slow_scenario_code(summary, name))
+    was_stopped = summary.stopped_by or facts_of(summary).commands
     index, stalls = get_time_series_cache(summary.windows), []
     for start_ns, end_ns in index.response_gaps.overlapping(0, index.ends_ns[-1]):
         is_after_sending = start_ns > index.ends_ns[index.sending_window_count - 1] - MIN_GAP_NS and start_ns > 0
-        if end_ns - start_ns < min_stall_ns or (is_after_sending and summary.stopped_by):  # it only waited for a few
+        if end_ns - start_ns < min_stall_ns or (is_after_sending and was_stopped):  # it only waited for a few
             continue
         # Idle clients and immediate errors leave gaps too, but no long latencies.
         span = index.windows_between(start_ns, end_ns + MIN_GAP_NS)

@@ -66,6 +66,8 @@ class SuccessGaps:
 
     def __init__(self) -> None:
         self.counts = array("d")
+        self.failures, self.max_service_ns = array("f"), array("f")
+        """For each window, the attempts that failed, and the longest of all attempts."""
         self.last_success_ns = 0
         self._starts_ns, self._ends_ns = array("q"), array("q")
 
@@ -78,6 +80,12 @@ class SuccessGaps:
                 self._starts_ns.append(self.last_success_ns)
                 self._ends_ns.append(first_ns)
             self.last_success_ns = max(self.last_success_ns, last_ns)
+
+    def add_attempts(self, window: int, failures: int, max_service_ns: int) -> None:
+        """Add what shows whether the operation was tried in vain during a gap."""
+        for values, value in ((self.failures, failures), (self.max_service_ns, max_service_ns)):
+            values.extend(repeat(0, window - len(values)))
+            values.append(value)
 
     def overlapping(self, start_ns: int, end_ns: int) -> Iterator[tuple[int, int]]:
         """Yield the start and the end of each gap that overlaps a time span. A gap that has not ended ends with it."""

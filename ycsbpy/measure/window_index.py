@@ -12,7 +12,7 @@ from itertools import repeat
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.series_names import denotes_successful_operations
+from ycsbpy.measure.series_names import denotes_successful_operations, operation_name_of
 from ycsbpy.measure.success_gaps import SuccessGaps
 from ycsbpy.measure.windows import WindowLog, added
 from ycsbpy.ops import TOTAL
@@ -56,6 +56,11 @@ class TimeSeriesCache:
         self.max_service_ns, self.total_service_ns = array("d"), array("d")
         self.mean_waits_ns = array("d")
         """How long the operations of each window waited for a free client, which shows an open loop's backlog."""
+        self.mean_latencies_ns = array("d")
+        """The mean of each window without its slowest operation, which shows a backlog in the database too.
+
+        It is 0 in a closed loop, which has no backlog.
+        """
         self.failed = self.unknown = 0
         self.stores: dict[int, StoreWindow] = {}
         self.success_gaps: dict[str, SuccessGaps] = {}
@@ -91,7 +96,11 @@ class TimeSeriesCache:
         self.max_service_ns.append(max((part.service.max_ns for part in parts), default=0))
         self.total_service_ns.append(sum(part.service.sum_ns for part in parts))
         waited_ns = sum(part.latencies().sum_ns - part.service.sum_ns for part in parts)
-        self.mean_waits_ns.append(waited_ns / max(1, sum(part.latencies().total for part in parts)))
+        count = sum(part.latencies().total for part in parts)
+        self.mean_waits_ns.append(waited_ns / max(1, count))
+        others_ns = waited_ns + self.total_service_ns[-1] - self.max_latencies_ns[-1]
+        is_paced = any(part.response is not None for part in parts)
+        self.mean_latencies_ns.append(others_ns / max(1, count - 1) if is_paced else 0)
         self.stores = added((self.stores, window.stores))
         self._add_response_times(window, activity)
 
@@ -114,6 +123,14 @@ class TimeSeriesCache:
                 spans = [(first, last) for each, first, last in activity.successes if name in (each, TOTAL)]
                 gaps = self.success_gaps.setdefault(name, SuccessGaps())
                 gaps.add(len(self.ends_ns), count, spans or [(window.start_ns, window.end_ns)])
+        attempts: dict[str, tuple[int, int]] = {}
+        for name, part in window.series.items():
+            failed = part.count if name.endswith(FAILED_SERIES_SUFFIXES) else 0
+            for operation in (operation_name_of(name), TOTAL):
+                failures, longest_ns = attempts.get(operation, (0, 0))
+                attempts[operation] = failures + failed, max(longest_ns, part.service.max_ns)
+        for operation, figures in attempts.items():
+            self.success_gaps.setdefault(operation, SuccessGaps()).add_attempts(len(self.ends_ns), *figures)
 
     @property
     def whole_window_count(self) -> int:

@@ -41,6 +41,8 @@ _ROWS_WITHOUT_CHANGE = ("longest latency", "downtime", "errors")
 _TOO_NOISY = "too noisy"
 _HEADINGS = {"command": "Command", "stores": "Scaling", "outage": "Outage"}
 _MAX_OUTAGES_SHOWN = 5
+_MIN_LASTING_DELAY_NS = 10_000_000
+"""A busy machine alone can double a short latency."""
 _MAX_RAMP_S = 2.0
 """The throughput is low a little longer than any downtime. Only a greater difference is worth a figure of its own."""
 
@@ -108,7 +110,8 @@ def _describe_dip(impact: Impact, down_s: float) -> str:
     facts = []
     if impact.low_s > (down_s and down_s + _MAX_RAMP_S):
         facts.append(f"was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}")
-    if impact.low_s and not is_standstill and during and during.lowest_rate is not None and normal and normal.rate:
+    is_partial = impact.low_s and impact.has_one_rate and not is_standstill
+    if is_partial and during and during.lowest_rate is not None and normal and normal.rate:
         facts.append(f"fell to {during.lowest_rate / normal.rate:.0%} in its worst second")
     return f"the throughput {' and '.join(facts)}" if facts else ""
 
@@ -177,7 +180,10 @@ def describe_impact(impact: Impact, *, has_fixed_rate: bool = False, probes: str
         pairs.append(("Probes", probes))
     notes = list(impact.notes)
     if impact.during and not impact.during.changes:
-        notes.append("changes are not shown, because no steady period of at least 5 s came before")
+        reason = (
+            "no steady period of at least 5 s came before" if impact.has_one_rate else "the rate changes on purpose"
+        )
+        notes.append(f"changes are not shown, because {reason}")
     if any(_TOO_NOISY in row for row in build_period_table(impact)):
         notes.append(f"{_TOO_NOISY}: the steady seconds are too few, or vary too much, to tell whether it is a change")
     if impact.during and impact.during.downtime_s and not has_fixed_rate:
@@ -208,8 +214,12 @@ def _describe_recovery(impact: Impact) -> str:
 
 def _describe_lower_level(impact: Impact) -> str:
     before, after = impact.before, impact.after
-    if before and after and after.rate < LOW_SHARE * before.rate:
+    if not (before and after and impact.has_one_rate):
+        return ""
+    if after.rate < LOW_SHARE * before.rate:
         return f"the throughput afterwards was {after.rate / before.rate:.0%} of that before"
+    if after.p50_ns > 2 * before.p50_ns + _MIN_LASTING_DELAY_NS:
+        return f"the p50 afterwards was {format_latency(after.p50_ns)} instead of {format_latency(before.p50_ns)}"
     return ""
 
 
@@ -217,7 +227,12 @@ def _describe_calm(impact: Impact, lower_level: str) -> str:
     before, during = impact.before, impact.during
     if lower_level:
         return f"the clients had no stall or backlog, but {lower_level}"
-    if before and during and min(during.rate, during.worst_rate) < LOW_SHARE * before.worst_rate:
+    if (
+        before
+        and during
+        and impact.has_one_rate
+        and min(during.rate, during.worst_rate) < LOW_SHARE * before.worst_rate
+    ):
         return "the clients had no stall or backlog, but noise may hide a dip in the throughput"
     return "the clients had no stall, backlog or dip beyond the noise"
 
