@@ -131,6 +131,7 @@ def verdict_of(summary, name):
 def check_share_of_target(truth, summary):
     share, settings = truth.share_of_target(), truth.example.settings
     due = truth.count or truth.target * truth.last_sent
+    # A run ends within a second, whose responses are divided by estimate. The truth has the mean of random arrivals.
     doubt = 0.02 + (3.5 / math.sqrt(due) if settings["arrivals"] == "poisson" else 0)
     if share < 0.9:  # ycsbpy knows only the second in which the responses of a backlog came
         doubt += share * (0.5 + truth.example.store.latency) * truth.target / due
@@ -167,11 +168,13 @@ def check_outages(truth, summary):
     assert impacts, "an outage"
     downtimes = [one.during.downtime_s for one in impacts]
     assert None not in downtimes, "downtime"
-    doubt = 0.3 * len(outages) + (outages[-1].end > truth.last_sent) * ((truth.last_sent + 0.1) % 1)  # whole seconds
+    # The manual promises 0.3 s for each stretch. The last second, in which the run stopped sending, may be left out.
+    doubt = 0.3 * len(outages) + (outages[-1].end > truth.last_sent) * ((truth.last_sent + 0.1) % 1)
     assert total(truth.gaps(2.1)) - doubt <= sum(downtimes) <= total(truth.gaps(0.2)) + doubt, "downtime"
     if outages[-1].start < truth.last_sent - 3.2:
         assert total(truth.gaps(1.5)) - doubt <= sum(downtimes), "downtime"
         is_regular = example.settings.get("arrivals") != "poisson" and not example.store.jitter
+        # An edge of ten seconds can shift by 0.3 s. A second with 100 random operations varies by 10 %.
         check_depth(truth, summary, doubt=0.03 if is_regular else 0.13)
         check_recovery(truth, summary, outages[-1].end, is_regular=is_regular)
 
@@ -189,7 +192,7 @@ def check_depth(truth, summary, doubt):
         return
     if abs(truth.worst(10) - 0.6) > doubt:
         assert verdict_of(summary, "during.rate").met == (truth.worst(10) > 0.6), "during.rate"
-    if abs(total(truth.gaps(0.25)) - 2.5) > 0.4:
+    if abs(total(truth.gaps(0.25)) - 2.5) > 0.4:  # the downtime's 0.3 s, and a slot at each end
         assert verdict_of(summary, "during.downtime").met == (total(truth.gaps(0.25)) < 2.5), "during.downtime"
 
 
@@ -199,6 +202,7 @@ def check_recovery(truth, summary, outage_end, *, is_regular):
         assert not is_regular or truth.last_disturbed() > truth.last_sent - 3, "no recovery"
         return
     recovered = (last.started_wall_ns - summary.started_wall_ns) / SECOND + last.recovered_s
+    # Recovery is given in whole seconds. With random arrivals, the next few may be low by chance.
     latest = max(outage_end, truth.last_disturbed()) + (1.1 if is_regular else 5)
     assert outage_end - 1 <= recovered <= latest, "recovery"
 
@@ -209,7 +213,7 @@ def check_blame(truth, summary):
         return  # a client also waits between its retries
     probed = replace(summary, impacts=tuple(replace(one, probes_succeeded=True) for one in summary.impacts))
     if any("waiting" in one.client_limit for one in with_client_limits(probed, {}).impacts):
-        assert truth.most_in_flight() >= 0.8 * summary.clients, "blame on the clients"
+        assert truth.most_in_flight() >= 0.8 * summary.clients, "blame on the clients"  # "all" begins at 80 %
 
 
 def check_exit_code(truth, summary):

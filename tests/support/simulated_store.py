@@ -18,7 +18,7 @@ WALL_START_S = 1_700_000_000
 
 
 class Outage(NamedTuple):
-    """A time in which a ``share`` of the requests ``hang``, ``fail``, or fail if they write (``read-only``)."""
+    """A time in which a ``share`` of requests ``hang`` or ``fail``, or only the writes: ``locked``, ``read-only``."""
 
     start: float
     end: float
@@ -26,6 +26,14 @@ class Outage(NamedTuple):
     share: float = 1.0
     freeze: float = 0.0
     """The seconds at its start in which all requests hang, as during an election."""
+
+
+class Slowdown(NamedTuple):
+    """From ``start`` on, the store has another ``capacity`` or ``latency`` for good."""
+
+    start: float
+    capacity: float | None = None
+    latency: float | None = None
 
 
 class Request(NamedTuple):
@@ -43,7 +51,8 @@ class Request(NamedTuple):
 class Store(ycsbpy.Driver):
     """A store that admits ``capacity`` requests a second, in their order. Times are seconds since the phase began.
 
-    A request's work takes ``latency`` on average, of which the share ``jitter`` is exponentially distributed.
+    A request's work takes ``latency`` on average, of which the share ``jitter`` is exponentially distributed. A
+    random ``tail`` of (share, seconds) takes that long instead.
     """
 
     capacity: float = 1e6
@@ -52,6 +61,8 @@ class Store(ycsbpy.Driver):
     outages: tuple = ()
     timeout: float = 60.0
     seed: int = 0
+    tail: tuple = (0.0, 0.0)
+    slowdown: Slowdown | None = None
     log: list = field(default_factory=list, repr=False)
 
     name = "simulated"
@@ -82,9 +93,14 @@ class Store(ycsbpy.Driver):
         arrived = asyncio.get_running_loop().time()
         self._count += 1
         place = self._count * 0.618034 % 1  # spread evenly, so that chance leaves no gaps in a partial outage
-        work = self.latency * (1 - self.jitter + self.jitter * self._random.expovariate(1))
+        capacity, latency = self.capacity, self.latency
+        if self.slowdown and arrived >= self.slowdown.start:
+            capacity, latency = self.slowdown.capacity or capacity, self.slowdown.latency or latency
+        work = latency * (1 - self.jitter + self.jitter * self._random.expovariate(1))
+        if self.tail[0] and self._random.random() < self.tail[0]:
+            work = self.tail[1]
         admitted = max(arrived, self._free_at)
-        self._free_at = admitted + 1 / self.capacity
+        self._free_at = admitted + 1 / capacity
         ended, error = admitted + work, None
         for outage in self.outages:
             if outage.start <= ended < outage.start + outage.freeze:
@@ -94,8 +110,10 @@ class Store(ycsbpy.Driver):
             if outage.effect == "hang":
                 ended = outage.end + work
                 if outage.share == 1:
-                    self._free_at = max(self._free_at, outage.end) + 1 / self.capacity
+                    self._free_at = max(self._free_at, outage.end) + 1 / capacity
                     ended = max(ended, self._free_at)
+            elif outage.effect == "locked":
+                ended = outage.end + work if is_write else ended
             elif outage.effect == "fail" or is_write:
                 error = "connection_lost"
         if ended > arrived + self.timeout:
