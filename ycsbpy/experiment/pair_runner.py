@@ -117,7 +117,8 @@ class PairRunner(SweepRunner):
     async def _prepare_side(self, index: int, store: OwnStore, database: str) -> Job:
         """Start and load a side's store, and return its job. That lasts twice as long as its own turns."""
         with _blaming_side(index), store.blaming_ended_server():
-            await self._start_and_load(store, database, make_worker_executor("1", on_ready=lambda phase: phase.begin()))
+            if not await self._start_store(store):
+                await self._load_store(store, database, make_worker_executor("1", on_ready=lambda phase: phase.begin()))
             limit_s = 2 * store.config.number("maxexecutiontime")
             return self._make_job(
                 store.run.case, database, store.config.with_value("maxexecutiontime", f"{limit_s:f}", _SOURCE)

@@ -171,7 +171,8 @@ class SweepRunner:
             if (database := await self._build_for(store)) is None:
                 return None
             with store.blaming_ended_server():
-                await self._start_and_load(store, database, make_worker_executor(self._workers_for_load))
+                if not await self._start_store(store):
+                    await self._load_store(store, database, make_worker_executor(self._workers_for_load))
                 if self._stop.reason:
                     return None
                 return await store.with_server_named(await self._measure(run.case, database, store.config))
@@ -186,10 +187,13 @@ class SweepRunner:
         await self._run_before_command(store.run, store.config, store.variables)
         return await self._stop.unless_requested(self._builds.database_for_run(store.run.case))
 
-    async def _start_and_load(self, store: OwnStore, database: str, executor: JobExecutor) -> None:
-        """Start a run's own store, and load it unless it has the table. Raises ``YcsbpyError``."""
-        has_table = await self._stop.unless_requested(store.start())
-        if has_table or self._stop.reason or not store.run.case.job.workload.operation_names(Phase.LOAD):
+    async def _start_store(self, store: OwnStore) -> bool:
+        """Start a run's own store, and return whether it has the table. Raises ``YcsbpyError``."""
+        return bool(await self._stop.unless_requested(store.start()))
+
+    async def _load_store(self, store: OwnStore, database: str, executor: JobExecutor) -> None:
+        """Load a run's own store. Raises ``YcsbpyError``."""
+        if self._stop.reason or not store.run.case.job.workload.operation_names(Phase.LOAD):
             return
         job = Job.from_config("load", database, config_for_load(store.config))
         document = await self._run_job(job, executor)
