@@ -173,7 +173,7 @@ class InterleavedResult(SweepResult):
         for variant in self.variants:
             parts = [SweepVariant(variant.values, (point,)) for point in variant.points] if runs else [variant]
             for part in parts:
-                record: dict[str, object] = {**part.values, "runs": len(part.points), "failed": len(part.failures)}
+                record = self._export_values(part) | {"runs": len(part.points), "failed": len(part.failures)}
                 record["errors"] = sum(point.errors for point in part.points)
                 record |= {_EXPORTED_COLUMNS[name]: float(f"{one:.6g}") for name, one in _geometric_means(part).items()}
                 if runs:

@@ -444,16 +444,22 @@ class SweepResult:
             words = [str(difference)]
         yield f"The last run against the {len(points) - 1} before it: {', '.join(words) or 'no change is proven'}"
 
+    @cached_property
+    def _text_settings(self) -> set[str]:
+        """The varied settings that have any value which is not a number."""
+        values = (item for variant in self.variants for item in variant.values.items())
+        return {name for name, value in values if not _NUMBER_PATTERN.fullmatch(value)}
+
+    def _export_values(self, row: SweepVariant) -> dict[str, object]:
+        return {name: text if name in self._text_settings else _parse_number(text) for name, text in row.values.items()}
+
     def _build_rows_for_export(self, *, runs: bool) -> list[dict[str, object]]:
         rows = self.variants
         if runs:
             rows = tuple(SweepVariant(variant.values, (point,)) for variant in rows for point in variant.points)
-        texts = {name for row in rows for name, value in row.values.items() if not _NUMBER_PATTERN.fullmatch(value)}
         records = []
         for row in rows:
-            record: dict[str, object] = {
-                name: value if name in texts else _parse_number(value) for name, value in row.values.items()
-            }
+            record = self._export_values(row)
             if runs:
                 (point,) = row.points
                 record |= {
