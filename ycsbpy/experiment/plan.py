@@ -440,6 +440,8 @@ class SweepPlan:
         optional = [*case.hashes_of_secret_settings]  # leaving out the others keeps the hashes of earlier releases
         if self.options.server or self.options.interleave:
             optional += [secret_fingerprint(self.options.server or ""), str(self.options.interleave)]
+        if self.options.interleave:  # so that these pairs are never pooled with those of 0.12.0
+            optional.append("turns wait for responses")
         return short_hash(settings, scenario_checksum, case.redacted_settings, case.database, search, *optional)
 
     def describe(self, remaining: Sequence[SweepRun]) -> Iterator[str]:
