@@ -124,6 +124,7 @@ cdef class ClientLoop:
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
         draw, checks, now_ns, record = workload.draw, workload.checks, clock.now_ns, self._shared.recorder.record
         task, result_type, intended = current_task(), type(self._not_started), 0
+        gate = None if self._shared.turns is None else self._shared.turns.gate
         while not is_cancelled and (number := dispenser.next_operation_number()) is not None:
             operation = None if draws_late else draw(phase, number)
             if same_key_waiter is not None:
@@ -150,6 +151,8 @@ cdef class ClientLoop:
             if same_key_waiter is not None and same_key_waiter.is_blocked_by_earlier_ops:
                 await same_key_waiter.wait()
             start = now_ns()
+            if gate is not None and not gate.try_begin(start):
+                start = await self._wait_for_turn()
             if not dispenser.try_begin_operation(start):
                 self.notify_completed(phase, operation, self._not_started)
                 return
@@ -169,6 +172,8 @@ cdef class ClientLoop:
                 result = self._check(workload, operation, result)
             record(operation_type_of(operation), status_code_of_result(result), intended, start, end)
             self.notify_completed(phase, operation, result)
+            if gate is not None:
+                gate.finish(end)
             if dispenser.operations_begun != operations_begun:  # another client has run, so this one has waited
                 self._yielded_ns = end
             elif <int64_t> end - self._yielded_ns >= YIELD_AFTER_NS and not is_cancelled:

@@ -189,12 +189,28 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         string end
 
 
+cdef extern from "common/phase/turn_gate.hpp" namespace "ycsbpy::engine" nogil:
+    cdef cppclass Overtime:
+        int64_t sum_ns
+        int64_t max_ns
+
+    cdef cppclass CxxTurnGate "ycsbpy::engine::TurnGate":
+        CxxTurnGate() except +
+        void open(int64_t, int64_t) except +
+        void close()
+        bool try_begin(int64_t)
+        void finish(int64_t) except +
+        int drained_fd()
+        Overtime take_overtime() except +
+
+
 cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
     bool has_tls "ycsbpy::engine::TikvLoadGenerator::has_tls"()
 
     cdef cppclass CxxLoadGeneratorBase "ycsbpy::engine::LoadGeneratorBase":
         void connect(int64_t) except +
-        void start(int64_t, int64_t) except +
+        void start(int64_t, int64_t, CxxTurnGate*) except +
+        void wake()
         bool is_running()
         void stop(bool)
         void join()

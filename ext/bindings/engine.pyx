@@ -24,6 +24,8 @@ from cxx_engine cimport (
     CxxLatencyRecorder,
     CxxLatencySampleQueue,
     CxxIntegrityChecker,
+    CxxTurnGate,
+    Overtime,
     PhaseKind,
     ErrorReportEntry,
     RegionScanSummary,
@@ -57,6 +59,7 @@ from cxx_servers cimport (
 HAS_TLS = <bint> has_tls()
 
 include "operation_queue.pxi"
+include "turn_gate.pxi"
 include "phase_engine.pxi"
 include "server_engine.pxi"
 include "go_engine.pxi"

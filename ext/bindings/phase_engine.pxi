@@ -63,8 +63,15 @@ cdef class LoadGeneratorBase:
         with nogil:
             engine.connect(until_ns)
 
-    def start(self, int64_t origin_ns, int64_t deadline_ns=-1):
-        self.require_engine().start(origin_ns, deadline_ns)
+    def start(self, int64_t origin_ns, int64_t deadline_ns=-1, TurnGate turns=None):
+        cdef CxxTurnGate* gate = NULL
+        if turns is not None:
+            self._keep_alive.append(turns)
+            gate = turns._gate.get()
+        self.require_engine().start(origin_ns, deadline_ns, gate)
+
+    def wake(self):
+        self.require_engine().wake()
 
     def stop(self, *, cbool at_once=False):
         self.require_engine().stop(at_once)

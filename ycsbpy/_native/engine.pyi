@@ -89,6 +89,30 @@ class OperationQueue:
     def count_ops_delayed_by_busy_key(self) -> int:
         """Return how many operations were delayed by an earlier operation on the same key."""
 
+class TurnGate:
+    """Lets operations begin only during the turns of an interleaved sweep. Any thread may begin and finish them."""
+
+    def open(self, now_ns: int, length_ns: int) -> None:
+        """Begin a turn. The previous one must have drained."""
+
+    def close(self) -> None:
+        """Let the turn drain. Call this once, when its time is over."""
+
+    def try_begin(self, now_ns: int) -> bool:
+        """Return whether an operation may begin now. If so, ``finish`` must follow."""
+
+    def finish(self, now_ns: int) -> None:
+        """Record that an operation has ended."""
+
+    def drained_fd(self) -> int:
+        """Return a descriptor that becomes readable when the turn is closed and its last operation has ended."""
+
+    def take_overtime(self) -> tuple[int, int]:
+        """Return how long the operations went on after the turn's end, as the sum and the maximum in nanoseconds.
+
+        This resets ``drained_fd``.
+        """
+
 class LoadGeneratorBase:
     """The base class of the C++ load generators, which run one phase of a workload.
 
@@ -128,9 +152,12 @@ class LoadGeneratorBase:
         """Get all connections ready, so that the first operations do not have to wait. Returns when each connection
         is established or has failed, at ``until_ns`` at the latest, or after ``stop``."""
 
-    def start(self, origin_ns: int, deadline_ns: int = -1) -> None:
+    def start(self, origin_ns: int, deadline_ns: int = -1, turns: TurnGate | None = None) -> None:
         """Start the threads. The first operation is due at ``origin_ns``. No operation begins after ``deadline_ns``
-        (-1: no limit)."""
+        (-1: no limit), or while ``turns`` is closed."""
+
+    def wake(self) -> None:
+        """Let the threads see that ``turns`` has opened."""
 
     def stop(self, *, at_once: bool = False) -> None:
         """Begin no more operations. With ``at_once``, also cancel the running ones."""

@@ -483,10 +483,11 @@ class ClientLoop:
     - ``shared``: the workload, schedule and recorder that all clients share.
     - ``not_started``: the result to report for an operation that was never sent.
 
-    The Python subclass must provide two methods that handle faulty drivers:
+    The Python subclass must provide these methods:
 
     - ``_validate_result``: called if a driver returns an unexpected type.
     - ``_result_of_error``: converts a driver's exception to a result.
+    - ``_wait_for_turn``: waits until an interleaved sweep lets an operation begin, and returns that time.
     """
 
     ended_ns: Final[int]

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from ycsbpy.clock import Clock
+    from ycsbpy.runner.phase_turns import PhaseTurns
     from ycsbpy.runner.plan import PhasePlan
 
 __all__ = ["PhaseStartBarrier", "format_start_time"]
@@ -28,6 +29,9 @@ class PhaseStartBarrier:
     They only need to agree on when the first phase starts. Each then computes the same start for the next phase: the
     previous phase's planned end, plus a fixed pause.
     """
+
+    turns: PhaseTurns | None = None
+    """The turns of the phase that is about to start, if it is measured by an interleaved sweep."""
 
     def __init__(self, first: Callable[[Clock], Awaitable[int]]) -> None:
         """Set up a synchronized start for several load generators.

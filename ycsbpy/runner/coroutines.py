@@ -71,11 +71,13 @@ async def run_clients_as_coroutines(phase: PhaseState, driver: Driver) -> FinalC
             phase.retries.stopped.set()
         for task in list(clients.tasks if phase.stop.forced else clients.sleeping_clients):
             task.cancel()
+        clients.wake_waiting_for_turn()
 
     try:
         with (
             phase.stop.listening(on_stop),
-            EventLoopDelayDetector(lambda: phase.dispenser.operations_begun, driver) as watch,
+            phase.waking_at_turns(clients.wake_waiting_for_turn),
+            EventLoopDelayDetector(lambda: phase.dispenser.operations_begun, driver, phase.stopwatch) as watch,
         ):
             await clients.wait_for_all()
     finally:
@@ -107,6 +109,7 @@ class _CoroutineClients(ClientLoop):
         self.has_lacked_clients = False
         self._ended_tasks: asyncio.Queue[asyncio.Task[None]] = asyncio.Queue()
         self._is_aborted = False
+        self._next_turn = asyncio.Event()
         self._cancelled_by_others: set[object] = set()
         """The tasks of the clients whose last operation was cancelled by a driver or by the user's code."""
         completed = phase.workload.completed
@@ -186,6 +189,20 @@ class _CoroutineClients(ClientLoop):
         finally:
             if slot is not None:
                 slot.finish_operation()
+
+    def wake_waiting_for_turn(self) -> None:
+        self._next_turn.set()
+        self._next_turn.clear()
+
+    async def _wait_for_turn(self) -> int:
+        """Pass the gate of the turns, or wait for a stop, and return the time. Called from the Cython client loop."""
+        phase = self._phase
+        assert phase.turns is not None
+        while True:
+            now_ns = phase.clock.now_ns()
+            if phase.dispenser.stopped_by or phase.turns.gate.try_begin(now_ns):
+                return now_ns
+            await self._next_turn.wait()
 
     def _validate_result(self, returned: object) -> Result:
         """Raise ``TypeError`` unless a driver's return value is a ``Result``. Called from the Cython client loop."""

@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.engine import LoadGeneratorBase, OperationQueue
     from ycsbpy._native.recording import LatencyRecorder
-    from ycsbpy.clock import Clock
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter, NativeLoadGenerator
     from ycsbpy.measure.sinks import MeasurementSinks
+    from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
@@ -208,20 +208,22 @@ class NativeEngineRunner(NativeEngineStatsReader):
         """Close the connections. This is only needed if ``run`` is not called."""
         await run_in_thread_until_done(self._native.close)
 
-    async def run(self, origin_ns: int, deadline_ns: int | None, clock: Clock) -> EngineResult:
-        """Run the phase from ``origin_ns`` on and return when its last operation has ended."""
+    async def run(self, phase: PhaseState) -> EngineResult:
+        """Run the phase and return when its last operation has ended."""
         engine, stop = self._engine, self._stop
+        origin_ns, deadline_ns = phase.origin_ns, phase.dispenser.deadline_ns
         stopped_ns = 0
 
         def on_stop() -> None:
             nonlocal stopped_ns
-            stopped_ns = stopped_ns or clock.now_ns()
+            stopped_ns = stopped_ns or phase.clock.now_ns()
             engine.stop(at_once=stop.forced)
 
-        engine.start(origin_ns, -1 if deadline_ns is None else deadline_ns)
+        gate = None if phase.turns is None else phase.turns.gate
+        engine.start(origin_ns, -1 if deadline_ns is None else deadline_ns, gate)
         self._native.start()
         try:
-            with stop.listening(on_stop):
+            with stop.listening(on_stop), phase.waking_at_turns(engine.wake):
                 await run_in_thread_until_done(engine.join, cancel=partial(engine.stop, at_once=True))
         finally:
             await self.close()

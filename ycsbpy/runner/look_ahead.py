@@ -156,7 +156,7 @@ class OperationPregenerator:
         """Run the native engine, and keep its queue of operations filled until it finishes."""
         feeder = asyncio.create_task(self._keep_queue_filled(state))
         try:
-            with self._watch:
+            with self._watch.watching(state.stopwatch):
                 ended = await run_engine()
         finally:
             feeder.cancel()

@@ -6,6 +6,7 @@ Clients run as asyncio tasks (``coroutines.py``), on OS threads (``threads.py``)
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -17,10 +18,12 @@ from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batch_support
 from ycsbpy.runner.dispenser import OperationDispenser
 from ycsbpy.runner.pacing import Schedule, make_send_schedule
+from ycsbpy.runner.python_delays import ThreadStopwatch
 from ycsbpy.runner.retries import InsertRetrier
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
+    from contextlib import AbstractContextManager
 
     from ycsbpy._native.recording import LatencyRecorder
     from ycsbpy._native.workload import CurrentDbHandleHolder, DbCallCounters
@@ -29,6 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import MeasurementSinks
     from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
+    from ycsbpy.runner.phase_turns import PhaseTurns
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.python_delays import EventLoopDelayDetector, GilContentionWatch, SlowOpGenerationDetector
     from ycsbpy.runner.stop import StopSignal
@@ -71,16 +75,20 @@ class PhaseState:
         in_engine: bool = False,
         origin_ns: int | None = None,
         column_watch: ColumnWatch | None = None,
+        turns: PhaseTurns | None = None,
     ) -> None:
         """Create the schedule, counters and latency recorders of a benchmark phase that starts at ``origin_ns`` (by
         default, now).
 
         Pass ``in_engine=True`` if the clients run in C++. Operations are then batched there, rather than in Python.
+        With ``turns``, the phase has no deadline, because the sweep ends it.
         """
         self.plan = plan
         self.workload = workload
         self.driver = driver
         self.column_watch = column_watch
+        self.turns = turns
+        self.stopwatch = ThreadStopwatch() if turns is None else turns.stopwatch
         if not in_engine:
             self.set_python_workload(workload)
         self.clock = clock
@@ -90,7 +98,9 @@ class PhaseState:
         self.started_wall_ns = clock.wall_ns() - (now_ns - self.origin_ns)
         times = plan.trace_schedule or make_send_schedule(plan)
         schedule = None if times is None else Schedule(times, self.origin_ns)
-        deadline = None if plan.time_limit_s is None else self.origin_ns + round(plan.time_limit_s * NS_PER_SECOND)
+        deadline = None
+        if plan.time_limit_s is not None and turns is None:
+            deadline = self.origin_ns + round(plan.time_limit_s * NS_PER_SECOND)
         self.dispenser = OperationDispenser(
             plan.shard_operation_count, schedule, deadline, plan.shard, plan.late_operation_policy
         )
@@ -119,6 +129,10 @@ class PhaseState:
             check_batch_support(self.driver, workload)
             workload = BatchedWorkload(workload, self.plan.batch_size, self.plan.max_operations)
         self.workload = workload
+
+    def waking_at_turns(self, wake_clients: Callable[[], object]) -> AbstractContextManager[None]:
+        """Return a context in which ``wake_clients`` is called at the start of each turn, if the phase has turns."""
+        return nullcontext() if self.turns is None else self.turns.waking(wake_clients)
 
     def call_counts(self) -> dict[str, CallCounts]:
         """Return a snapshot of the database call statistics for each scenario operation that has run."""

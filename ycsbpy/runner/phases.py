@@ -104,6 +104,7 @@ async def run_phase(
         restore_gc_threshold()
         origin_ns, late_ns = await _wait_for_start(start, plan, clock, stop, engine)
         in_engine = engine is not None
+        turns = None if start is None else start.turns
         state = PhaseState(
             plan,
             clients.workload,
@@ -114,7 +115,10 @@ async def run_phase(
             in_engine=in_engine,
             origin_ns=origin_ns,
             column_watch=columns,
+            turns=turns,
         )
+        if turns is not None:
+            turns.begin_phase(clock, plan.active_client_count)
         connections.clear()
         summary = await _BenchmarkPhaseExecutor(state, observer, sinks, clients, counting_engine).run()
     if late_ns:
@@ -226,7 +230,7 @@ class _BenchmarkPhaseExecutor:
         if self._engine is None:
             return await self._run_in_python()
         state, look_ahead = self._state, self._connected.operation_pregenerator
-        running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
+        running = partial(self._engine.run, state)
         ended = await (running() if look_ahead is None else look_ahead.run_engine_and_refill_queue(running, state))
         state.dispenser.operations_begun, state.dispenser.late_operations_dropped = (
             ended.started_operations,

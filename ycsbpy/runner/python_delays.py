@@ -15,6 +15,7 @@ import sys
 import threading
 import time
 from collections import Counter
+from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
@@ -26,13 +27,19 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
     from types import FrameType
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
 
-__all__ = ["EventLoopDelayDetector", "GilContentionWatch", "SlowOpGenerationDetector", "detect_thread_saturation"]
+__all__ = [
+    "EventLoopDelayDetector",
+    "GilContentionWatch",
+    "SlowOpGenerationDetector",
+    "ThreadStopwatch",
+    "detect_thread_saturation",
+]
 
 _SAMPLE_INTERVAL_S = 0.02
 _MIN_PYTHON_DELAY_TO_WARN_NS = 200_000_000
@@ -64,6 +71,30 @@ _MODULES_CALLING_USER_CODE = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The ycsbpy modules that call the user's code. They mark where that code begins in a stack sample."""
 
 
+class ThreadStopwatch:
+    """The times by which the detectors judge the event loop's thread. An interleaved sweep pauses it between turns."""
+
+    def __init__(self) -> None:
+        self._paused_at: tuple[int, ...] | None = None
+        self._skipped: tuple[int, ...] = (0, 0, 0)
+
+    def pause(self) -> None:
+        self._paused_at = _read_wall_cpu_and_queue_ns()
+
+    def resume(self) -> None:
+        self._skipped = _subtract(_read_wall_cpu_and_queue_ns(), self.read())
+        self._paused_at = None
+
+    def read(self) -> tuple[int, ...]:
+        """Return the time, the thread's CPU time and its run-queue wait, all without the pauses."""
+        return _subtract(self._paused_at or _read_wall_cpu_and_queue_ns(), self._skipped)
+
+    def paused_ns(self) -> int:
+        """Return the length of all pauses so far. Any thread may call this."""
+        paused_at = self._paused_at
+        return self._skipped[0] + (0 if paused_at is None else time.monotonic_ns() - paused_at[0])
+
+
 class EventLoopDelayDetector:
     """Detects whether a blocked or CPU-bound event loop inflates the measured latencies.
 
@@ -71,7 +102,8 @@ class EventLoopDelayDetector:
     started so far.
     """
 
-    def __init__(self, begun: Callable[[], int], driver: DriverBase) -> None:
+    def __init__(self, begun: Callable[[], int], driver: DriverBase, stopwatch: ThreadStopwatch | None = None) -> None:
+        self._stopwatch = stopwatch or ThreadStopwatch()
         self._has_server = capabilities_of(get_underlying_driver(driver)).is_database_out_of_process
         self._adapter = engine_adapter_of(get_underlying_driver(driver))
         self.load: ClientLoad | None = None
@@ -82,7 +114,7 @@ class EventLoopDelayDetector:
         self._stopped = threading.Event()
 
     def __enter__(self) -> Self:
-        self._before = _read_wall_cpu_and_queue_ns()
+        self._before = self._stopwatch.read()
         self._response_wait_ns = -_total_response_queue_time_ns(self._adapter)
         thread_ids = (threading.get_ident(), threading.get_native_id())
         self._thread = threading.Thread(target=self._sample_stacks, args=thread_ids, daemon=True)
@@ -90,9 +122,7 @@ class EventLoopDelayDetector:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._elapsed_ns, cpu, waited = (
-            now - then for now, then in zip(_read_wall_cpu_and_queue_ns(), self._before, strict=True)
-        )
+        self._elapsed_ns, cpu, waited = _subtract(self._stopwatch.read(), self._before)
         self._asleep_ns = self._elapsed_ns - cpu - waited
         self._without_cpu_ns = waited
         self._response_wait_ns += _total_response_queue_time_ns(self._adapter)
@@ -154,12 +184,12 @@ class EventLoopDelayDetector:
         Harmless code is rarely sampled, because this thread gets the GIL only when the loop blocks or computes for
         milliseconds.
         """
-        last_ns, last_begun = time.monotonic_ns(), -1
+        last_ns, last_begun = time.monotonic_ns() - self._stopwatch.paused_ns(), -1
         last_queue_ns = 0
         was_stalled = False
         while not self._stopped.wait(_SAMPLE_INTERVAL_S):
             location = _user_code_location(sys._current_frames().get(thread))  # noqa: SLF001  documented
-            now_ns, begun = time.monotonic_ns(), self._begun()
+            now_ns, begun = time.monotonic_ns() - self._stopwatch.paused_ns(), self._begun()
             is_stalled = bool(location) and begun == last_begun
             if location or was_stalled:
                 queue_ns = _read_queue_ns(f"self/task/{native_id}")
@@ -176,9 +206,10 @@ class EventLoopDelayDetector:
 class GilContentionWatch:
     """Detects GIL contention among the client threads of a blocking driver. Use it as a context manager."""
 
-    def __init__(self, driver: DriverBase) -> None:
+    def __init__(self, driver: DriverBase, stopwatch: ThreadStopwatch | None = None) -> None:
+        self._stopwatch = stopwatch or ThreadStopwatch()
         self._has_server = capabilities_of(get_underlying_driver(driver)).is_database_out_of_process
-        self._began_ns = time.monotonic_ns()
+        self._began_ns = time.monotonic_ns() - self._stopwatch.paused_ns()
         self._exit_times: list[tuple[int, int, int]] = []
         self._samples = self._gil_waits = 0
         self._has_busy_client_yielded = False
@@ -197,14 +228,15 @@ class GilContentionWatch:
 
     def on_thread_exit(self) -> None:
         """Record the calling thread's CPU time. Each client thread calls this before it exits."""
-        self._exit_times.append(_read_wall_cpu_and_queue_ns())
+        now_ns, cpu_ns, waited_ns = _read_wall_cpu_and_queue_ns()
+        self._exit_times.append((now_ns - self._stopwatch.paused_ns(), cpu_ns, waited_ns))
 
     def detect_client_bottleneck(self, service_ns: int, advice: str) -> Problem | None:
         """Return a warning if GIL contention delayed the operations, or else ``None``."""
         cpu_ns = sum(cpu for _, cpu, _ in self._exit_times)
         if not self._has_server or cpu_ns < _MIN_PYTHON_DELAY_TO_WARN_NS:
             return None
-        busy = cpu_ns / (max(self._exit_times)[0] - self._began_ns)
+        busy = cpu_ns / max(1, max(self._exit_times)[0] - self._began_ns)
         if busy > _MAX_CORES_USABLE_UNDER_GIL:
             busy = 0
         if self._samples >= _MIN_GIL_SAMPLES:
@@ -214,8 +246,11 @@ class GilContentionWatch:
     def _sample_gil_waits(self) -> None:
         while not self._stopped.is_set():
             waited_before = _read_wall_cpu_and_queue_ns()[2]
+            paused_ns = self._stopwatch.paused_ns()
             due_ns = time.monotonic_ns() + _SAMPLE_INTERVAL_S * 1e9
             time.sleep(_SAMPLE_INTERVAL_S)
+            if self._stopwatch.paused_ns() != paused_ns:
+                continue
             late_ns = time.monotonic_ns() - due_ns
             self._samples += 1
             late_ns -= _read_wall_cpu_and_queue_ns()[2] - waited_before
@@ -224,8 +259,7 @@ class GilContentionWatch:
 
 
 class SlowOpGenerationDetector:
-    """Detects whether Python generates operations too slowly for the native engine. Use it as a context manager on the
-    generating thread."""
+    """Detects whether Python generates operations too slowly for the native engine."""
 
     def __init__(self, *, is_paced: bool) -> None:
         self._is_paced = is_paced
@@ -234,12 +268,12 @@ class SlowOpGenerationDetector:
         thread."""
         self._elapsed_ns = self._without_cpu_ns = 0
 
-    def __enter__(self) -> None:
-        self._before = _read_wall_cpu_and_queue_ns()
-
-    def __exit__(self, *_: object) -> None:
-        times = zip(_read_wall_cpu_and_queue_ns(), self._before, strict=True)
-        self._elapsed_ns, _cpu_ns, self._without_cpu_ns = (now - then for now, then in times)
+    @contextmanager
+    def watching(self, stopwatch: ThreadStopwatch) -> Iterator[None]:
+        """Measure the generating thread within the ``with`` block."""
+        before = stopwatch.read()
+        yield
+        self._elapsed_ns, _cpu_ns, self._without_cpu_ns = _subtract(stopwatch.read(), before)
 
     def detect_client_bottleneck(self, service_ns: int, advice: str) -> Problem | None:
         """Return a warning if Python generated operations too slowly to keep the clients busy. Delays in which the
@@ -318,6 +352,10 @@ def _read_wall_cpu_and_queue_ns() -> tuple[int, int, int]:
     """Return the monotonic time, this thread's CPU time, and its run-queue wait (Linux only), in nanoseconds."""
     waited = _read_queue_ns("thread-self")
     return time.monotonic_ns(), time.thread_time_ns(), waited
+
+
+def _subtract(times: tuple[int, ...], earlier: tuple[int, ...]) -> tuple[int, ...]:
+    return tuple(now - then for now, then in zip(times, earlier, strict=True))
 
 
 def _read_queue_ns(proc_entry: str) -> int:

@@ -31,6 +31,8 @@ from ycsbpy.workload.table_override import inherit_table_override
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from ycsbpy._native.engine import TurnGate
+    from ycsbpy.clock import Clock
     from ycsbpy.ops import Operation, Result
     from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.runner.phase_state import PhaseState
@@ -67,13 +69,17 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
 
     def end(reason: str, *, at_once: bool) -> None:
         phase.dispenser.stop(reason, phase.clock.now_ns())
-        shared.stopped.set()
+        shared.stop()
         if phase.retries is not None:
             phase.retries.stopped.set()
         for client in clients if at_once else ():
             client.abandon_call(shared)
 
-    with phase.stop.listening(lambda: end(phase.stop.reason, at_once=phase.stop.forced)), shared.delays:
+    with (
+        phase.stop.listening(lambda: end(phase.stop.reason, at_once=phase.stop.forced)),
+        phase.waking_at_turns(shared.wake_waiting_for_turn),
+        shared.delays,
+    ):
         _start_threads(clients, shared, phase)
         try:
             await done
@@ -120,7 +126,7 @@ class _ClientThreadCoordinator:
     """The state that all client threads of a phase share."""
 
     def __init__(self, phase: PhaseState, running: int, all_ended: Callable[[], object]) -> None:
-        self.delays = GilContentionWatch(phase.driver)
+        self.delays = GilContentionWatch(phase.driver, phase.stopwatch)
         self.last_to_finish: _BlockingBenchmarkClient | None = None
         self.lock = threading.Lock()
         self.turnstile = threading.Lock()
@@ -129,6 +135,23 @@ class _ClientThreadCoordinator:
         self.first_error: BaseException | None = None
         self._running = running
         self._all_ended = all_ended
+        self._next_turn = threading.Event()
+
+    def stop(self) -> None:
+        self.stopped.set()
+        self._next_turn.set()
+
+    def wake_waiting_for_turn(self) -> None:
+        waited_for, self._next_turn = self._next_turn, threading.Event()
+        waited_for.set()
+
+    def wait_for_turn(self, gate: TurnGate, clock: Clock) -> int:
+        """Pass the gate of an interleaved sweep's turns, or wait for a stop, and return the time."""
+        while True:
+            next_turn, now_ns = self._next_turn, clock.now_ns()
+            if self.stopped.is_set() or gate.try_begin(now_ns):
+                return now_ns
+            next_turn.wait()
 
     def lock_after_backoff(self) -> threading.Lock:
         """Return the lock once it is free, or has been taken for long. Queueing for it would start a convoy."""
@@ -143,7 +166,7 @@ class _ClientThreadCoordinator:
             last = self._running == 0
             self.first_error = self.first_error or error
         if error is not None:
-            self.stopped.set()
+            self.stop()
         if last:
             self._all_ended()
 
@@ -197,11 +220,9 @@ class _BlockingBenchmarkClient:
     def _run(self, shared: _ClientThreadCoordinator) -> None:
         phase, workload, slot, in_flight = self.phase, self.workload, self._key_order_slot, self._in_flight
         dispenser, now_ns, phase_kind = phase.dispenser, phase.clock.now_ns, phase.plan.phase
-        methods = time_read_and_update_separately(make_dispatch_table(phase.driver, workload), phase)
-        methods = with_custom_operation_handlers(methods, phase.driver, workload, phase_kind)
-        if phase.retries is not None:
-            methods = phase.retries.add_retries_to_blocking_handlers(methods)
+        methods = self._make_handlers()
         is_alone = phase.plan.active_client_count == 1
+        gate = None if phase.turns is None else phase.turns.gate
         intended = turn_began = cpu_before_turn = 0
         while shared.first_error is None:
             if slot is None:
@@ -222,11 +243,14 @@ class _BlockingBenchmarkClient:
                 self._sleep_until(shared, begins)
             if slot is not None and slot.is_blocked_by_earlier_ops:
                 slot.wait_blocking(shared.stopped)
-            if not dispenser.try_begin_operation(start := now_ns()):
+            start = now_ns() if gate is None else shared.wait_for_turn(gate, phase.clock)
+            if not dispenser.try_begin_operation(start):
                 workload.completed(phase_kind, operation, NOT_STARTED_RESULT)
                 return
             in_flight.append((operation, intended, start))
             self._record_result(shared, operation, self._call_driver(methods, operation), intended, start)
+            if gate is not None:
+                gate.finish(self.ended_ns)
             if shared.last_to_finish is not self:
                 shared.last_to_finish, turn_began, cpu_before_turn = self, self.ended_ns, time.thread_time_ns()
             elif not is_alone and start - turn_began > _MAX_TURN_NS:
@@ -234,6 +258,12 @@ class _BlockingBenchmarkClient:
                 shared.delays.on_yield((time.thread_time_ns() - cpu_before_turn) / (self.ended_ns - turn_began))
                 with shared.turnstile:
                     time.sleep(_YIELD_S)
+
+    def _make_handlers(self) -> HandlersByOperationType:
+        phase = self.phase
+        methods = time_read_and_update_separately(make_dispatch_table(phase.driver, self.workload), phase)
+        methods = with_custom_operation_handlers(methods, phase.driver, self.workload, phase.plan.phase)
+        return methods if phase.retries is None else phase.retries.add_retries_to_blocking_handlers(methods)
 
     def _sleep_until(self, shared: _ClientThreadCoordinator, deadline_ns: int) -> None:
         limit = self.phase.dispenser.deadline_ns

@@ -13,6 +13,7 @@
 #include <queue>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/generators/operation_source.hpp"
@@ -22,6 +23,7 @@
 #include "common/phase/read_batch_size.hpp"
 #include "common/phase/running_operations.hpp"
 #include "common/phase/spare_clients.hpp"
+#include "common/phase/turn_gate.hpp"
 #include "common/recording/samples.hpp"
 #include "network/loop/reactor.hpp"
 #include "network/loop/thread_clock.hpp"
@@ -55,16 +57,17 @@ class ClientLoop : public LoopThread {
   public:
     void run() final {
         const std::int64_t began = loop::now_ns();
-        const loop::ThreadTimes before = loop::thread_times();
+        _stopwatch.set_running(_plan.turns == nullptr);
         start_all_clients();
         self().on_phase_start();
         while (self().has_work()) {
             self().run_one_iteration();
         }
         self().shut_down();
-        const loop::ThreadTimes after = loop::thread_times();
+        _stopwatch.set_running(false);
+        const std::int64_t lifetime_ns = _plan.turns == nullptr ? loop::now_ns() - began : _plan.turns->open_ns();
         const std::lock_guard lock(_counts_mutex);
-        _load = {loop::now_ns() - began, after.cpu_ns - before.cpu_ns, after.waited_ns - before.waited_ns};
+        _load = {lifetime_ns, _stopwatch.times().cpu_ns, _stopwatch.times().waited_ns};
     }
 
   protected:
@@ -155,6 +158,9 @@ class ClientLoop : public LoopThread {
             _is_force_stopping = true;
             interrupt_running_operations(now);
         }
+        if (_plan.turns != nullptr) [[unlikely]] {
+            follow_turns(now);
+        }
         if (has_clients_to_resume()) {
             resume_waiting_clients();
         }
@@ -211,6 +217,9 @@ class ClientLoop : public LoopThread {
             return schedule_retry(client, index, outcome, error, detail, now);
         }
         record_outcome(client, outcome, error, detail, now);
+        if (_plan.turns != nullptr) [[unlikely]] {
+            _plan.turns->finish(now);
+        }
         client.wait = Wait::nothing;
         ++client.turn;
         if (_plan.max_clients != 0) [[unlikely]] {
@@ -278,6 +287,26 @@ class ClientLoop : public LoopThread {
             if (client.wait != Wait::nothing && client.wait != Wait::due) {
                 self().abort_operation(client, index, now);
             }
+        }
+    }
+
+    // ---- the turns of an interleaved sweep
+
+    [[gnu::noinline]] void wait_for_next_turn(std::uint32_t index) {
+        suspend_client(_clients[index]);
+        _waiting_for_turn.push_back(index);
+    }
+
+    /// During a turn, measure this thread's load, and start the clients that have waited.
+    [[gnu::noinline]] void follow_turns(std::int64_t now) {
+        const bool is_open = _plan.turns->is_open(now) && !_is_stopping;
+        _stopwatch.set_running(is_open);
+        if (!is_open) {
+            return;
+        }
+        for (const std::uint32_t index : std::exchange(_waiting_for_turn, {})) {
+            --_clients_waiting_to_start;
+            start_due_operation(index, loop::now_ns());
         }
     }
 
@@ -416,7 +445,7 @@ class ClientLoop : public LoopThread {
         --_running;
     }
 
-    /// Suspend a client until the operation queue wakes it.
+    /// Suspend a client until the operation queue or the next turn wakes it.
     void suspend_client(Client& client) noexcept {
         client.wait = Wait::due;
         ++client.turn;
@@ -509,6 +538,9 @@ class ClientLoop : public LoopThread {
             return;
         }
         if (client.failed_attempts == nullptr) [[likely]] {
+            if (_plan.turns != nullptr && !_plan.turns->try_begin(now)) [[unlikely]] {
+                return wait_for_next_turn(index);
+            }
             _begun += batches_reads() ? client.batch->count : 1;
             if (_plan.paced) {
                 _worst_lag_ns = std::max(_worst_lag_ns, now - client.intended_ns);
@@ -646,6 +678,8 @@ class ClientLoop : public LoopThread {
     bool _has_succeeded = false;
     OperationQueue::Reader* _queue = nullptr;  ///< null if the engine generates the operations
     std::vector<std::uint32_t> _idle;          ///< clients that wait for Python to fill the queue
+    std::vector<std::uint32_t> _waiting_for_turn;
+    loop::ThreadStopwatch _stopwatch;
 };
 
 }  // namespace ycsbpy::engine

@@ -91,10 +91,11 @@ void LoadGeneratorBase::connect(std::int64_t until) {
     _threads->threads.clear();
 }
 
-void LoadGeneratorBase::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
+void LoadGeneratorBase::start(std::int64_t origin_ns, std::int64_t deadline_ns, TurnGate* turns) {
     _threads->create_workers_if_needed(*this);
     plan().origin_ns = origin_ns;
     plan().deadline_ns = deadline_ns;
+    plan().turns = turns;
     shared().running.store(static_cast<std::uint32_t>(_threads->workers.size()));
     for (LoopThread* const worker : _threads->workers) {
         _threads->threads.emplace_back([this, worker] {
@@ -104,6 +105,10 @@ void LoadGeneratorBase::start(std::int64_t origin_ns, std::int64_t deadline_ns) 
             }
         });
     }
+}
+
+void LoadGeneratorBase::wake() noexcept {
+    shared().wake_threads();
 }
 
 bool LoadGeneratorBase::is_running() const noexcept {

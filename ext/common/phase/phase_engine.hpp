@@ -33,7 +33,11 @@ class LoadGeneratorBase {
     void connect(std::int64_t until);
 
     /// Start the phase. Operation 0 is due at `origin_ns`; no operation begins after `deadline_ns` (-1: no limit).
-    void start(std::int64_t origin_ns, std::int64_t deadline_ns);
+    /// With `turns`, operations begin only while that gate is open.
+    void start(std::int64_t origin_ns, std::int64_t deadline_ns, TurnGate* turns = nullptr);
+
+    /// Let the threads see that the gate has opened.
+    void wake() noexcept;
 
     [[nodiscard]] bool is_running() const noexcept;
     void stop(bool at_once) noexcept;

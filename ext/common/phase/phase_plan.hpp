@@ -20,6 +20,7 @@ class LatencySampleQueue;
 namespace ycsbpy::engine {
 
 class OperationQueue;
+class TurnGate;
 
 inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::max();
 inline constexpr std::uint64_t kAutomaticReadsPerBatch = 0;
@@ -43,6 +44,7 @@ struct PhasePlan {
     pacing::CatchUp catch_up = pacing::CatchUp::burst;
     std::int64_t origin_ns = 0;     ///< start of the phase; `LoadGeneratorBase::start` sets it and `deadline_ns`
     std::int64_t deadline_ns = -1;  ///< no operation begins after this time; -1: no limit
+    TurnGate* turns = nullptr;      ///< null unless operations may begin only during turns; `start` sets it too
     std::int64_t timeout_ns = 20'000'000'000;
     std::uint64_t batch_size = 1;                       ///< rows per operation; `count` counts rows
     RecorderIndexByKind recorded_as{0, 1, 2, 3, 4, 5};  ///< the recorder's index for each `OpKind`

@@ -50,14 +50,14 @@ class SharedPhaseState {
         wake_threads();
     }
 
+    virtual void wake_threads() noexcept = 0;
+
     alignas(64) std::atomic<std::uint64_t> next{0};
     alignas(64) std::atomic<int> stop{0};
     std::atomic<std::int64_t> last_catch_up_start_ns{0};  ///< latest start time given to an overdue operation
     std::atomic<std::uint32_t> running{0};                ///< threads that have not ended
 
   private:
-    virtual void wake_threads() noexcept = 0;
-
     const std::uint64_t _operations;
     const std::uint64_t _shard;
     const std::uint64_t _shards;

@@ -21,4 +21,25 @@ struct ThreadTimes {
     return {cpu.tv_sec * 1'000'000'000 + cpu.tv_nsec, cpu_wait_ns()};
 }
 
+/// Sums the times of one thread over the periods in which it is set to run. Only that thread may set it.
+class ThreadStopwatch {
+  public:
+    void set_running(bool is_running) noexcept {
+        if (is_running == _is_running) {
+            return;
+        }
+        _is_running = is_running;
+        const ThreadTimes now = thread_times();
+        const int sign = is_running ? -1 : 1;
+        _times = {_times.cpu_ns + sign * now.cpu_ns, _times.waited_ns + sign * now.waited_ns};
+    }
+
+    /// The sums, which are valid while the stopwatch does not run.
+    [[nodiscard]] const ThreadTimes& times() const noexcept { return _times; }
+
+  private:
+    ThreadTimes _times;
+    bool _is_running = false;
+};
+
 }  // namespace ycsbpy::loop
