@@ -18,21 +18,33 @@ MIN_PAIRS = 5
 
 
 def compare_pairs(
-    pairs: Sequence[tuple[float, float]], level: float, *, more_is_faster: bool, margin: float
+    pairs: Sequence[tuple[float, float]],
+    level: float,
+    *,
+    more_is_faster: bool,
+    margin: float,
+    resolution: float = 0.0,
+    second_measure: Sequence[tuple[float, float]] = (),
 ) -> MetricChange:
     """Compare a metric at the significance ``level``. Each pair has the logarithms of the old and the new value.
 
     A change that is proven to be within ``margin`` counts as none. Too few pairs prove nothing.
+
+    - ``resolution``: the relative step between the values, so that equally rounded pairs do not seem free of noise.
+    - ``second_measure``: the same pairs, measured in another way. The interval covers both, so both must agree.
     """
     old, new = (math.exp(fmean(side)) for side in zip(*pairs, strict=True))
     if len(pairs) < MIN_PAIRS:
         return MetricChange(old, new, -1.0, math.inf, math.inf, PerformanceVerdict.UNKNOWN)
-    differences = [after - before for before, after in pairs]
-    spread = stdev(differences)
-    half_width = critical_value(level, len(pairs) - 1) * spread / math.sqrt(len(pairs))
-    low, high = (math.expm1(fmean(differences) + sign * half_width) for sign in (-1, 1))
+    ends, spreads = list[float](), []
+    for measure in filter(None, (pairs, second_measure)):
+        differences = [after - before for before, after in measure]
+        spreads.append(max(stdev(differences), resolution))
+        half_width = critical_value(level, len(pairs) - 1) * spreads[-1] / math.sqrt(len(pairs))
+        ends += (math.expm1(fmean(differences) + sign * half_width) for sign in (-1, 1))
+    low, high = min(ends), max(ends)
     if low <= 0 <= high:
         verdict = PerformanceVerdict.SAME if max(-low, high) <= margin else PerformanceVerdict.UNKNOWN
     else:
         verdict = PerformanceVerdict.FASTER if (low > 0) == more_is_faster else PerformanceVerdict.SLOWER
-    return MetricChange(old, new, low, high, spread / math.sqrt(2), verdict, level)
+    return MetricChange(old, new, low, high, spreads[0] / math.sqrt(2), verdict, level)
