@@ -13,6 +13,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
 from ycsbpy.report.named_document import TURNS_ENTRY
+from ycsbpy.report.sweep.turn_totals import TurnTotals
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import upgrade_legacy_settings
 from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
@@ -42,6 +43,16 @@ def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan
     before, now = upgrade_legacy_settings(document.everything), case.config.everything()
     if document.database != case.database:
         return _format_setting_change("the database", document.database, case.database)
+    if change := _describe_changed_mode(document, plan):
+        return change
+    if before.get("workload") != now["workload"]:
+        return _format_setting_change("workload", before.get("workload", ""), now["workload"])
+    if before.get(CHECKSUM_PROPERTY) != now.get(CHECKSUM_PROPERTY):
+        return "the scenario's file has changed"
+    return _describe_changed_properties(document, checksum, case, plan)
+
+
+def _describe_changed_mode(document: Document, plan: SweepPlan) -> str:
     modes = {
         "--interleave": (TURNS_ENTRY in document.environment, plan.options.interleave),
         "--capacity": (document.command == "capacity", plan.options.capacity),
@@ -49,11 +60,10 @@ def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan
     for flag, (was_set, is_set) in modes.items():
         if was_set != is_set:
             return f"it was made {'with' if was_set else 'without'} {flag}"
-    if before.get("workload") != now["workload"]:
-        return _format_setting_change("workload", before.get("workload", ""), now["workload"])
-    if before.get(CHECKSUM_PROPERTY) != now.get(CHECKSUM_PROPERTY):
-        return "the scenario's file has changed"
-    return _describe_changed_properties(document, checksum, case, plan)
+    with suppress(ValueError):
+        if plan.options.interleave and TurnTotals.read(document).has_cut_turns:
+            return "version 0.12.0 made it, whose turns did not wait for their responses"
+    return ""
 
 
 def _describe_changed_properties(document: Document, checksum: str, case: SweepCase, plan: SweepPlan) -> str:

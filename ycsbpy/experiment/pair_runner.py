@@ -1,6 +1,6 @@
 """Makes the runs of a sweep with ``--interleave``, pair by pair.
 
-Both sides of a pair have equal histories: their stores start together, are loaded together, and get the same seed.
+Both sides of a pair have equal histories: their stores start together, are loaded once both respond, and get one seed.
 A store that has been running longer than the other can differ by 10 %, which no number of turns averages out.
 """
 
@@ -10,14 +10,15 @@ import asyncio
 import secrets
 import time
 from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
 from itertools import groupby
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.experiment.own_store import OwnStore
 from ycsbpy.experiment.runner import SweepRunner
-from ycsbpy.experiment.side_report import report_of_side
-from ycsbpy.experiment.turns import SideError, run_in_turns
+from ycsbpy.experiment.side_report import SideHistory, report_of_side
+from ycsbpy.experiment.turns import LateSweepError, SideError, run_in_turns
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.report.comparison.rows import format_percent_change
@@ -25,16 +26,24 @@ from ycsbpy.report.sweep.turn_totals import TurnTotals
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Awaitable, Callable, Iterator, Sequence
 
     from ycsbpy.experiment.plan import SweepCase, SweepRun
     from ycsbpy.experiment.turns import SideResult
-    from ycsbpy.jobs.job import Job
+    from ycsbpy.report.document import Document
 
 __all__ = ["PairRunner"]
 
 _SEED_BITS = 53
 _SOURCE = "--interleave"
+_MAX_REPEATS = 2
+
+
+@dataclass(slots=True)
+class _NewSide:
+    store: OwnStore
+    database: str
+    has_table: bool = False
 
 
 class PairRunner(SweepRunner):
@@ -42,7 +51,7 @@ class PairRunner(SweepRunner):
 
     async def run_all(self, *, is_temporary: bool) -> None:
         """Make all remaining pairs. No store outlasts its pair, so ``is_temporary`` changes nothing."""
-        self._observer = None  # it would show distorted latencies
+        self._observer = None  # its rates would include the other side's turns
         self._shown_lines: set[str] = set()
         self._folder.save()
         pairs = [list(runs) for _, runs in groupby(self._folder.remaining_runs, lambda run: run.block)]
@@ -58,30 +67,24 @@ class PairRunner(SweepRunner):
                     failed |= {old, new}
 
     async def _run_and_save_pair(self, runs: Sequence[SweepRun], old: SweepCase) -> bool:
-        """Run a pair, whose first side begins, and return whether it has succeeded. After a stop, nothing is saved."""
+        """Run a pair, whose first side begins, and return whether it has succeeded. After a stop, nothing is saved.
+
+        A failed pair leaves no reports either, so that the next command tries it again.
+        """
         for run in runs:  # the other half of a deleted report
             (self._folder.path / run.report_file_name).unlink(missing_ok=True)
         try:
-            results = await self._run_pair(runs)
+            documents = await self._run_pair_on_time(runs)
         except SideError as failure:
             if not isinstance(failure.error, YcsbpyError):
                 raise failure.error from None
             if not self._stop.reason:
                 self._record_failure(runs[failure.index], failure.error)
             return False
-        finally:
-            await self._builds.release_after_runs()
-        if results is None or self._stop.reason:
+        if documents is None or self._stop.reason:
             return False
-        documents = [
-            report_of_side(result, run.case.config, was_first=run is runs[0])
-            for run, result in zip(runs, results, strict=True)
-        ]
         for run, document in zip(runs, documents, strict=True):
             self._save_report(run, document)
-        if failures := [f"✗ {document.headlines[0]}" for document in documents if document.exit_code]:
-            self._notify(f"  {failures[0]}")
-            return False
         before, after = (
             TurnTotals.read(one).metrics for one in (documents if runs[0].case is old else documents[::-1])
         )
@@ -90,43 +93,61 @@ class PairRunner(SweepRunner):
         )
         return True
 
-    async def _run_pair(self, runs: Sequence[SweepRun]) -> list[SideResult] | None:
+    async def _run_pair_on_time(self, runs: Sequence[SweepRun]) -> list[Document] | None:
+        """Run a pair, and repeat it if the sweep itself was late. Return its reports, or ``None`` after a stop."""
+        repeats = 0
+        while not self._stop.reason:
+            try:
+                return await self._run_pair(runs, repeats)
+            except LateSweepError:
+                repeats += 1
+                self._notify("  the sweep itself was suspended or lacked a core during a turn, so it repeats this pair")
+            finally:
+                await self._builds.release_after_runs()
+        return None
+
+    async def _run_pair(self, runs: Sequence[SweepRun], repeats: int) -> list[Document] | None:
         seed = str(secrets.randbits(_SEED_BITS))
         with ExitStack() as stack:
-            stores: list[OwnStore] = []
-            databases = []
+            sides: list[_NewSide] = []
             for index, run in enumerate(runs):
                 with _blaming_side(index):
-                    store = stack.enter_context(
-                        OwnStore(self._plan, run, self._folder.path, [one.port for one in stores])
-                    )
-                    stores.append(store)
+                    ports = [side.store.port for side in sides]
+                    store = stack.enter_context(OwnStore(self._plan, run, self._folder.path, ports))
                     if not store.config.was_set("seed"):
                         store.config = store.config.with_value("seed", seed, _SOURCE)
                     if (database := await self._build_for(store)) is None:
                         return None
-                    databases.append(database)
-            preparing = (self._prepare_side(*side) for side in zip(range(2), stores, databases, strict=True))
-            jobs = await asyncio.gather(*preparing, return_exceptions=True)  # no load may outlive its store
-            if errors := [job for job in jobs if isinstance(job, BaseException)]:
-                raise errors[0]
-            if self._stop.reason:
-                return None
-            return await self._run_in_turns([job for job in jobs if not isinstance(job, BaseException)], stores)
+                    sides.append(_NewSide(store, database))
+            start_s = await _time_on_both(self._start_side, sides)
+            load_s = await _time_on_both(self._load_side, sides)
+            results = None if self._stop.reason else await self._run_in_turns(sides, repeats)
+        if results is None:
+            return None
+        documents = []
+        for index, result in enumerate(results):
+            history = SideHistory(index == 0, start_s[index], load_s[index], repeats)
+            with _blaming_side(index):
+                documents.append(report_of_side(result, history))
+        return documents
 
-    async def _prepare_side(self, index: int, store: OwnStore, database: str) -> Job:
-        """Start and load a side's store, and return its job. That lasts twice as long as its own turns."""
-        with _blaming_side(index), store.blaming_ended_server():
-            if not await self._start_store(store):
-                await self._load_store(store, database, make_worker_executor("1", on_ready=lambda phase: phase.begin()))
-            limit_s = 2 * store.config.number("maxexecutiontime")
-            return self._make_job(
-                store.run.case, database, store.config.with_value("maxexecutiontime", f"{limit_s:f}", _SOURCE)
-            )
+    async def _start_side(self, side: _NewSide) -> None:
+        side.has_table = await self._start_store(side.store)
 
-    async def _run_in_turns(self, jobs: Sequence[Job], stores: Sequence[OwnStore]) -> list[SideResult] | None:
+    async def _load_side(self, side: _NewSide) -> None:
+        if not side.has_table:
+            executor = make_worker_executor("1", on_ready=lambda phase: phase.begin())
+            await self._load_store(side.store, side.database, executor)
+
+    async def _run_in_turns(self, sides: Sequence[_NewSide], repeats: int) -> list[SideResult] | None:
+        stores, jobs = [side.store for side in sides], []
+        for index, side in enumerate(sides):
+            with _blaming_side(index):
+                jobs.append(self._make_job(side.store.run.case, side.database, side.store.config))
         try:
-            results = await run_in_turns(jobs, stores, self._stop, self._notify_indented)
+            results = await run_in_turns(
+                jobs, stores, self._stop, self._notify_indented, may_repeat=repeats < _MAX_REPEATS
+            )
         finally:
             for index, store in enumerate(stores):
                 with _blaming_side(index):
@@ -144,6 +165,20 @@ class PairRunner(SweepRunner):
         if line not in self._shown_lines:
             self._shown_lines.add(line)
             super()._notify_indented(line)
+
+
+async def _time_on_both(step: Callable[[_NewSide], Awaitable[None]], sides: Sequence[_NewSide]) -> list[float]:
+    """Take a step on both sides at once, and return the seconds that each has needed. Raises ``SideError``."""
+
+    async def take_step(index: int, side: _NewSide) -> float:
+        began_s = time.monotonic()
+        with _blaming_side(index), side.store.blaming_ended_server():
+            await step(side)
+        return time.monotonic() - began_s
+
+    steps = [asyncio.create_task(take_step(index, side)) for index, side in enumerate(sides)]
+    await asyncio.gather(*steps, return_exceptions=True)  # no load may outlive its store
+    return [each.result() for each in steps]
 
 
 @contextmanager

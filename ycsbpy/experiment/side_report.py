@@ -1,25 +1,27 @@
-"""Makes the report of one side of an interleaved pair, with its failures and nothing that suspensions distort."""
+"""Makes the report of one side of an interleaved pair, with the totals of its turns instead of phases."""
 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.conclusion.report import without_measurements
 from ycsbpy.errors import RunError
-from ycsbpy.measure.count_types import ClientLoad
+from ycsbpy.jobs.execute import most_severe_error
 from ycsbpy.measure.dataclass_json import to_json_value
-from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.comparison.work import Work
 from ycsbpy.report.named_document import TURNS_ENTRY, NamedReport
-from ycsbpy.report.sweep.turn_totals import TurnTotals
+from ycsbpy.report.sweep.turn_totals import Latencies, TurnTotals
+from ycsbpy.runner.stop import MEASURED
 
 if TYPE_CHECKING:
-    from ycsbpy.config import Config
     from ycsbpy.experiment.turns import SideResult
+    from ycsbpy.measure.summary import Series
     from ycsbpy.report.document import Document
 
-__all__ = ["report_of_side"]
+__all__ = ["SideHistory", "report_of_side"]
 
 _WARNINGS_ABOUT_TIMING = (
     ProblemKind.NO_ANSWERS,
@@ -31,40 +33,48 @@ _WARNINGS_ABOUT_TIMING = (
 )
 
 
-def report_of_side(result: SideResult, asked: Config, *, was_first: bool) -> Document:
-    """Return the report to save. ``asked`` has the duration that the user has asked for, which is half the job's."""
-    document, seconds = result.document, result.seconds
-    phase = document.phases[-1]
+class SideHistory(NamedTuple):
+    """What happened to a side before its turns. ``TurnTotals`` explains the fields."""
+
+    was_first: bool
+    start_seconds: float
+    load_seconds: float
+    repeats: int
+
+
+def report_of_side(result: SideResult, history: SideHistory) -> Document:
+    """Return the report to save. Raises ``YcsbpyError`` if the run has failed."""
+    document = result.document
+    if (error := most_severe_error(document)) is not None:
+        raise error
+    phase, named = document.phases[-1], NamedReport("", document)
+    if phase.stopped_by != MEASURED:
+        raise RunError("the run ended before its turns did")
     ended, load = phase.accounting, phase.client_load
-    if load is not None and seconds:  # the shares are those of the whole phase
-        load = ClientLoad(load.threads, load.cpu * phase.seconds / seconds, load.waiting * phase.seconds / seconds)
+    if not (operations := phase.records + ended.not_found * phase.batch):
+        raise RunError("nothing succeeded")
+    kinds = sorted(named.successful_operation_names) if named.has_metrics else []
+    is_delayed = has_problem(document.headlines, ProblemKind.DELAYED_BY_PYTHON)
     totals = TurnTotals(
-        was_first=was_first,
         started_wall_ns=phase.started_wall_ns,
-        seconds=seconds,
-        operations=phase.records + ended.not_found * phase.batch,
+        seconds=result.times.active_ns / NS_PER_SECOND,
+        whole_seconds=result.times.whole_ns / NS_PER_SECOND,
+        clients=phase.clients,
+        operations=operations,
         errors=ended.failed + ended.unknown,
+        latencies={kind: _latencies_of(phase.series[kind]) for kind in kinds},
         cpu_ns=result.usage.cpu_ns,
         written_bytes=result.usage.written_bytes,
-        is_limited_by_client=load is not None and load.is_limit,
-        work=Work.from_report(NamedReport("", document)),
+        is_limited_by_client=is_delayed or (load is not None and load.is_limit),
+        work=Work.from_report(named),
+        was_sweep_late=result.was_sweep_late,
+        **history._asdict(),
     )
-    problems = [one for one in document.headlines if one.exit_code or one.kind not in _WARNINGS_ABOUT_TIMING]
-    if not document.exit_code and (reason := _why_unusable(totals, phase.stopped_by)):
-        problems.append(make_problem(ProblemKind.FAILED, reason, RunError.exit_code))
-    duration = {"maxexecutiontime": asked.everything()["maxexecutiontime"]}
-    return replace(
-        without_measurements(document, problems),
-        events=(),
-        environment={**document.environment, TURNS_ENTRY: to_json_value(totals)},
-        config={**document.config, **duration},
-        everything={**document.everything, **duration},
-    )
+    problems = [one for one in document.headlines if one.kind not in _WARNINGS_ABOUT_TIMING]
+    environment = {**document.environment, TURNS_ENTRY: to_json_value(totals)}
+    return replace(without_measurements(document, problems), events=(), environment=environment)
 
 
-def _why_unusable(totals: TurnTotals, stopped_by: str) -> str:
-    if stopped_by != "time limit":
-        return "the run ended before its turns did"
-    if not totals.seconds:
-        return "the run missed all its turns, because the sweep was suspended or the machine is overloaded"
-    return "" if totals.metrics else "nothing succeeded"
+def _latencies_of(series: Series) -> Latencies:
+    counts = series.service
+    return Latencies(series.count, *(min(counts.value_at_percentile(rank), counts.max_ns) for rank in (50, 99)))

@@ -88,7 +88,7 @@ def config_for_turns(config: Config) -> Config:
     """Return the settings of an interleaved side, which is timed and watches no server. Raises ``UsageError``."""
     for name in ("target", "stages", "slo", "check.writes"):
         if not config.is_default(name):
-            raise config.error(name, "cannot be set with --interleave, which compares only the highest throughput")
+            raise config.error(name, "cannot be set with --interleave, which runs each side as fast as it can")
     if workers_setting(config) is not None:
         if config.was_set(WORKERS_PROPERTY) and workers_setting(config) != "1":
             raise config.error(WORKERS_PROPERTY, "must be 1 with --interleave")
@@ -106,10 +106,12 @@ def config_for_turns(config: Config) -> Config:
 
 
 def check_can_interleave(job: Job, *, has_own_store: bool) -> None:
-    """Raise ``UsageError`` if a variant's store must not be suspended, or it would write distorted latencies."""
+    """Raise ``UsageError`` if a variant's store must not be suspended, or it has outputs for measurements."""
     if not has_own_store:
         raise UsageError(
             f"--interleave: suspends only stores that the sweep starts; write --server, or use ${{{DATA_VARIABLE}}}"
         )
     if measurement_output_files(job) or job.outputs.metrics:
-        raise UsageError("--interleave: distorts latencies, so its runs write no measurements; remove their outputs")
+        raise UsageError(
+            "--interleave: its runs pause between turns, so they write no measurements; remove the outputs"
+        )

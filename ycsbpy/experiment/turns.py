@@ -1,7 +1,7 @@
 """Runs two jobs in short turns, so that the noise of the machine affects both alike.
 
-Each job runs in a worker of its own. The side that waits is suspended whole, client and store, so that its background
-work does not slow the other. No clock is changed: a job lasts twice as long as its turns, and only those are summed.
+Each job runs in a worker of its own. A turn ends when all its responses are in (``runner/phase_turns.py``). The side is
+then suspended whole, client and store, so that its background work does not slow the other.
 """
 
 from __future__ import annotations
@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import time
 from contextlib import ExitStack
-from itertools import cycle
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -17,6 +16,7 @@ from ycsbpy.errors import RunError
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.execute import most_severe_error
 from ycsbpy.processes.process_tree import ProcessTree, ResourceUsage
+from ycsbpy.runner.phase_turns import TurnTimes
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
@@ -27,21 +27,28 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["TURN_S", "SideError", "SideResult", "run_in_turns", "seconds_within"]
+__all__ = ["LateSweepError", "SideError", "SideResult", "run_in_turns"]
 
-TURN_S = 0.05
+_TURN_NS = 50_000_000
 """Shorter turns remove hardly more noise, and cost more throughput."""
-_ORDER = (0, 1, 1, 0)
-"""This order cancels a steady drift."""
-_TIME_TO_SUSPEND_S = 0.02
+_MAX_SUSPENSION_S = 1.0
+"""After this long, a side is woken without operations, so that it can renew its leases."""
+_POLL_INTERVAL_S = 0.1
+_MAX_POLL_GAP_S = 0.25
+"""If the sweep cannot look at a turn for this long, it was suspended or starved, and its clients probably too."""
 
 
 class SideResult(NamedTuple):
-    """A side's report, whose latencies and rates are distorted, the sum of its turns, and what its store has used."""
+    """A side's report, whose rates include the other side's turns, the sums of its own turns, and its store's costs."""
 
     document: Document
-    seconds: float
+    times: TurnTimes
     usage: ResourceUsage
+    was_sweep_late: bool = False
+
+
+class LateSweepError(Exception):
+    """The sweep itself has stood still during a turn, as after Ctrl-Z, so the pair should be repeated."""
 
 
 class SideError(Exception):
@@ -52,38 +59,43 @@ class SideError(Exception):
         self.index, self.error = index, error
 
 
-class _Instant(NamedTuple):
-    monotonic_s: float
-    wall_s: float
-
-
 class _Side:
     def __init__(self, job: Job, store: OwnStore, notify: Notify) -> None:
         self.stop = StopSignal()
         self.ready: asyncio.Queue[PhaseStart] = asyncio.Queue()
-        self.turns: list[tuple[float, float]] = []
-        """When each turn began and ended, on the monotonic clock."""
+        self.phase: PhaseStart
+        self.times = TurnTimes(0, 0)
         self.usage = ResourceUsage(0, 0)
         self._store = store
         self._trees: list[ProcessTree] = []
+        self._suspended_at_s: float | None = None
         executor = make_worker_executor("1", on_ready=self.ready.put_nowait)
         self.task = asyncio.create_task(executor(job, notify=notify, stop=self.stop))
 
-    def attach(self, worker_pid: int) -> None:
+    def attach(self, phase: PhaseStart) -> None:
         """Find the processes of the side. The last tree is the store, which is the worker itself if it is embedded."""
-        self._trees = [ProcessTree(worker_pid, self._store.supervisor), *filter(None, [self._store.server])]
+        self.phase = phase
+        self._trees = [ProcessTree(phase.worker_pid, self._store.supervisor), *filter(None, [self._store.server])]
+
+    async def take_turn(self, length_ns: int) -> None:
+        turn = await self.phase.take_turn(length_ns)
+        self.times = TurnTimes(self.times.active_ns + turn.active_ns, self.times.whole_ns + turn.whole_ns)
 
     def suspend(self) -> None:
-        for tree in self._trees:
-            tree.suspend()
+        if self._suspended_at_s is None:
+            self._suspended_at_s = time.monotonic()
+            for tree in self._trees:
+                tree.suspend()
 
-    def resume(self) -> float:
-        """Continue the store and then the client, and return the time at which the client could go on."""
-        for tree in self._trees[1:]:
-            tree.resume()
-        now_s = time.monotonic()
-        self._trees[0].resume()
-        return now_s
+    def resume(self) -> None:
+        """Continue the store, and then the client."""
+        if self._suspended_at_s is not None:
+            self._suspended_at_s = None
+            for tree in reversed(self._trees):
+                tree.resume()
+
+    def must_be_woken(self) -> bool:
+        return self._suspended_at_s is not None and time.monotonic() - self._suspended_at_s > _MAX_SUSPENSION_S
 
     def has_ended(self) -> bool:
         return self.task.done() or self._store.has_server_ended()
@@ -93,42 +105,43 @@ class _Side:
 
 
 async def run_in_turns(
-    jobs: Sequence[Job], stores: Sequence[OwnStore], stop: StopSignal, notify: Notify
+    jobs: Sequence[Job], stores: Sequence[OwnStore], stop: StopSignal, notify: Notify, *, may_repeat: bool
 ) -> list[SideResult] | None:
-    """Run two jobs with the same time limit, of which each gets half. The first begins. Return ``None`` after a stop.
+    """Give each of two jobs turns until it has had its time limit. The first begins. Return ``None`` after a stop.
 
-    Raises ``SideError`` if a job cannot begin, or ends early.
+    Raises ``SideError`` if a job cannot begin or ends early, and with ``may_repeat`` also ``LateSweepError``.
     """
-    limit_s = jobs[0].config.number("maxexecutiontime")
     sides = [_Side(job, store, notify) for job, store in zip(jobs, stores, strict=True)]
+    turns = _Turns(sides, stop, may_repeat=may_repeat)
+    is_complete = False
     with ExitStack() as stack:
         for side in sides:
             stack.enter_context(stop.listening(side.stop.request))
         try:
-            start = await _start_together(sides)
-            if start is not None:
-                await _take_turns(sides, start.monotonic_s, limit_s, stop)
+            if await _start_together(sides):
+                is_complete = await turns.take_all(round(jobs[0].config.number("maxexecutiontime") * NS_PER_SECOND))
         finally:
             first_to_end = next((side for side in sides if side.has_ended()), None)
             for side in sides:
-                if (first_to_end or not side.turns) and not side.stop.reason:
+                side.resume()
+                if is_complete:
+                    side.phase.finish()
+                elif not side.stop.reason:
                     side.stop.request()
-            await asyncio.wait([side.task for side in sides])
-    errors = [side.task.exception() for side in sides]
+            await asyncio.gather(*(side.task for side in sides), return_exceptions=True)
     if stop.reason:
         return None
     for index, side in enumerate(sides):
-        if side is first_to_end or (first_to_end is None and (errors[index] or not side.task.result().phases)):
-            error = errors[index] or most_severe_error(side.task.result())
+        if side is first_to_end or (first_to_end is None and (side.task.exception() or not side.task.result().phases)):
+            error = side.task.exception() or most_severe_error(side.task.result())
             raise SideError(index, error or RunError("the run ended before its turns did"))
-    assert start is not None
-    return [_sum_turns(side, start, limit_s) for side in sides]
+    return [SideResult(side.task.result(), side.times, side.usage, turns.was_late) for side in sides]
 
 
-async def _start_together(sides: Sequence[_Side]) -> _Instant | None:
+async def _start_together(sides: Sequence[_Side]) -> bool:
     """Begin each phase once both sides are ready for it. They warm up at the same time, without turns.
 
-    Return when the measured phase begins, or ``None`` if a job has ended before.
+    Return ``True`` when the measured phase begins, or ``False`` if a job has ended before.
     """
     while True:
         waiting = asyncio.gather(*(side.ready.get() for side in sides))
@@ -137,55 +150,60 @@ async def _start_together(sides: Sequence[_Side]) -> _Instant | None:
         if not waiting.done():
             waiting.cancel()
             await asyncio.gather(waiting, return_exceptions=True)
-            return None
-        phases = waiting.result()
-        for side, phase in zip(sides, phases, strict=True):
-            side.attach(phase.worker_pid)
-        starts_s = [phase.begin() for phase in phases]
-        if phases[0].is_measured:
-            return _Instant(starts_s[0], starts_s[0] + time.time() - time.monotonic())
+            return False
+        for side, phase in zip(sides, waiting.result(), strict=True):
+            side.attach(phase)
+            phase.begin(has_turns=phase.is_measured)
+        if sides[0].phase.is_measured:
+            return True
 
 
-async def _take_turns(sides: Sequence[_Side], start_s: float, limit_s: float, stop: StopSignal) -> None:
-    await asyncio.sleep(start_s - _TIME_TO_SUSPEND_S - time.monotonic())  # the workers read their start time meanwhile
-    try:
-        for side in sides:
+class _Turns:
+    """The turns of one pair. The next one always goes to the side that has had less time."""
+
+    def __init__(self, sides: Sequence[_Side], stop: StopSignal, *, may_repeat: bool) -> None:
+        self._sides, self._stop, self._may_repeat = sides, stop, may_repeat
+        self.was_late = False
+
+    async def take_all(self, duration_ns: int) -> bool:
+        """Return ``True`` when both sides have had their time, or ``False`` after a stop or the end of a job."""
+        for side in self._sides:  # an empty turn ends when the side's clients have started
+            if not await self._take_turn(side, 0):
+                return False
+        for side in self._sides:
             side.suspend()
-        usage_before = [side.store_usage() for side in sides]
-        await asyncio.sleep(start_s - time.monotonic())
-        for number, ends_s in _schedule(start_s, limit_s):
-            if stop.reason or any(side.has_ended() for side in sides):
+        usage_before = [side.store_usage() for side in self._sides]
+        while True:
+            behind, ahead = sorted(self._sides, key=lambda side: side.times.whole_ns)
+            if behind.times.whole_ns >= duration_ns:
                 break
-            if ends_s > time.monotonic():
-                began_s = sides[number].resume()
-                await asyncio.sleep(ends_s - time.monotonic())
-                sides[number].turns.append((began_s, time.monotonic()))
-                sides[number].suspend()
-        for side, before in zip(sides, usage_before, strict=True):
+            if ahead.must_be_woken():  # the other side is catching up with a long turn
+                behind.suspend()
+                ahead.resume()
+                await asyncio.sleep(_TURN_NS / NS_PER_SECOND)
+            ahead.suspend()
+            behind.resume()
+            if not await self._take_turn(behind, _TURN_NS):
+                return False
+        for side, before in zip(self._sides, usage_before, strict=True):
             side.usage = side.store_usage().since(before)
-    finally:
-        for side in sides:  # a side that began late has a little time left
-            side.turns.append((side.resume(), float("inf")))
+        return True
 
-
-def _schedule(start_s: float, limit_s: float) -> list[tuple[int, float]]:
-    """Return whose turn it is until when. Two turns of one side in a row are joined."""
-    count = len(_ORDER) * max(1, round(limit_s / TURN_S / len(_ORDER)))
-    turns: list[tuple[int, float]] = []
-    for turn, number in zip(range(1, count + 1), cycle(_ORDER), strict=False):
-        if turns and turns[-1][0] == number:
-            turns.pop()
-        turns.append((number, start_s + limit_s * turn / count))
-    return turns
-
-
-def _sum_turns(side: _Side, start: _Instant, limit_s: float) -> SideResult:
-    document = side.task.result()
-    phase = document.phases[-1]
-    began_s = start.monotonic_s + phase.started_wall_ns / NS_PER_SECOND - start.wall_s
-    return SideResult(document, seconds_within(side.turns, began_s, began_s + min(limit_s, phase.seconds)), side.usage)
-
-
-def seconds_within(turns: Sequence[tuple[float, float]], start_s: float, end_s: float) -> float:
-    """Return how much of the turns lies between two times."""
-    return sum(max(0.0, min(ended_s, end_s) - max(began_s, start_s)) for began_s, ended_s in turns)
+    async def _take_turn(self, side: _Side, length_ns: int) -> bool:
+        """Return ``True`` when the turn's responses are in. If they never come, the side's job gives up and ends."""
+        turn = asyncio.create_task(side.take_turn(length_ns))
+        try:
+            while not turn.done():
+                polled_s = time.monotonic()
+                await asyncio.wait([turn], timeout=_POLL_INTERVAL_S)
+                self.was_late |= length_ns > 0 and time.monotonic() - polled_s > _MAX_POLL_GAP_S
+                if self.was_late and self._may_repeat:
+                    raise LateSweepError
+                if self._stop.reason or any(each.has_ended() for each in self._sides):
+                    return False
+                for each in self._sides:
+                    if each.must_be_woken() and not turn.done():
+                        each.resume()
+        finally:
+            turn.cancel()
+        return True

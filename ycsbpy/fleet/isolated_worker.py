@@ -6,13 +6,15 @@ An interleaved sweep isolates each of its jobs too, so that it can suspend them.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from functools import partial
+from typing import TYPE_CHECKING
 
-from ycsbpy.fleet.messages import ClientsReady
+from ycsbpy.fleet import messages
 from ycsbpy.fleet.worker_pool import WorkerPool
 from ycsbpy.measure.collector import truncated_time_series_warnings
 from ycsbpy.measure.facts import with_observed
 from ycsbpy.ops import Phase
+from ycsbpy.runner.stop import MEASURED
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -21,17 +23,34 @@ if TYPE_CHECKING:
     from ycsbpy.fleet.combined_progress import CombinedProgress
     from ycsbpy.fleet.worker_state import WorkerState
     from ycsbpy.report.document import Document
+    from ycsbpy.runner.phase_turns import TurnTimes
     from ycsbpy.runner.plan import PhasePlan
 
 __all__ = ["IsolatedWorker", "PhaseStart"]
 
 
-class PhaseStart(NamedTuple):
-    """A phase whose clients are ready. ``begin`` starts it shortly, and returns that time on the monotonic clock."""
+class PhaseStart:
+    """A worker's phase whose clients are connected, and wait for ``begin``."""
 
-    worker_pid: int
-    is_measured: bool
-    begin: Callable[[], float]
+    def __init__(self, worker: WorkerState, send_start_time: Callable[..., None]) -> None:
+        self._worker, self._send_start_time = worker, send_start_time
+        self._request, worker.pending_barrier_request = worker.pending_barrier_request, None
+        self.worker_pid = worker.link.pid
+        self.is_measured = self._request != messages.ClientsReady(Phase.WARMUP)
+
+    def begin(self, *, has_turns: bool = False) -> None:
+        """Start the phase shortly. With ``has_turns``, its clients work only in ``take_turn``, until ``finish``."""
+        self._worker.pending_barrier_request = self._request
+        self._send_start_time(has_turns=has_turns)
+
+    async def take_turn(self, length_ns: int) -> TurnTimes:
+        """Let the clients start operations for ``length_ns``, and wait for all responses."""
+        self._worker.link.send(messages.pack(messages.TakeTurn(length_ns)))
+        return await self._worker.ended_turns.get()
+
+    def finish(self) -> None:
+        """End a phase that has turns. The job goes on to its checks."""
+        self._worker.link.send(messages.pack(messages.Stop(MEASURED, is_forced=False)))
 
 
 class IsolatedWorker(WorkerPool):
@@ -40,20 +59,14 @@ class IsolatedWorker(WorkerPool):
     on_ready: Callable[[PhaseStart], object] | None = None
     """If set, this decides when each phase begins."""
 
-    def _send_start_time(self, workers: Sequence[WorkerState], progress: CombinedProgress) -> None:
-        send = super()._send_start_time
+    def _send_start_time(
+        self, workers: Sequence[WorkerState], progress: CombinedProgress, *, has_turns: bool = False
+    ) -> None:
+        send = partial(super()._send_start_time, workers, progress, has_turns=has_turns)
         if self.on_ready is None:
-            send(workers, progress)
-            return
-        [worker] = workers
-        request, worker.pending_barrier_request = worker.pending_barrier_request, None
-
-        def begin() -> float:
-            worker.pending_barrier_request = request
-            send(workers, progress)
-            return self._started_s
-
-        self.on_ready(PhaseStart(worker.link.pid, request != ClientsReady(Phase.WARMUP), begin))
+            send()
+        else:
+            self.on_ready(PhaseStart(workers[0], send))
 
     def _plan_for_worker(self, plan: PhasePlan, shard: Shard) -> PhasePlan:
         return replace(plan, slos=())

@@ -10,7 +10,8 @@
 7. Each worker ends with ``WorkerResult`` or ``WorkerFailed``.
 
 Each phase, such as the warm-up, starts again at step 4. In a search for the maximum throughput, the parent announces
-each rate with ``RunCapacitySearchStep``, and ends with ``FinishCapacitySearch``.
+each rate with ``RunCapacitySearchStep``, and ends with ``FinishCapacitySearch``. In an interleaved sweep, the clients
+work only between a ``TakeTurn`` and its ``TurnEnded``, and ``Stop`` ends the phase.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.ops import Phase
     from ycsbpy.report.document import Document
+    from ycsbpy.runner.phase_turns import TurnTimes
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
     from ycsbpy.workload.gaps import MissingRecordRanges
@@ -101,6 +103,14 @@ class PhaseStartTime:
     """Instructs a worker to start the phase at ``start_ns`` on the worker's monotonic clock."""
 
     start_ns: int
+    has_turns: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class TakeTurn:
+    """Lets a worker's clients start operations for ``length_ns``."""
+
+    length_ns: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,6 +174,13 @@ class ClientsReady:
 
 
 @dataclass(frozen=True, slots=True)
+class TurnEnded:
+    """Signals that all operations of a turn have their responses."""
+
+    times: TurnTimes
+
+
+@dataclass(frozen=True, slots=True)
 class OneSecondLatencyHistograms:
     """A worker's latency histograms for one second. Times are relative to the start time that all workers share."""
 
@@ -209,7 +226,7 @@ class WorkerFailed:
 
 
 MessageToWorker: TypeAlias = (
-    AssignShard | ResumeWorkerMessage | PhaseStartTime | RunCapacitySearchStep | Stop | FinishCapacitySearch
+    AssignShard | ResumeWorkerMessage | PhaseStartTime | TakeTurn | RunCapacitySearchStep | Stop | FinishCapacitySearch
 )
 MessageToParent: TypeAlias = (
     WorkerHeartbeat
@@ -217,6 +234,7 @@ MessageToParent: TypeAlias = (
     | ProblemDetected
     | WaitingForOtherWorkers
     | ClientsReady
+    | TurnEnded
     | ProgressUpdate
     | WorkerResult
     | WorkerFailed

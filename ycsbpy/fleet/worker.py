@@ -65,6 +65,7 @@ class Worker:
         self._assignment: asyncio.Queue[messages.AssignShard | None] = asyncio.Queue()
         self._steps: asyncio.Queue[tuple[messages.RunCapacitySearchStep, StopSignal] | None] = asyncio.Queue()
         self._step_stop = StopSignal()
+        self._turn: asyncio.Task[None] | None = None
         self._barrier = _CrossWorkerBarrier(self._send_message)
         self._reporter = _ProgressSender(self._send_message, self._barrier)
 
@@ -79,6 +80,8 @@ class Worker:
             case messages.FinishCapacitySearch():
                 self._steps.put_nowait(None)
                 self._assignment.put_nowait(None)
+            case messages.TakeTurn(length_ns):
+                self._turn = asyncio.create_task(self._take_turn(length_ns))
             case messages.Stop(reason, is_forced, is_for_step):
                 _request_stop(self._step_stop if is_for_step else self.stop, reason, is_forced=is_forced)
             case _:
@@ -99,7 +102,12 @@ class Worker:
         except Exception as error:  # noqa: BLE001  the parent reports it
             self._send_message(messages.WorkerFailed(_to_picklable_error(error)))
         finally:
-            heartbeats.cancel()
+            for task in filter(None, (heartbeats, self._turn)):
+                task.cancel()
+
+    async def _take_turn(self, length_ns: int) -> None:
+        assert self._barrier.turns is not None
+        self._send_message(messages.TurnEnded(await self._barrier.turns.take_turn(length_ns)))
 
     def _send_message(self, message: messages.MessageToParent) -> None:
         self._send(messages.pack(message))
@@ -244,6 +252,10 @@ class _CrossWorkerBarrier(PhaseStartBarrier):
 
     def handle_response(self, message: messages.ResumeWorkerMessage | messages.PhaseStartTime) -> None:
         """Pass the parent process's reply to the waiting coroutine, unless a stop has cancelled the wait."""
+        if isinstance(message, messages.PhaseStartTime) and message.has_turns:
+            from ycsbpy.runner.phase_turns import PhaseTurns
+
+            self.turns = PhaseTurns()
         if self._response is not None and not self._response.done():
             self._response.set_result(message)
 

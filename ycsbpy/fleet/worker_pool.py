@@ -269,7 +269,9 @@ class WorkerPool:
                 _send(worker, worker.unsent_resume_message)
                 worker.unsent_resume_message, working = None, working + 1
 
-    def _send_start_time(self, workers: Sequence[WorkerState], progress: CombinedProgress) -> None:
+    def _send_start_time(
+        self, workers: Sequence[WorkerState], progress: CombinedProgress, *, has_turns: bool = False
+    ) -> None:
         """Send a common start time to the workers that are ready."""
         lead_ns = workers[0].link.start_signal_max_latency_ns + _START_DELAY_PER_WORKER_NS * len(workers)
         if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
@@ -285,7 +287,7 @@ class WorkerPool:
                 progress.notify_phase_start(self._started_wall_ns)
         for worker in workers:
             worker.pending_barrier_request = None
-            _send(worker, messages.PhaseStartTime(start_ns + worker.link.clock_offset_ns))
+            _send(worker, messages.PhaseStartTime(start_ns + worker.link.clock_offset_ns, has_turns))
 
     async def _wait_until(self, condition: Callable[[], bool]) -> None:
         """Wait until the condition holds. Workers that time out meanwhile are marked as lost."""
@@ -326,6 +328,8 @@ class WorkerPool:
             case messages.WaitingForOtherWorkers() | messages.ClientsReady():
                 worker.pending_barrier_request, worker.has_validated_job = message, True
                 self._on_state_change()
+            case messages.TurnEnded(times):
+                worker.ended_turns.put_nowait(times)
             case messages.WorkerResult(document, is_for_step, stop_reason):
                 worker.result_report, worker.has_ended, worker.pending_barrier_request = (
                     document,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
+    from ycsbpy.runner.phase_turns import TurnTimes
     from ycsbpy.runner.plan import PhasePlan
 
 __all__ = ["HEARTBEAT_TIMEOUT_S", "STARTUP_TIMEOUT_S", "WorkerLink", "WorkerMetrics", "WorkerState"]
@@ -117,6 +119,7 @@ class WorkerState:
     Workers log in to the database after the barrier, so these messages are staggered to limit concurrent logins.
     """
     metrics: WorkerMetrics = field(default_factory=WorkerMetrics)
+    ended_turns: asyncio.Queue[TurnTimes] = field(default_factory=asyncio.Queue)
     result_report: Document | None = None
     """The worker's report for its job, or for the current step of a capacity search."""
     error: YcsbpyError | None = None

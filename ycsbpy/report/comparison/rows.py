@@ -32,6 +32,7 @@ __all__ = [
     "PeriodRow",
     "RegressionCheck",
     "RegressionThreshold",
+    "describe_change_of_count",
     "format_change_verdict",
     "format_confidence_interval",
     "format_max_plausible_change",
@@ -207,7 +208,21 @@ def format_row_interval(row: ComparisonRow) -> str:
     return format_confidence_interval(row.change, row._decimals)  # noqa: SLF001  this module
 
 
+def describe_change_of_count(row: ComparisonRow) -> str:
+    """Return "higher" or "lower" for a proven change of ``written``, which says nothing of speed. Otherwise empty."""
+    change = row.change
+    if (
+        row.name != WRITTEN_METRIC_NAME
+        or change.speed is not PerformanceVerdict.UNKNOWN
+        or change.low * change.high <= 0
+    ):
+        return ""
+    return "higher" if change.low > 0 else "lower"
+
+
 def format_row_verdict(row: ComparisonRow) -> str:
+    if change_of_count := describe_change_of_count(row):
+        return change_of_count
     if row._is_client_limited and row.change.speed is PerformanceVerdict.UNKNOWN:  # noqa: SLF001  this module
         return CLIENT_LIMITED
     return format_change_verdict(row.change, row._decimals)  # noqa: SLF001  this module

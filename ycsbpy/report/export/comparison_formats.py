@@ -11,7 +11,9 @@ from ycsbpy.config.values import printable
 from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.rows import (
+    WRITTEN_METRIC_NAME,
     PeriodRow,
+    describe_change_of_count,
     format_max_plausible_change_of_rows,
     format_row_change,
     format_row_interval,
@@ -150,7 +152,8 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
     names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
     periods = list(_period_conclusions(comparison, names))
     yield from periods
-    rows = {speed: [row for row in comparison.rows if row.change.speed is speed] for speed in PerformanceVerdict}
+    of_speed = [row for row in comparison.rows if row.name != WRITTEN_METRIC_NAME]
+    rows = {speed: [row for row in of_speed if row.change.speed is speed] for speed in PerformanceVerdict}
     if rows[unranked := PerformanceVerdict.DIFFERENT_WORK]:
         yield ComparisonConclusion(f"{names}: different work, so neither side is faster", unranked)
         return
@@ -167,8 +170,9 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
         )
     else:
         yield ComparisonConclusion(
-            f"{names}: no difference above {format_max_plausible_change_of_rows(comparison.rows)}",
+            f"{names}: no difference above {format_max_plausible_change_of_rows(of_speed)}",
             PerformanceVerdict.SAME,
+            "".join(f"but {row.name} is {word}" for row in comparison.rows if (word := describe_change_of_count(row))),
         )
 
 
@@ -213,7 +217,7 @@ def format_comparison_row(row: ComparisonRow) -> Sequence[str]:
         THROUGHPUT_TITLES.get(row.name, row.name),
         old,
         new,
-        format_row_change(row) if is_proven or is_one_sample else "",
+        format_row_change(row) if is_proven or is_one_sample or describe_change_of_count(row) else "",
         format_row_interval(row),
         "one sample" if is_one_sample and change.speed is PerformanceVerdict.UNKNOWN else format_row_verdict(row),
     )

@@ -17,15 +17,26 @@ from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdi
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
-    from ycsbpy.report.interleaved_result import InterleavedResult, InterleavedRow
+    from collections.abc import Sequence
+
+    from ycsbpy.report.compare_documents import Comparison
+    from ycsbpy.report.interleaved_result import InterleavedResult
+    from ycsbpy.report.sweep.turn_notes import InterleavedRow
 
 __all__ = ["interleaved_report"]
 
 _METRIC_TITLES = {
     THROUGHPUT_METRIC_KEY: "Throughput",
     CPU_METRIC_NAME: "The store's CPU time per operation",
-    WRITTEN_METRIC_NAME: "The store's written bytes per operation",
+    WRITTEN_METRIC_NAME: "The page cache that the store has dirtied per operation",
 }
+_WORST_FIRST = (
+    PerformanceVerdict.SLOWER,
+    PerformanceVerdict.DIFFERENT_WORK,
+    PerformanceVerdict.UNKNOWN,
+    PerformanceVerdict.FASTER,
+    PerformanceVerdict.SAME,
+)
 _CHART_CAPTION = "Each bar is one pair, new against old. The verdicts rest on all of them together."
 
 
@@ -43,7 +54,7 @@ def interleaved_report(result: InterleavedResult) -> str:
     elif len(result.comparisons) == 1:
         headline, *sentences = sentences
     else:
-        headline = f"{format_count(len(result.comparisons), 'row')} of two sides"
+        headline = _summarize_rows(result.comparisons)
     lines = list_problems_and_gates(result)
     parts = [
         f'<p class="soft">ycsbpy sweep --interleave: {format_count(len(result.points), "run")}</p>',
@@ -60,12 +71,20 @@ def interleaved_report(result: InterleavedResult) -> str:
     return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
 
 
+def _summarize_rows(comparisons: Sequence[Comparison]) -> str:
+    """Return the worst verdict of several rows, as in ``pr: slower in 1 of 4 rows``."""
+    verdicts = [next(comparison_conclusions(one)).verdict for one in comparisons]
+    worst = min(verdicts, key=_WORST_FIRST.index)
+    return f"{comparisons[0].labels[1]}: {worst.value} in {verdicts.count(worst)} of {len(verdicts)} rows"
+
+
 def _render_pairs(number: int, row: InterleavedRow) -> str:
     panels = []
     for metric in (one.name for one in row.comparison.rows):
         points = [(pair, 100 * change) for pair, change in enumerate(row.changes(metric))]
-        panels.append(ChartPanel(_METRIC_TITLES[metric], [ChartLine("change", points, 1)], unit="change", bars=True))
-    names = [str(pair + 1) for pair in range(len(row.changes(THROUGHPUT_METRIC_KEY)))]
+        title = _METRIC_TITLES.get(metric, metric)
+        panels.append(ChartPanel(title, [ChartLine("change", points, 1)], unit="change", bars=True))
+    names = [str(pair + 1) for pair in range(len(row.pairs))]
     chart = render_chart(
         f"pairs-{number}", "Change in each pair", panels, begin=-0.5, end=len(names) - 0.5, axis="names", names=names
     )

@@ -19,6 +19,7 @@ from ycsbpy.report.sweep.comparability import (
     pair_with_baseline_server,
 )
 from ycsbpy.report.sweep.server_comparison import NO_EFFECT, compare_variants
+from ycsbpy.report.sweep.turn_totals import MIN_OPERATIONS_BY_RANK
 from ycsbpy.report.sweep.variants import PERCENTILES
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
 
@@ -44,19 +45,20 @@ class Gate:
         if self.fail_inconclusive and not self.conditions:
             raise UsageError("--fail-inconclusive needs a condition; add for example --fail-on 'rate -2%'")
         names = [THROUGHPUT_METRIC_KEY]
+        ranks: tuple[float, ...] = PERCENTILES
         if is_interleaved:
             names += STORE_METRIC_NAMES
+            ranks = tuple(MIN_OPERATIONS_BY_RANK)
         elif is_capacity:
             names.append(CAPACITY_METRIC_NAME)
-        ranks = () if is_interleaved or is_capacity else PERCENTILES
+            ranks = ()
         for condition in self.conditions:
             has_latency = any(condition.applies_to_metric(kind, rank) for kind in operations for rank in ranks)
             if condition.name not in names and not has_latency:
                 known = ", ".join(names)
                 if ranks:
                     known += f", and {', '.join(f'p{rank:g}' for rank in ranks)} of {', '.join(sorted(operations))}"
-                reason = "--interleave distorts latencies, and compares" if is_interleaved else "this sweep compares"
-                raise UsageError(f"--fail-on '{condition}': {reason} only {known}")
+                raise UsageError(f"--fail-on '{condition}': this sweep compares only {known}")
 
     def build_comparison(
         self, old: SweepVariant, new: SweepVariant, variable: str, rows: Sequence[ComparisonRow]

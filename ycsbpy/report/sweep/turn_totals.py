@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, fields, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import UsageError
@@ -18,14 +18,32 @@ from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, MetricWithUncert
 if TYPE_CHECKING:
     from ycsbpy.report.document import Document
 
-__all__ = ["TurnTotals", "read_side"]
+__all__ = ["MIN_OPERATIONS_BY_RANK", "Latencies", "TurnTotals", "read_side", "totals_of"]
+
+MIN_OPERATIONS_BY_RANK = {50.0: 20, 99.0: 200}
+"""The percentiles that are compared, and how many operations of a kind each needs in a run."""
+
+
+@dataclass(frozen=True, slots=True)
+class Latencies:
+    """The number and the percentiles of one kind's successful operations."""
+
+    count: int
+    p50_ns: int
+    p99_ns: int
 
 
 @dataclass(frozen=True, slots=True)
 class TurnTotals:
-    """The totals of one side. ``seconds`` sums its turns, and ``cpu_ns`` and ``written_bytes`` are its store's.
+    """The totals of one side. The reports of 0.12.0 lack the fields that have defaults.
 
-    ``operations`` counts those with a response, or their records if they are batches.
+    - ``seconds``: the clients' mean active time, from each turn's start to that client's last response.
+    - ``whole_seconds``: the time from each turn's start to its last response.
+    - ``operations``: those with a response, or their records if they are batches.
+    - ``cpu_ns``, ``written_bytes``: the kernel's counts for the store.
+    - ``start_seconds``, ``load_seconds``: how long the store took to respond, and to be loaded.
+    - ``repeats``: how often the pair was repeated because the sweep itself was late.
+    - ``was_sweep_late``: whether it was late in this last attempt too.
     """
 
     was_first: bool
@@ -37,6 +55,13 @@ class TurnTotals:
     written_bytes: int
     is_limited_by_client: bool
     work: Work
+    whole_seconds: float = 0.0
+    clients: int = 0
+    latencies: dict[str, Latencies] = field(default_factory=dict)
+    start_seconds: float = 0.0
+    load_seconds: float = 0.0
+    repeats: int = 0
+    was_sweep_late: bool = False
 
     @classmethod
     def read(cls, document: Document) -> TurnTotals:
@@ -46,14 +71,50 @@ class TurnTotals:
 
     @property
     def metrics(self) -> dict[str, float]:
-        """The throughput, and the store's costs per operation. Empty if nothing was measured."""
+        """The throughput, the store's costs per operation, and the percentiles. Empty if nothing was measured."""
         if self.operations <= 0 or self.seconds <= 0:
             return {}
         return {
             THROUGHPUT_METRIC_KEY: self.operations / self.seconds,
             CPU_METRIC_NAME: max(1, self.cpu_ns) / self.operations,
             WRITTEN_METRIC_NAME: max(MIN_WRITTEN_BYTES, self.written_bytes / self.operations),
+            **{f"{kind}.p{rank:g}": max(1, value_ns) for (kind, rank), value_ns in self.percentiles.items()},
         }
+
+    @property
+    def percentiles(self) -> dict[tuple[str, float], int]:
+        """The latencies in nanoseconds, by the kind of operation and the rank."""
+        return {
+            (kind, rank): value_ns
+            for kind, each in self.latencies.items()
+            for rank, value_ns in ((50.0, each.p50_ns), (99.0, each.p99_ns))
+        }
+
+    def has_enough(self, kind: str, rank: float) -> bool:
+        """Whether the side had enough operations of a kind for this percentile."""
+        return kind in self.latencies and self.latencies[kind].count >= MIN_OPERATIONS_BY_RANK[rank]
+
+    @property
+    def whole_rate(self) -> float:
+        """The operations per second of the turns' whole length."""
+        return self.operations / (self.whole_seconds or self.seconds)
+
+    @property
+    def has_cut_turns(self) -> bool:
+        """Whether the turns ended without waiting for their responses, as in 0.12.0."""
+        return not self.whole_seconds
+
+
+@dataclass(frozen=True, slots=True)
+class _SideRunResult(SweepRunResult):
+    """The result of a run that took turns, with its totals."""
+
+    _totals: TurnTotals = field(repr=False, kw_only=True)
+
+
+def totals_of(run: SweepRunResult) -> TurnTotals | None:
+    """Return the totals of a run that took turns; ``None`` if it has failed."""
+    return run._totals if isinstance(run, _SideRunResult) and run.figures else None  # noqa: SLF001  this module
 
 
 def read_side(named: NamedReport) -> SweepRunResult:
@@ -73,7 +134,7 @@ def read_side(named: NamedReport) -> SweepRunResult:
         server_version=describe_server_version(document),
         build=document.driver.get("build", ""),
     )
-    return replace(
+    point = replace(
         point,
         failure=failure if failure or metrics else point.failure,
         figures={name: MetricWithUncertainty(math.log(value), 0.0) for name, value in metrics.items()},
@@ -81,3 +142,4 @@ def read_side(named: NamedReport) -> SweepRunResult:
         errors=totals.errors,
         _run_info=environment,
     )
+    return _SideRunResult(**{one.name: getattr(point, one.name) for one in fields(point)}, _totals=totals)
