@@ -23,6 +23,7 @@ RELEASES = (
     "9e89d579",
     "6b790a5e",
     "2271ee0c",
+    "e1329192",
 )
 """The oldest first."""
 

@@ -139,9 +139,10 @@ def test_a_table_with_the_columns_of_a_workload_is_run_and_dropped(restored, tmp
 
 
 @pytest.mark.parametrize("kind", SQL_KINDS, ids=lambda kind: kind.name)
-def test_the_noted_fields_give_a_row_its_names_and_let_the_table_be_dropped(restored, tmp_path):
+@pytest.mark.parametrize("release", ["2271ee0c", "e1329192"])
+def test_the_noted_fields_give_a_row_its_names_and_let_the_table_be_dropped(restored, tmp_path, release):
     """PostgreSQL has the column ``itemlist``, and only the run's note says that ``coupon`` is not the user's."""
-    database, rows = restored("columns-run", "2271ee0c"), []
+    database, rows = restored("columns-run", release), []
 
     class Reader(Workload):
         table = "sampled"
@@ -159,3 +160,25 @@ def test_the_noted_fields_give_a_row_its_names_and_let_the_table_be_dropped(rest
         invoke(database, f"drop -P {tmp_path / name}.py --yes")
     assert not sql_tables(database)
     assert not database.sql("SELECT name FROM ycsbpy_notes")
+
+
+@pytest.mark.parametrize("kind", SQL_KINDS, ids=lambda kind: kind.name)
+@pytest.mark.parametrize("is_run", [False, True], ids=["loaded", "run"])
+def test_a_table_with_adopted_columns_is_dropped(restored, tmp_path, is_run):
+    """Until a run writes ``coupon``, only the list ``columns`` of a note says that it is not the user's."""
+    database, workload = restored("columns-adopted", "e1329192"), f"-P {tmp_path}/sampled.py"
+    if is_run:
+        invoke(database, f"run {workload}", recordcount=20, operationcount=20)
+        coupons = database.sql("SELECT coupon FROM sampled WHERE coupon IS NOT NULL")
+        assert set(coupons.split()) == {"off4", "off9", "off14", "off19"}
+    invoke(database, f"drop {workload} --yes")
+    assert not sql_tables(database)
+    assert not database.sql("SELECT name FROM ycsbpy_notes")
+
+
+@pytest.mark.parametrize("kind", [PostgreSQL])
+def test_an_adopted_column_is_the_users_without_its_note(restored, tmp_path):
+    database = restored("columns-adopted", "e1329192")
+    database.sql("DELETE FROM ycsbpy_notes WHERE note LIKE '%columns%'")
+    assert "coupon" in invoke(database, f"drop -P {tmp_path}/sampled.py --yes", 2).output
+    assert sql_tables(database) == {"sampled"}

@@ -1,0 +1,133 @@
+"""The sweeps of a release that started their own stores keep their verdicts, and those without turns are continued."""
+
+import csv
+import json
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+from releases import unpacked
+
+import ycsbpy
+from ycsbpy.cli.app import app
+from ycsbpy.commands.html_report import read_sweep
+from ycsbpy.report.sweep.state import SweepState
+
+needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="it needs Linux")
+needs_redis = pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not in PATH")
+
+# A folder has a checksum of its server's command, so these must stay as the release got them.
+REDIS = 'redis-server --bind 127.0.0.1 --port $SWEEP_PORT --dir "$SWEEP_DATA" --save ""'
+INTERLEAVED_SERVER = f"{REDIS} --appendonly yes --appendfsync $SWEEP_FSYNC"
+PLAIN_SERVER = f"{REDIS} --appendonly $SWEEP_AOF"
+
+
+@pytest.fixture(autouse=True, params=["e1329192"])
+def in_released_files(request, tmp_path, monkeypatch):
+    monkeypatch.chdir(unpacked(request.param, "sweeps", tmp_path))
+    yield
+    for plugin in ("old_store", "new_store"):
+        sys.modules.pop(plugin, None)
+
+
+def command(*arguments, exit_code=0):
+    done = CliRunner().invoke(app, arguments, catch_exceptions=False)
+    assert done.exit_code == exit_code, done.output
+    return " ".join(done.output.split())
+
+
+def result_in(folder):
+    return read_sweep(Path(folder), SweepState.read(Path(folder)))
+
+
+def reports_in(folder):
+    return {path: path.read_bytes() for path in Path(folder).glob("*=*.json")}
+
+
+def stored_arguments(folder):
+    """The command line that made a folder, with the command of ``--server``, which a report hides."""
+    arguments = json.loads(next(iter(reports_in(folder).values())))["environment"]["arguments"]
+    server = INTERLEAVED_SERVER if "--interleave" in arguments else PLAIN_SERVER
+    return [server if word == "…" else word for word in arguments]
+
+
+def verdicts_of(result):
+    return {
+        "exit_code": result.exit_code,
+        "problems": [problem.kind for problem in result.problems],
+        "runs": {variant.name: len(variant.points) for variant in result.variants},
+        "best": [variant.name for variant in result.best],
+        "comparisons": [
+            [*each.old, *each.new, {row.name: row.change.speed.value for row in each.rows}]
+            for each in result.comparisons
+        ],
+    }
+
+
+def released_verdicts(folder):
+    return json.loads(Path("verdicts.json").read_text())[folder]
+
+
+def csv_rows(path):
+    return list(csv.DictReader(Path(path).read_text().splitlines()))
+
+
+@pytest.mark.parametrize(
+    ("folder", "verdict"),
+    [
+        ("interleaved", "always: slower"),
+        ("interleaved-killed", "4 of 12 runs"),
+        ("server-killed", "2 of 12 runs"),
+        ("plugins-killed", "1 of 4 runs"),
+    ],
+)
+def test_a_folder_opens_with_the_verdicts_of_the_release(folder, verdict):
+    reports = reports_in(folder)
+    assert verdicts_of(result_in(folder)) == released_verdicts(folder)
+    assert verdict in command("report", folder)
+    assert verdict in Path(folder, "sweep.html").read_text()
+    assert reports_in(folder) == reports
+
+
+def test_an_interleaved_sweep_keeps_its_figures_and_intervals():
+    command("report", "interleaved", "--csv", "now.csv")
+    released = csv_rows("interleaved/sweep.csv")
+    assert [{name: row[name] for name in released[0]} for row in csv_rows("now.csv")] == released
+
+
+@needs_linux
+def test_a_finished_interleaved_sweep_fails_its_gate_again_without_a_run():
+    reports = reports_in("interleaved")
+    assert "gate 'rate -10%': failed" in command(*stored_arguments("interleaved"), exit_code=5)
+    result = ycsbpy.sweep(
+        "workloada",
+        database="redis://127.0.0.1:${SWEEP_PORT}",
+        recordcount=20,
+        vary={"env.fsync": ["no", "always"]},
+        server=INTERLEAVED_SERVER,
+        interleave=True,
+        repeat=6,
+        duration=0.3,
+        fail_on="rate -10%",
+        out="interleaved",
+        quiet=True,
+    )
+    assert verdicts_of(result) == released_verdicts("interleaved") | {"exit_code": 5, "problems": ["got_slower"]}
+    assert reports_in("interleaved") == reports
+
+
+@pytest.mark.parametrize(
+    ("folder", "runs"),
+    [pytest.param("server-killed", 12, marks=[needs_linux, needs_redis, pytest.mark.long]), ("plugins-killed", 4)],
+)
+def test_a_killed_sweep_without_turns_is_continued(folder, runs):
+    reports = reports_in(folder)
+    assert f"{len(reports)} of {runs} runs are in the folder" in command(*stored_arguments(folder))
+    assert reports.items() <= reports_in(folder).items()
+    result = result_in(folder)
+    assert [ycsbpy.read_document(point.file).phases[0].accounting.ok for point in result.points] == [50] * runs
+    assert [[*each.old, *each.new] for each in result.comparisons] == [
+        sides for *sides, _ in released_verdicts(folder)["comparisons"]
+    ]
