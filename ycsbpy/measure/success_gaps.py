@@ -55,7 +55,7 @@ def success_spans(slots: int, start_ns: int, end_ns: int) -> list[tuple[int, int
         return spans
     for slot in range(first_slot, first_slot + _SLOT_COUNT):
         if slots >> slot % _SLOT_COUNT & 1:
-            middle_ns = min(end_ns, slot * SUCCESS_SLOT_NS + SUCCESS_SLOT_NS // 2)
+            middle_ns = min(end_ns, max(start_ns, slot * SUCCESS_SLOT_NS + SUCCESS_SLOT_NS // 2))
             is_continued = spans and middle_ns - spans[-1][1] < MIN_GAP_NS
             spans.append((spans.pop()[0] if is_continued else middle_ns, middle_ns))
     return spans
