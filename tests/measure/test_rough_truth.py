@@ -8,7 +8,7 @@ import math
 from random import Random
 
 import pytest
-from simulated_store import Outage, Slowdown, Store, exit_code, simulate
+from simulated_store import Outage, Slowdown, Store, downtime_in_log, exit_code, share_in_log, simulate
 
 from ycsbpy.report.formatting.impacts import describe_cost
 
@@ -39,8 +39,7 @@ def test_the_share_of_the_target_is_what_the_store_had_caught_up_with(seed):
     store = Store(capacity, outages=outages, seed=seed, **rng.choice(LATENCIES))
     summary = simulate(store, threadcount=2000, target=TARGET, duration=seconds, slo="rate>=99%")
     due = TARGET * seconds
-    caught_up = sorted(one.ended - one.work for one in store.log)  # only a request's own work is left
-    share = max(count / (TARGET * max(at, seconds)) for count, at in enumerate(caught_up, 1))
+    share = share_in_log(store.log, TARGET, seconds)
     under_way = TARGET * sum(one.work for one in store.log) / due
     # Chance varies the operations under way by their square root, and the last half second is divided by estimate.
     doubt = 3 * math.sqrt(under_way) / due + 0.002 + (1 - share) * 0.5 / seconds
@@ -51,22 +50,6 @@ def test_the_share_of_the_target_is_what_the_store_had_caught_up_with(seed):
         assert exit_code(summary) == 5, "rate SLO"
     if capacity > TARGET and max(one.ended for one in store.log) > seconds + 10:
         assert "late_responses" in kinds(summary), "late responses"
-
-
-def down_seconds(log, since):
-    """Sum up, for the worse of reads and writes, the times from a failed or blocked attempt to the next success."""
-    worst = 0
-    for is_write in (False, True):
-        requests, total, last_success = [one for one in log if one.is_write == is_write], 0, 0
-        vain = [
-            one for one in requests if one.ended > since and (not one.is_ok or one.ended - one.arrived > one.work + 1)
-        ]
-        for success in (one.ended for one in requests if one.is_ok):
-            first = min((one.arrived for one in vain if one.ended > last_success), default=success)
-            total += gap if (gap := success - max(first, last_success)) > 0.25 else 0
-            last_success = success
-        worst = max(worst, total)
-    return worst
 
 
 @pytest.mark.long
@@ -81,7 +64,7 @@ def test_a_command_has_the_downtime_of_its_log_whatever_came_before(seed):
     settings = {"readproportion": 1 - writes, "updateproportion": writes, "allowerrors": "100%", "target": TARGET}
     settings |= {"threadcount": rng.choice([100, 2000]), "slo": "during.downtime<1s", "steady": 10}
     summary = simulate(store, during=lambda: None, **settings)
-    down_s = down_seconds(store.log, 11)
+    down_s = downtime_in_log(store.log, 11)
     # The time of a failure is known to the second, and a slow tail blurs when the first blocked attempt was sent.
     assert summary.impacts[0].during.downtime_s == pytest.approx(down_s, abs=1.3 if effect else 0), "downtime"
     if not effect or down_s > 2.3:

@@ -90,7 +90,13 @@ class Store(ycsbpy.Driver):
         return await self._serve(key, is_write=True)
 
     async def _serve(self, key, *, is_write):
-        arrived = asyncio.get_running_loop().time()
+        request, error = self.admit(key, asyncio.get_running_loop().time(), is_write=is_write)
+        await asyncio.get_running_loop().pass_time(request.ended - request.arrived)
+        self.log.append(request)
+        return ycsbpy.Result(ycsbpy.Outcome.FAILED, error=error) if error else ycsbpy.Result(ycsbpy.Outcome.OK, row={})
+
+    def admit(self, key, arrived, *, is_write):
+        """Return what will become of a request, and the name of its error, if any."""
         self._count += 1
         place = self._count * 0.618034 % 1  # spread evenly, so that chance leaves no gaps in a partial outage
         capacity, latency = self.capacity, self.latency
@@ -118,9 +124,29 @@ class Store(ycsbpy.Driver):
                 error = "connection_lost"
         if ended > arrived + self.timeout:
             ended, error = arrived + self.timeout, "timeout"
-        await asyncio.get_running_loop().pass_time(ended - arrived)
-        self.log.append(Request(key, arrived, ended, work, is_write, error is None))
-        return ycsbpy.Result(ycsbpy.Outcome.FAILED, error=error) if error else ycsbpy.Result(ycsbpy.Outcome.OK, row={})
+        return Request(key, arrived, ended, work, is_write, error is None), error
+
+
+def share_in_log(log, target, seconds):
+    """Return the share of the target. The store has caught up with a request when only its own work is left."""
+    caught_up = sorted(one.ended - one.work for one in log)
+    return max(count / (target * max(at, seconds)) for count, at in enumerate(caught_up, 1))
+
+
+def downtime_in_log(log, since):
+    """Sum up, for the worse of reads and writes, the times from a failed or blocked attempt to the next success."""
+    worst = 0
+    for is_write in (False, True):
+        requests, total, last_success = [one for one in log if one.is_write == is_write], 0, 0
+        vain = [
+            one for one in requests if one.ended > since and (not one.is_ok or one.ended - one.arrived > one.work + 1)
+        ]
+        for success in (one.ended for one in requests if one.is_ok):
+            first = min((one.arrived for one in vain if one.ended > last_success), default=success)
+            total += gap if (gap := success - max(first, last_success)) > 0.25 else 0
+            last_success = success
+        worst = max(worst, total)
+    return worst
 
 
 class _JumpingSelector(selectors.SelectSelector):
