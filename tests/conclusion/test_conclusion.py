@@ -2,6 +2,7 @@
 
 import html
 import json
+import pickle
 import re
 from dataclasses import replace
 
@@ -14,6 +15,7 @@ import ycsbpy
 from ycsbpy.api import _last_phase_summary
 from ycsbpy.cli.terminal.printers import HumanReadablePrinter
 from ycsbpy.conclusion.report import conclude
+from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import validate_and_merge_reports
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.running_job import RunningJob
@@ -78,6 +80,21 @@ def test_each_view_begins_with_the_same_verdict(verdict, capsys):
     assert repr(summary).startswith(f"<{verdict}") != verdict.startswith("✓")
     if summary.write_check is not None:
         assert [name for name in ("terminal", "table", "notebook") if "Probes" not in views[name]] == []
+
+
+@pytest.mark.parametrize("problems", [(), (make_problem(ProblemKind.WRITES_LOST, "the heartbeat is gone", 3),)])
+def test_a_stored_phase_begins_with_the_verdict_of_its_job(problems):
+    stored = from_json(json.loads(json.dumps(to_json(conclude(report_of(writing()), observed=problems)))))
+    phase = stored.phases[-1]
+    notebook = html.unescape(re.sub("<.*?>", "", phase._repr_html_()))
+    views = [str(phase), str(pickle.loads(pickle.dumps(phase))), notebook, ycsbpy.table(phase), ycsbpy.table(stored)]
+    assert {text[0] for text in views} == {"✗" if problems else "✓"}
+    assert repr(phase).startswith("<✗") == bool(problems)
+
+
+def test_a_report_without_measurements_has_no_table():
+    with pytest.raises(UsageError, match="no measurements"):
+        ycsbpy.table(replace(report_of(writing()), phases=()))
 
 
 @pytest.mark.parametrize("verdict", PHASES)
