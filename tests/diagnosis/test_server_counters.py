@@ -7,12 +7,13 @@ from dataclasses import replace
 import pytest
 import reportkit
 from phasekit import MS, Numbered, go, taking
+from simulated_store import Outage, Store, simulate
 
 from ycsbpy.databases.common.watcher import CounterSample, ServerStatsMonitor, ServerStatsSnapshot
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, metrics_of_merged_shards
 from ycsbpy.measure.diagnosis import Diagnosis, get_server_counters
 from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
-from ycsbpy.measure.summary import Accounting, ErrorCount
+from ycsbpy.measure.summary import Accounting, ClientLoad, ErrorCount
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
 from ycsbpy.report.formatting.durability import describe_durability
@@ -156,6 +157,23 @@ def test_slow_writes_get_the_advice_of_more_clients_only_if_their_waits_were_mea
     read_ms, write_ms, setup, facts, expected
 ):
     assert all_rules(run_of(read_ms, write_ms), setup, **facts) == expected
+
+
+@pytest.mark.parametrize("load", [ClientLoad(1, 0.05, 0.45), ClientLoad(1, 0.2, 0.75)], ids=["busy", "full"])
+@pytest.mark.parametrize(("latency", "is_blamed"), [(2, False), (0.005, True)])
+def test_a_busy_machine_explains_only_a_short_latency(load, latency, is_blamed):
+    summary = replace(simulate(Store(latency=latency), threadcount=250, target=100, duration=4), client_load=load)
+    breakdowns = diagnosed(summary).diagnosis.breakdowns
+    assert {one.of("core", "python") > one.service_ns / 4 for one in breakdowns} == {is_blamed}
+
+
+@pytest.mark.parametrize(
+    ("store", "has_stalls"), [({"capacity": 190}, False), ({"outages": (Outage(3.2, 3.9), Outage(6.2, 6.9))}, True)]
+)
+def test_a_queue_is_not_taken_for_pauses_of_the_server(store, has_stalls):
+    summary = simulate(Store(latency=0.003, **store), threadcount=400, target=200, duration=10)
+    titles = [finding.title for finding in diagnosed(summary, DatabaseSetup(False, 1)).findings]
+    assert ("Stalls" in titles) == has_stalls
 
 
 def test_counters_of_time_divide_it_without_samples():

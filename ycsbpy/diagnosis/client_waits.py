@@ -15,7 +15,7 @@ from ycsbpy.measure.diagnosis import PARTS, Breakdown
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.summary import ClientLoad
-from ycsbpy.runner.run_problems import is_client_bound
+from ycsbpy.runner.run_problems import has_missed_target, is_client_bound
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -92,7 +92,8 @@ def add_client_side_delays(
     if not busy or not rest_ns:
         return tuple(breakdowns)
     calls_ns = sum((each.service_ns - each.of("scenario")) * each.count for each in breakdowns)
-    if is_client_bound(summary):  # responses come in bursts, and wait whenever the thread is busy
+    if is_client_bound(summary) and (not summary.target or has_missed_target(summary)):
+        # The client has set the pace, so responses come in bursts, and wait whenever the thread is busy.
         waited_ns = busy * calls_ns
     else:  # a single-server queue with at most one response per client (Schweitzer's formula)
         clients = max(1.0, summary.clients / load.threads)
