@@ -65,9 +65,10 @@ def test_a_command_has_the_downtime_of_its_log_whatever_came_before(seed):
     settings |= {"threadcount": rng.choice([100, 2000]), "slo": "during.downtime<1s", "steady": 10}
     summary = simulate(store, during=lambda: None, **settings)
     down_s = downtime_in_log(store.log, 11)
-    # The time of a failure is known to the second, and a slow tail blurs when the first blocked attempt was sent.
-    assert summary.impacts[0].during.downtime_s == pytest.approx(down_s, abs=1.3 if effect else 0), "downtime"
-    if not effect or down_s > 2.3:
+    # The manual promises 0.3 s. The time of a failure is known to the second, and a slow request may seem the first.
+    doubt = 0.3 + (effect in ("fail", "read-only")) + max(store.tail[1], 5 * store.latency) if effect else 0
+    assert summary.impacts[0].during.downtime_s == pytest.approx(down_s, abs=doubt), "downtime"
+    if not effect or down_s > 1 + doubt:
         assert exit_code(summary) == (5 if effect else 0), "exit code"
 
 

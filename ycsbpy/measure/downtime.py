@@ -161,8 +161,9 @@ class DowntimeMeter:
         sent_ns = []
         if failed and self._are_failures_unusual(gaps, sum(gaps.failures[one] for one in failed)):
             sent_ns.append(index.starts_ns[failed[0]] - gaps.max_service_ns[failed[0]])
-        # A slow attempt in the first of several windows has probably ended before the gap.
-        slow = [one for one in windows[1:] or windows if gaps.max_service_ns[one] > MIN_DELAY_NS]
+        # A slow attempt in a gap's first window has probably ended before it, unless it fits into so short a gap.
+        ended = windows[1:] or [one for one in windows if gaps.max_service_ns[one] < last_ns - first_ns + MIN_GAP_NS]
+        slow = [one for one in ended if gaps.max_service_ns[one] > MIN_DELAY_NS]
         blocked_ns = MIN_DELAY_NS + self._usual_latency_ns(name) if slow else 0
         blocked = (one for one in slow if gaps.max_service_ns[one] > blocked_ns)
         sent_ns += [min(last_ns, index.ends_ns[one]) - gaps.max_service_ns[one] for one in blocked]
