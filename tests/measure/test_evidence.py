@@ -60,10 +60,39 @@ def test_an_earlier_stall_excuses_no_outage(earlier, clients):
     assert (exit_code(twin), twin.impacts[0].recovered_s) == (0, 0)
 
 
-def test_an_earlier_partial_stall_excuses_no_later_one():
-    outages = (Outage(4, 5.5, share=0.4), Outage(11.05, 14.05, share=0.4))
-    summary = with_command(Store(outages=outages), threadcount=2000, target=200, slo="during.max<1s")
-    assert (summary.impacts[0].during.max_ns / 1e9, exit_code(summary)) == (pytest.approx(3, abs=0.1), 5)
+@pytest.mark.parametrize("is_healthy", [False, True])
+def test_an_earlier_stall_does_not_lower_the_throughput_that_counts_as_normal(is_healthy):
+    slowdown = None if is_healthy else Slowdown(11.1, latency=0.0125)
+    store = Store(latency=0.01, outages=(Outage(4, 6),), slowdown=slowdown)
+    summary = with_command(store, threadcount=2, slo="after.rate>=90%")
+    assert summary.objectives[0].value == pytest.approx(100 if is_healthy else 80, abs=1)
+    assert exit_code(summary) == (0 if is_healthy else 5)
+
+
+@pytest.mark.parametrize("share", [0.4, 0.02])
+def test_earlier_partial_stalls_excuse_no_later_one(share):
+    settings = {"threadcount": 400, "target": 200, "slo": "during.max<1s"}
+    stalls = (Outage(2, 3.5, share=share), Outage(6, 7.5, share=share))
+    summary = with_command(Store(outages=(*stalls, Outage(11.05, 14.05, share=share))), **settings)
+    # The first request that hangs is one of the first 50.
+    assert (summary.impacts[0].during.max_ns / 1e9, exit_code(summary)) == (pytest.approx(3, abs=0.25), 5)
+    twin = with_command(Store(outages=stalls), **settings)
+    assert (exit_code(twin), twin.impacts[0].recovered_s) == (0, 0)
+
+
+def test_earlier_errors_excuse_no_later_ones():
+    settings = {"threadcount": 16, "target": 200, "slo": "during.errors<1%"}
+    earlier = Outage(3, 7, "fail", 0.5)
+    summary = with_command(Store(outages=(earlier, Outage(12.2, 16.2, "fail", 0.3))), **settings)
+    assert (summary.impacts[0].during.errors, exit_code(summary)) == (pytest.approx(4 * 200 * 0.3, abs=2), 5)
+    assert exit_code(with_command(Store(outages=(earlier,)), **settings)) == 0
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_rare_slow_operation_does_not_keep_a_period_from_ending(seed):
+    store = Store(tail=(0.002, 1.5), seed=seed)
+    summary = with_command(store, threadcount=16, target=200, slo="during.time<4s,during.downtime<1s")
+    assert exit_code(summary) == 0
 
 
 @pytest.mark.parametrize("effect", ["read-only", "locked"])

@@ -233,9 +233,8 @@ def _disruption_finding(summary: Summary) -> tuple[Finding, float] | None:
     others = f" and {format_count(len(costs_ns) - 1, 'other')}" if costs_ns[1:] else ""
     evidence = f'"{printable(impact.title, 60)}" at {format_elapsed_hms(impact.during.start_s)}{others} caused {effect}'
     title = "Outage" if impact.kind == "outage" else "Operation"
-    return Finding(
-        DISRUPTION_RULE_ID, title, evidence, 'The column "before" has the undisturbed figures', added_ns
-    ), share
+    advice = f'The column "before" has {"a downtime too" if impact.before.downtime_s else "the undisturbed figures"}'
+    return Finding(DISRUPTION_RULE_ID, title, evidence, advice, added_ns), share
 
 
 def _standstill_finding(summary: Summary) -> tuple[Finding, float] | None:

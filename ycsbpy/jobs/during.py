@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import time
 from dataclasses import replace
 from statistics import median_high
@@ -16,6 +15,7 @@ from ycsbpy.measure.disturbance import (
     STEADY_PERIODS_TO_RECOVER,
     NormalLevel,
     find_end_of_disturbance,
+    most_by_chance,
     steady_windows_before,
 )
 from ycsbpy.measure.facts import CommandFacts, with_facts, with_observed
@@ -239,7 +239,7 @@ class DuringRun:
     def _are_hanging(self) -> bool:
         """Whether far more operations are in flight than before the command, and than their latency explains."""
         usual = max(self._usually_in_flight, self._index.total_service_ns[-1] / NS_PER_SECOND)
-        return self._in_flight[-1] > 2 * usual + 6 * math.sqrt(usual + 1)
+        return self._in_flight[-1] > most_by_chance(usual)
 
     def _why_waiting_is_futile(self) -> str:
         """Say why the clients will not recover, although the database serves them; empty if they still may."""

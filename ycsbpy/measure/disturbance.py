@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 from bisect import bisect_right
 from itertools import groupby
-from statistics import fmean, median_low
+from statistics import fmean, median_high, median_low
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -28,6 +28,7 @@ __all__ = [
     "NormalLevel",
     "find_end_of_disturbance",
     "find_outages",
+    "most_by_chance",
     "steady_windows_before",
 ]
 
@@ -74,14 +75,16 @@ class NormalLevel:
             means_ns = [index.mean_latencies_ns[number] for number in calm]
             chance_ns = max(2 * (max(means_ns) - min(means_ns)), 4 * max(means_ns) / math.sqrt(self.rate))
             self._queued_ns = max(means_ns) + max(_MIN_BACKLOG_NS, chance_ns)
-        self._slow_ns = 3 * max((index.max_latencies_ns[number] for number in calm), default=0)
+        longest_ns = [index.max_latencies_ns[number] for number in calm] or [0]
+        self._slow_ns, self._hang_ns = 3 * max(longest_ns), max(MIN_DELAY_NS, 3 * median_high(longest_ns))
         failures = sum(index.failures[number] for number in calm)
         self._failed_share = failures / max(1, failures + sum(index.successes[number] for number in calm))
 
     def _without_stalls(self, steady: range) -> list[int]:
-        """Leave out the seconds with a downtime or a backlog. As the norm, they would excuse the next outage."""
+        """Leave out the seconds of an outage or a backlog. As the norm, they would excuse the next outage."""
         index, down = self._index, self.downtime.down_windows(steady)
-        up = [number for number in steady if number not in down]
+        most_failures = most_by_chance(median_low(index.failures[steady.start : steady.stop] or [0]))
+        up = [number for number in steady if number not in down and index.failures[number] <= most_failures]
         queued_ns = _MIN_BACKLOG_NS + 2 * median_low([index.mean_latencies_ns[number] for number in up] or [0])
         has_few = index.mean_rate(steady) < _MIN_RATE_WITHOUT_GAPS
         return [number for number in up if has_few or index.mean_latencies_ns[number] <= queued_ns] or list(steady)
@@ -112,8 +115,18 @@ class NormalLevel:
         failures = self._index.failures[number]
         if not self._failed_share:
             return failures > 0
-        usual = self._failed_share * (failures + self._index.successes[number])
-        return failures > 2 * usual + 6 * math.sqrt(usual + 1)
+        return failures > most_by_chance(self._failed_share * (failures + self._index.successes[number]))
+
+    def last_hang(self, sent: range) -> range:
+        """Return the windows until the last operation ended that was sent in these, and is slow for a usual second."""
+        index = self._index
+        for number in reversed(range(sent.start, min(sent.stop + _MAX_HANG_WINDOWS, len(index.ends_ns)))):
+            longest_ns = index.max_latencies_ns[number]
+            if longest_ns > self._hang_ns:
+                begun = index.windows_between(index.starts_ns[number] - longest_ns, index.ends_ns[number] - longest_ns)
+                if begun.start < sent.stop and begun.stop > sent.start:
+                    return range(max(begun.start, sent.start), number + 1)
+        return range(0)
 
     def find_spans(self, searched: range, calm_s: float) -> list[range]:
         """Return the disturbed spans: low throughput, downtime, a backlog, new errors, or operations that stalled."""
@@ -232,6 +245,11 @@ class NormalLevel:
             return False
         hung = _find_hung_windows(self._index, dip, max(NS_PER_SECOND, self._slow_ns))
         return 2 * sum(number in hung or self.has_new_errors(number) for number in dip) > len(dip)
+
+
+def most_by_chance(usual: float) -> float:
+    """Return a count that chance does not exceed, if it is ``usual`` on average."""
+    return 2 * usual + 6 * math.sqrt(usual + 1)
 
 
 def _find_hung_windows(index: TimeSeriesCache, span: range, slow_ns: float) -> set[int]:
@@ -356,6 +374,8 @@ def _assign_spans(
         major = [span for span in soon if not normal.is_blip(span)]
         own += major[:1] or ([] if own else soon[:1])
     end = own[-1].stop if own else 0
+    if (hang := normal.last_hang(range(searched.start, operation_end))).stop > end:  # also if others hung before
+        own, end = [range(own[0].start if own else hang.start, hang.stop)], hang.stop
     return own, tuple(span for span in later if span.start >= end and not normal.is_blip(span))
 
 

@@ -267,11 +267,11 @@ def judge_period(slo: PeriodObjective, impact: Impact | None, summary: Summary) 
         verdict = _judge_downtime(slo, period, impact.before.rate / summary.batch)
     elif slo.figure == "rate":
         rate = period.worst_rate if slo.period == "during" else period.rate
-        verdict = slo.judge_value(100 * rate / (impact.before.rate or math.inf) if slo.of_target else rate)
+        verdict = slo.judge_value(100 * rate / _undisturbed_rate(impact.before, summary) if slo.of_target else rate)
     else:
         index = get_time_series_cache(summary.windows)
-        span = range(index.window_at(period.start_s + 1e-6), index.window_at(period.end_s - 1e-6) + 1)
-        whole = _add_windows(summary.windows[number] for number in _with_last_responses(index, span))
+        span = _with_last_responses(index, _windows_of_period(index, period))
+        whole = _add_windows(summary.windows[number] for number in span)
         series = {**whole.series, **({TOTAL: total} if (total := whole.get()) else {})}
         verdict = slo.judge(TimeSpanMetrics(series, period.rate, None))
         if slo.figure.startswith("p") and verdict.value and abs(verdict.value - slo.limit) < BUCKET_WIDTH * slo.limit:
@@ -282,6 +282,17 @@ def judge_period(slo: PeriodObjective, impact: Impact | None, summary: Summary) 
             slo, None, met=False, text=f"{slo} is not met, because the period had not ended when the run did"
         )
     return verdict
+
+
+def _windows_of_period(index: TimeSeriesCache, period: Period) -> range:
+    return range(index.window_at(period.start_s + 1e-6), index.window_at(period.end_s - 1e-6) + 1)
+
+
+def _undisturbed_rate(before: Period, summary: Summary) -> float:
+    """Return the throughput of a steady period without its stalls, which would excuse a later loss; never 0."""
+    index = get_time_series_cache(summary.windows)
+    calm = summary.batch * NormalLevel(index, _windows_of_period(index, before)).rate if before.downtime_s else 0.0
+    return max(before.rate, min(calm, summary.target or math.inf)) or math.inf
 
 
 def _judge_downtime(slo: PeriodObjective, period: Period, rate_before: float) -> Verdict:

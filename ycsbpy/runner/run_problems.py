@@ -403,8 +403,7 @@ def _target_rate_missed_warning(summary: Summary, cause: ProblemCause, reason: s
     """Build the warning that the target rate was not reached. ``reason`` is the explanation shown to the user."""
     unsuccessful = _op_counts_without_lost_workers(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
-    if late_responses_warning(summary) and (lag := summary._target_lag(counts_failures=True)):  # noqa: SLF001  ours
-        reached = lag.share * lag.rate
+    reached = max(reached, (summary.target_share or 0) * (summary.due_rate or 0))  # without the wait for stragglers
     target = f"{format_rate(summary.target or 0)} per second{' on average' if summary.targets else ''}"
     return make_problem(ProblemKind.TARGET_MISSED, f"{format_rate(reached)} of {target}; {reason}", cause=cause)
 

@@ -111,7 +111,7 @@ def _describe_dip(impact: Impact, down_s: float) -> str:
     if impact.low_s > (down_s and down_s + _MAX_RAMP_S):
         facts.append(f"was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}")
     is_partial = impact.low_s and impact.has_one_rate and not is_standstill
-    if is_partial and during and during.lowest_rate is not None and normal and normal.rate:
+    if is_partial and during and during.lowest_rate is not None and normal and normal.rate > during.lowest_rate:
         facts.append(f"fell to {during.lowest_rate / normal.rate:.0%} in its worst second")
     return f"the throughput {' and '.join(facts)}" if facts else ""
 
@@ -184,6 +184,8 @@ def describe_impact(impact: Impact, *, has_fixed_rate: bool = False, probes: str
             "no steady period of at least 5 s came before" if impact.has_one_rate else "the rate changes on purpose"
         )
         notes.append(f"changes are not shown, because {reason}")
+    elif impact.before and impact.before.downtime_s:
+        notes.append('"before" has a downtime too, so the changes can understate the cost')
     if any(_TOO_NOISY in row for row in build_period_table(impact)):
         notes.append(f"{_TOO_NOISY}: the steady seconds are too few, or vary too much, to tell whether it is a change")
     if impact.during and impact.during.downtime_s and not has_fixed_rate:
