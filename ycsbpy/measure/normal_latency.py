@@ -62,11 +62,11 @@ def find_calm_cohorts(windows: Sequence[Window], end_ns: float, rate: float) -> 
         return []
     count = max(1, min(_MAX_COHORTS, int(end_ns / 2 / length_ns)))
     cohorts = [Cohort((number + 0.5) * length_ns, []) for number in range(count)]
-    for window, latencies in _windows_without_queue(windows, end_ns):
+    for window, latencies, queued_ns in _first_windows(windows, end_ns):
         if window.start_ns - latencies.max_ns >= count * length_ns:
             continue
         for ns, responses in slice_latencies(latencies):
-            if ns > end_ns - length_ns / 2:  # it has hung for the whole run
+            if not queued_ns < ns <= end_ns - length_ns / 2:  # it has queued, or hung for the whole run
                 continue
             first_ns, last_ns = max(0, window.start_ns - ns), max(1, window.end_ns - ns)
             for number, cohort in enumerate(cohorts):
@@ -79,8 +79,8 @@ def find_calm_cohorts(windows: Sequence[Window], end_ns: float, rate: float) -> 
     return [one for one in cohorts if one.mean_ns <= lowest_ns + _STANDARD_ERRORS * one.standard_error_ns]
 
 
-def _windows_without_queue(windows: Sequence[Window], end_ns: float) -> Iterator[tuple[Window, CoarseCounts]]:
-    """Yield the first windows with the service times of their responses, unless all of these have queued."""
+def _first_windows(windows: Sequence[Window], end_ns: float) -> Iterator[tuple[Window, CoarseCounts, int]]:
+    """Yield the first windows with their service times, and up to which of these a queue is the main cause."""
     median_ns = 0
     for window in windows[:_FIRST_WINDOWS]:
         parts = (part for name, part in window.series.items() if not name.endswith(FAILED_SERIES_SUFFIXES))
@@ -88,9 +88,9 @@ def _windows_without_queue(windows: Sequence[Window], end_ns: float) -> Iterator
         if not latencies.total:
             continue
         median_ns = median_ns or latencies.value_at_percentile(50)
-        has_queue = latencies.value_at_percentile(1) > _QUEUED_RATIO * median_ns
-        if not has_queue or latencies.total < _MIN_QUEUED_RESPONSES or window.start_ns >= end_ns:
-            yield window, latencies
+        fastest_ns = latencies.value_at_percentile(1)
+        has_queue = fastest_ns > _QUEUED_RATIO * median_ns and latencies.total >= _MIN_QUEUED_RESPONSES
+        yield window, latencies, 2 * fastest_ns if has_queue and window.start_ns < end_ns else -1
 
 
 def slice_latencies(latencies: CoarseCounts) -> list[tuple[float, float]]:
