@@ -31,6 +31,12 @@ def test_uneven_latencies_excuse_no_backlog(latencies, capacity, share, code, se
     assert (exit_code(summary), bool(summary.problems)) == (code, bool(code))
 
 
+def test_a_backlog_does_not_hide_a_long_tail_that_was_there_before():
+    shares = [simulate(Store(capacity, tail=(0.1, 5)), **RUN).target_share for capacity in (190, 1e6)]
+    # The first second has 20 slow operations, give or take 5. That varies the allowance by 25 of 2,000.
+    assert shares == [pytest.approx(0.95, abs=0.02), 1]
+
+
 def test_operations_that_hang_from_start_to_end_are_not_normally_under_way():
     summary = simulate(Store(outages=(Outage(0, 13, share=0.1),)), **RUN)
     assert summary.target_share == pytest.approx(0.9, abs=0.005)
@@ -117,6 +123,22 @@ def test_a_rare_operation_without_a_vain_attempt_has_no_downtime(latencies, writ
     mix = {"readproportion": 1 - writes, "updateproportion": writes}
     summary = with_command(Store(**UNEVEN[latencies]), threadcount=300, target=180, slo="during.downtime<1s", **mix)
     assert ([period.downtime_s for period in summary.impacts[0].periods.values()], exit_code(summary)) == ([0] * 3, 0)
+
+
+@pytest.mark.parametrize("is_locked", [False, True])
+def test_a_rare_operation_in_a_queue_is_down_only_if_it_is_blocked_too(is_locked):
+    store = Store(latency=0.003, slowdown=Slowdown(6, 140), outages=(Outage(20, 30),) * is_locked)
+    mix = {"readproportion": 0.96, "updateproportion": 0.04}
+    during = with_command(store, 5, threadcount=4000, target=200, **mix).impacts[0].during
+    # A few gaps between writes are longer than the queue, or lengthen the lock.
+    assert during.downtime_s == pytest.approx(10 * is_locked, abs=1.5)
+
+
+@pytest.mark.parametrize("target", [3, 12])
+@pytest.mark.parametrize("outages", [(), (Outage(20, 26, "locked"),), (Outage(20, 26, "read-only"),)])
+def test_at_a_low_rate_a_slow_tail_is_no_outage(target, outages):
+    summary = simulate(Store(tail=(0.05, 0.7), outages=outages), threadcount=100, target=target, duration=40)
+    assert len(summary.impacts) == len(outages)
 
 
 def test_a_rare_operation_that_often_fails_by_itself_is_not_down():

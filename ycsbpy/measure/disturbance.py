@@ -165,7 +165,7 @@ class NormalLevel:
             return set()
         sending = range(span.start, min(span.stop, index.whole_window_count))
         found = {one for one in errors if one in sending and self._has_many_errors(one)}
-        if found or (self.downtime.measure(sending).seconds or 0) >= _MAX_BLIP_DOWNTIME_S:
+        if found or self.downtime.proves_outage(sending):
             found |= self.downtime.down_windows(sending)
         for dip in self._find_dips(span):  # a partial outage, if operations hung and did not just queue up
             ended = range(dip.start, span.stop if dip.stop == sending.stop else dip.stop + 1)

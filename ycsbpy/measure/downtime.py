@@ -29,6 +29,7 @@ _MISSED_SUCCESSES = 15
 _UNCERTAIN_SUCCESSES = 5
 """The usual wait for the next success lengthens a stretch, and rarely by more than the time for so many."""
 _SAME_DOWNTIME_S = 0.1
+_OUTAGE_S, _RARE_OUTAGE_S = 1.0, 2.0
 _NEARBY_WINDOWS = 3
 _MAX_STEADY_GAP_SHARE = 0.1
 """An operation whose gaps fill more of the steady period may succeed in bursts, so only its attempts count."""
@@ -90,6 +91,14 @@ class DowntimeMeter:
             doubt_s = 0.0 if name == TOTAL else len(gaps) * self._doubt_s(name) + _SAME_DOWNTIME_S
             found.append((bool(gaps), _total_s(gaps) - doubt_s, Downtime(_total_s(gaps), name)))
         return max(found)[-1] if found else Downtime()
+
+    def proves_outage(self, span: range) -> bool:
+        """Whether the downtime is more than a few slow attempts, which are enough to give a rare operation some."""
+        for name in self._index.success_gaps:
+            lengths_s = [_total_s([gap]) for gap in self._gaps(name, span)]
+            if max(lengths_s, default=0) >= _RARE_OUTAGE_S or (name in self._rates and sum(lengths_s) >= _OUTAGE_S):
+                return True
+        return False
 
     def down_windows(self, span: range) -> set[int]:
         """Return the numbers of the windows that have any downtime."""
@@ -161,13 +170,24 @@ class DowntimeMeter:
         sent_ns = []
         if failed and self._are_failures_unusual(gaps, sum(gaps.failures[one] for one in failed)):
             sent_ns.append(index.starts_ns[failed[0]] - gaps.max_service_ns[failed[0]])
-        # A slow attempt in a gap's first window has probably ended before it, unless it fits into so short a gap.
-        ended = windows[1:] or [one for one in windows if gaps.max_service_ns[one] < last_ns - first_ns + MIN_GAP_NS]
-        slow = [one for one in ended if gaps.max_service_ns[one] > MIN_DELAY_NS]
-        blocked_ns = MIN_DELAY_NS + self._usual_latency_ns(name) if slow else 0
-        blocked = (one for one in slow if gaps.max_service_ns[one] > blocked_ns)
+        blocked = self._blocked_windows(name, windows, last_ns - first_ns)
         sent_ns += [min(last_ns, index.ends_ns[one]) - gaps.max_service_ns[one] for one in blocked]
         return max(first_ns, round(min(sent_ns))) if sent_ns else None
+
+    def _blocked_windows(self, name: str, windows: range, gap_ns: int) -> list[int]:
+        """Return those windows of a gap whose slowest attempt was blocked in it."""
+        longest_ns = self._index.success_gaps[name].max_service_ns
+        # A slow attempt in the first of several windows has probably ended before the gap.
+        if not (slow := [one for one in windows[1:] or windows if longest_ns[one] > MIN_DELAY_NS]):
+            return []
+        usual_ns = self._usual_latency_ns(name)
+        # In a queue, an attempt is sent long before the previous success, and takes about as long as that did.
+        queued_ns = (gap_ns + usual_ns + MIN_GAP_NS, longest_ns[windows[0]] + MIN_DELAY_NS + gap_ns / 2)
+        return [
+            one
+            for one in slow
+            if longest_ns[one] > usual_ns + MIN_DELAY_NS and not queued_ns[0] < longest_ns[one] < queued_ns[1]
+        ]
 
     def _is_longest(self, gaps: SuccessGaps, window: int, length_ns: int) -> bool:
         """Whether no other gap in a window is longer. The times of its failures are unknown, so that one gets them."""
