@@ -425,7 +425,7 @@ class Summary(_WithReport):
     def target_share(self) -> float | None:
         """The achieved throughput as a fraction of the target rate; ``None`` without a target.
 
-        The final wait for responses does not count if the store is merely slow, but it does if a backlog caused it.
+        Operations without a response at the end are missing, beyond the rate times the mean latency before any backlog.
         """
         lag = self._target_lag(counts_failures=False)
         return None if lag is None else lag.share
