@@ -1,13 +1,11 @@
-"""``sweep --interleave`` without processes: what it refuses, its schedule, and its verdicts on planted totals."""
+"""``sweep --interleave`` without processes: what it refuses, and its verdicts on planted totals."""
 
 import csv
 import io
 import json
 import shlex
 import xml.etree.ElementTree as ET
-from collections import Counter
-from dataclasses import replace
-from itertools import pairwise
+from dataclasses import asdict, replace
 
 import pytest
 from click.testing import CliRunner
@@ -16,9 +14,14 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.experiment.pair_runner import PairRunner
-from ycsbpy.experiment.turns import SideError, SideResult, _schedule, seconds_within
+from ycsbpy.experiment.side_report import SideHistory, report_of_side
+from ycsbpy.experiment.turns import LateSweepError, SideError, SideResult
 from ycsbpy.measure.count_types import ClientLoad
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.processes.process_tree import ResourceUsage
+from ycsbpy.report.sweep.turn_totals import Latencies
+from ycsbpy.runner.phase_turns import TurnTimes
+from ycsbpy.runner.stop import MEASURED
 
 REDIS = "'redis://127.0.0.1:${SWEEP_PORT}' -P workloada"
 SIDES = f"{REDIS} --server false --vary env.build=old,new"
@@ -37,12 +40,12 @@ def invoke(words):
         (f"{SIDES} --interleave --target 100", "target"),
         (f"{SIDES} --interleave -p stages=1s:100", "stages"),
         (f"{SIDES} --interleave --slo 'p99<1ms'", "slo"),
-        (f"{SIDES} --interleave --fail-on 'p99 +5%'", "distorts latencies"),
+        (f"{SIDES} --interleave --fail-on 'p99.9 +5%'", "p50, p99 of READ, UPDATE"),
         (f"{SIDES} --interleave --capacity --slo 'p99<1ms'", "--capacity"),
         (f"{SIDES} --interleave --workers 2", "--workers"),
         (f"{SIDES} --interleave --repeat 4", "--repeat 5"),
         (f"{SIDES} --interleave --duration 0.1", "0.2 s"),
-        (f"{SIDES} --interleave -p measurement.output_file=x", "distorts latencies"),
+        (f"{SIDES} --interleave -p measurement.output_file=x", "write no measurements"),
         (f"{SIDES} --fail-on 'cpu +5%'", "compares only"),
         (f"{SIDES} --fail-on 'SCAN.p99 +5%'", "compares only"),
         (f"{SIDES} --fail-inconclusive", "needs a condition"),
@@ -96,20 +99,6 @@ def test_each_run_has_a_new_store_and_its_report_has_the_text_as_written(tmp_pat
     assert {ycsbpy.read_document(point.file).config["sqlite.db"] for point in result.points} == {"${SWEEP_DATA}/db"}
 
 
-@pytest.mark.parametrize("limit_s", [0.4, 0.5, 6, 61.3])
-def test_both_sides_get_equal_time_with_the_same_centre(limit_s):
-    turns = _schedule(100, limit_s)
-    seconds, moments = Counter(), Counter()
-    for (_, began), (side, ended) in pairwise([(None, 100), *turns]):
-        seconds[side] += ended - began
-        moments[side] += (ended - began) * (began + ended) / 2
-    assert (seconds[0], seconds[1], moments[0]) == pytest.approx((limit_s / 2, limit_s / 2, moments[1]))
-
-
-def test_only_turns_within_the_phase_count():
-    assert seconds_within([(0, 2), (3, 4), (5, float("inf"))], 1, 7) == 4
-
-
 @pytest.fixture(scope="module")
 def report(tmp_path_factory):
     file = tmp_path_factory.mktemp("side") / "run.json"
@@ -119,30 +108,50 @@ def report(tmp_path_factory):
 
 
 class PlantedPairs:
-    """Replaces the processes of a pair. The new side needs ``slowdown`` times the time, and ``cpu`` times the CPU."""
+    """Replaces the processes of a pair. Each factor in ``new`` multiplies a figure of the new side."""
 
     def __init__(self, report, folder):
         self.report, self.folder, self.first_sides = report, folder, []
-        self.slowdown = self.cpu = 1.0
-        self.written_bytes, self.client_load, self.error = 10**10, None, None
+        self.new = dict.fromkeys(("active", "whole", "cpu", "written", "p50", "p99", "clients", "start"), 1)
+        self.written_bytes, self.client_load, self.problems, self.error = 10**10, None, (), None
+        self.operations_by_repetition, self.late_attempts = {}, 0
 
-    async def run_pair(self, runs):
+    async def run_pair(self, runs, repeats):
         if self.error:
             raise SideError(0, self.error)
         self.first_sides.append(runs[0].case.name)
-        return [self.side(run) for run in runs]
+        was_late, self.late_attempts = self.late_attempts > 0, self.late_attempts - 1
+        if was_late and repeats < 2:
+            raise LateSweepError
+        return [self.side(run, repeats, was_late) for run in runs]
 
-    def side(self, run):
-        is_new = run.case.varied_settings["env.build"] == "new"
-        phase = replace(self.report.phases[-1], client_load=self.client_load)
+    def side(self, run, repeats, was_late):
+        is_new = "new" in run.case.varied_settings.values()
+        factor = self.new if is_new else dict.fromkeys(self.new, 1)
         drift, noise = 1 + run.repetition % 3 / 2, 1 + is_new * (run.repetition % 5 - 2) / 1000
-        seconds = phase.seconds / 2 * drift * noise * (self.slowdown if is_new else 1)
-        usage = ResourceUsage(round(1e9 * drift * noise * (self.cpu if is_new else 1)), self.written_bytes)
-        return SideResult(replace(self.report, phases=(phase,), problems=()), seconds, usage)
+        ns = {name: round(1e9 * drift * noise * each) for name, each in factor.items()}
+        phase = replace(
+            self.report.phases[-1], client_load=self.client_load, stopped_by=MEASURED, clients=factor["clients"]
+        )
+        result = SideResult(
+            replace(self.report, phases=(phase,), problems=self.problems),
+            TurnTimes(ns["active"], ns["whole"]),
+            ResourceUsage(ns["cpu"], self.written_bytes * factor["written"]),
+            was_late,
+        )
+        document = report_of_side(result, SideHistory(not is_new, factor["start"], 1.0, repeats))
+        count = self.operations_by_repetition.get(run.repetition, 200)
+        document.environment["turns"]["latencies"] = {"READ": asdict(Latencies(count, ns["p50"], ns["p99"]))}
+        return document
 
     def sweep(self, **more):
         given = {"database": "redis://127.0.0.1:${SWEEP_PORT}", "server": "false", "repeat": 5, "out": self.folder}
-        return ycsbpy.sweep("workloadc", vary={"env.build": "old,new"}, interleave=True, quiet=True, **given | more)
+        given |= {"vary": {"env.build": "old,new"}, "interleave": True, "quiet": True}
+        return ycsbpy.sweep("workloadc", **given | more)
+
+    @property
+    def page(self):
+        return (self.folder / "sweep.html").read_text()
 
 
 @pytest.fixture
@@ -152,34 +161,85 @@ def planted(report, tmp_path, monkeypatch):
     return pairs
 
 
+ALL_SAME = dict.fromkeys(("rate", "cpu", "READ.p50", "READ.p99", "written"), "SAME")
+
+
 def verdicts(result):
     [comparison] = result.comparisons
     return {row.name: row.change.speed.name for row in comparison.rows}
 
 
-def test_a_small_slowdown_shows_through_a_large_drift_in_every_output(planted, tmp_path):
-    planted.slowdown = 1 / 0.97
-    result = planted.sweep(fail_on="rate -1%", junit_file=tmp_path / "junit.xml")
-    assert (result.exit_code, verdicts(result)) == (5, {"rate": "SLOWER", "cpu": "SAME", "written": "SAME"})
-    assert [one.values for one in result.best] == [{"env.build": "old"}]
+@pytest.mark.parametrize(
+    ("figure", "row", "gate", "change"),
+    [
+        ("active", "rate", "rate -1%", -0.03),
+        ("p50", "READ.p50", "p50 +1%", 0.03),
+        ("p99", "READ.p99", "READ.p99 +1%", 0.03),
+    ],
+)
+def test_a_small_slowdown_shows_through_a_large_drift_in_every_output(planted, tmp_path, figure, row, gate, change):
+    planted.new[figure] = 1 / (1 + change) if row == "rate" else 1 + change
+    result = planted.sweep(fail_on=gate, junit_file=tmp_path / "junit.xml")
+    assert (result.exit_code, verdicts(result)) == (5, ALL_SAME | {row: "SLOWER"})
+    assert [one.values for one in result.best] == [{"env.build": "old"}] * (row == "rate")
     *_, new = csv.DictReader(io.StringIO(result.to_csv()))
-    assert (float(new["rate_change"]), new["rate_verdict"]) == (-0.03, "slower")
+    assert (float(new[f"{row}_change"]), new[f"{row}_verdict"]) == (change, "slower")
     assert ET.parse(tmp_path / "junit.xml").find("testsuite").get("failures") == "1"
-    page = (planted.folder / "sweep.html").read_text()
-    assert all("-3.0%" in text for text in (str(result), result.to_markdown(), page))
+    assert all(f"{change:+.1%}" in text for text in (str(result), result.to_markdown(), planted.page))
+    assert row in result.table()[0]
     assert max(map(len, str(result).splitlines())) <= 80
 
 
+def test_the_throughput_keeps_a_third_of_the_error_budget(planted):
+    [comparison] = planted.sweep().comparisons
+    levels = {row.name: row.change._significance_level for row in comparison.rows if row.name != "written"}
+    assert (levels["rate"], sum(levels.values())) == pytest.approx((0.05 / 3, 0.05))
+
+
+@pytest.mark.parametrize(("operations", "unknown"), [(199, ["p99"]), (20, ["p99"]), (19, ["p50", "p99"])])
+def test_a_percentile_needs_enough_operations_in_each_pair(planted, operations, unknown):
+    planted.operations_by_repetition = {3: operations}
+    result = planted.sweep(repeat=6, fail_on="p99 +50%", fail_inconclusive=True)
+    assert (result.exit_code, verdicts(result)) == (5, ALL_SAME | {f"READ.{rank}": "UNKNOWN" for rank in unknown})
+    assert sum("raise --duration" in note for note in result.notes) == len(unknown)
+
+
+@pytest.mark.parametrize(
+    ("clients", "whole", "verdict"), [(1, 1, "FASTER"), (2, 1, "UNKNOWN"), (2, 0.9, "FASTER"), (2, 1.1, "UNKNOWN")]
+)
+def test_unequal_clients_need_both_measures_of_the_throughput(planted, clients, whole, verdict):
+    planted.new |= {"active": 0.8, "clients": clients, "whole": whole}
+    result = planted.sweep(fail_on="rate -5%", fail_inconclusive=True)
+    assert (verdicts(result)["rate"], result.exit_code) == (verdict, 5 * (whole > 1))
+
+
 def test_background_work_fails_a_gate_on_cpu(planted):
-    planted.cpu = 1.05
+    planted.new["cpu"] = 1.05
     assert (planted.sweep(fail_on="rate -1%").exit_code, planted.sweep(fail_on="cpu +2%").exit_code) == (0, 5)
 
 
-def test_a_limited_client_passes_no_gate_on_throughput(planted):
-    planted.client_load, planted.cpu = ClientLoad(1, 0.9, 0), 1.05
-    result = planted.sweep(fail_on="rate -5%", fail_inconclusive=True)
-    assert (result.exit_code, verdicts(result)) == (5, {"rate": "UNKNOWN", "cpu": "SLOWER", "written": "SAME"})
+@pytest.mark.parametrize("gate", ["rate -5%", "p50 +5%"])
+@pytest.mark.parametrize("limit", ["engine", "python"])
+def test_a_limited_client_passes_no_gate_on_throughput_or_latency(planted, gate, limit):
+    planted.new["cpu"] = 1.05
+    if limit == "engine":
+        planted.client_load = ClientLoad(1, 0.9, 0)
+    else:
+        planted.problems = (make_problem(ProblemKind.DELAYED_BY_PYTHON, "clients waited for the GIL"),)
+    result = planted.sweep(fail_on=gate, fail_inconclusive=True)
+    expected = dict.fromkeys(ALL_SAME, "UNKNOWN") | {"cpu": "SLOWER", "written": "SAME"}
+    assert (result.exit_code, verdicts(result)) == (5, expected)
     assert [problem.kind for problem in result.problems] == ["inconclusive", "limited_by_the_client"]
+
+
+def test_more_written_bytes_are_shown_and_can_be_gated_but_are_not_slower(planted, tmp_path):
+    planted.new["written"] = 4
+    result = planted.sweep(junit_file=tmp_path / "junit.xml")
+    assert (result.exit_code, verdicts(result)) == (0, ALL_SAME | {"written": "UNKNOWN"})
+    for text in (str(result), result.to_markdown(), result.to_csv(), planted.page.partition("<body")[2]):
+        assert ("higher" in text, "slower" in text) == (True, False)
+    assert ET.parse(tmp_path / "junit.xml").find("testsuite").get("failures") == "0"
+    assert [planted.sweep(fail_on=f"written +{limit}%").exit_code for limit in (250, 350)] == [5, 0]
 
 
 def test_uncounted_writes_pass_no_gate(planted):
@@ -196,6 +256,47 @@ def test_a_failure_ends_the_row_and_passes_no_gate(planted):
     assert (result.exit_code, len(result.points), verdicts(result)) == (4, 11, {})
 
 
+def test_a_pair_whose_operations_failed_is_tried_again(planted, monkeypatch):
+    async def run_in_turns(_runner, sides, _repeats):
+        phase = replace(planted.report.phases[-1], stopped_by=MEASURED)
+        document = replace(planted.report, phases=(phase,), problems=planted.problems)
+        return [SideResult(document, TurnTimes(10**9, 10**9), ResourceUsage(10**9, 0)) for _ in sides]
+
+    async def has_table(*_):
+        return True
+
+    monkeypatch.undo()
+    monkeypatch.setattr(PairRunner, "_start_store", has_table)
+    monkeypatch.setattr(PairRunner, "_run_in_turns", run_in_turns)
+    planted.problems = (make_problem(ProblemKind.OPERATIONS_FAILED, "7 of 9", 1),)
+    result = planted.sweep()
+    assert (result.exit_code, "7 of 9" in str(result.problems[0])) == (1, True)
+    planted.problems = ()
+    result = planted.sweep()
+    assert (result.exit_code, len(result.points)) == (0, 10)
+
+
+@pytest.mark.parametrize(("late", "attempts", "kinds"), [(0, 5, []), (2, 7, []), (4, 8, ["busy_machine"])])
+def test_a_pair_is_repeated_at_most_twice_if_the_sweep_was_late(planted, late, attempts, kinds):
+    planted.late_attempts = late
+    result = planted.sweep()
+    assert (len(planted.first_sides), [problem.kind for problem in result.problems]) == (attempts, kinds)
+    assert [note.split()[0] for note in result.notes if "repeats" in note] == [str(attempts - 5)] * bool(late)
+
+
+@pytest.mark.parametrize(("start_s", "is_named"), [(1.9, False), (7, True)])
+def test_a_gap_between_the_starts_is_named(planted, start_s, is_named):
+    planted.new["start"] = start_s
+    assert any(note.startswith("new took up to 6.0 s longer") for note in planted.sweep().notes) == is_named
+
+
+def test_several_rows_have_the_worst_verdict_as_headline_and_numbers_in_the_csv_file(planted):
+    planted.new["active"] = 1.1
+    result = planted.sweep(vary={"env.build": "old,new", "recordcount": "55000,66000"})
+    assert "new: slower in 2 of 2 rows" in planted.page.partition("</h1>")[0]
+    assert [row["recordcount"] for row in csv.DictReader(io.StringIO(result.to_csv()))] == ["55000", "66000"] * 2
+
+
 def test_resuming_adds_whole_pairs_with_a_random_first_side(planted):
     planted.sweep()
     (planted.folder / "env.build=new.2.json").unlink()
@@ -206,10 +307,9 @@ def test_resuming_adds_whole_pairs_with_a_random_first_side(planted):
             planted.sweep(**changed)
 
 
-def test_no_distorted_figure_is_saved_or_shown(planted, tmp_path):
+def test_no_rate_that_includes_the_pauses_is_saved(planted, tmp_path):
     old, new = (variant.points[0].file for variant in planted.sweep().variants)
     saved = json.loads((planted.folder / "env.build=old.1.json").read_text())
     assert (saved["phases"], saved["events"]) == ([], [])
     assert [invoke(words).exit_code for words in (f"compare {old} {new}", f"report {old} -o {tmp_path}/a")] == [2, 2]
     assert invoke(f"report {planted.folder} -o {tmp_path}/again.html").exit_code == 0
-    assert "p99" not in (tmp_path / "again.html").read_text().partition("<body")[2].partition("<script")[0]

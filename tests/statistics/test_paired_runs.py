@@ -8,9 +8,9 @@ import pytest
 from ycsbpy.statistics.paired_runs import compare_pairs
 
 
-def compared(differences, level=0.05, *, more_is_faster=True, margin=0.1):
+def compared(differences, level=0.05, *, more_is_faster=True, margin=0.1, **more):
     pairs = [(float(drift), drift + difference) for drift, difference in enumerate(differences)]
-    return compare_pairs(pairs, level, more_is_faster=more_is_faster, margin=margin)
+    return compare_pairs(pairs, level, more_is_faster=more_is_faster, margin=margin, **more)
 
 
 def test_the_interval_is_students_whatever_both_sides_share():
@@ -27,6 +27,7 @@ def test_the_interval_is_students_whatever_both_sides_share():
         ([-0.03, -0.031, -0.029, -0.03, -0.03], {"more_is_faster": False}, "FASTER"),
         ([-0.5, -0.5, -0.5, -0.5], {}, "UNKNOWN"),
         ([-0.02, -0.01, 0, 0.01, 0.02], {}, "SAME"),
+        ([-0.001] * 5, {"resolution": 0.001}, "SAME"),
         ([-0.02, -0.01, 0, 0.01, 0.02], {"margin": 0.01}, "UNKNOWN"),
     ],
 )

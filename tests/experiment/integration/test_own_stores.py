@@ -172,6 +172,7 @@ def test_two_checkouts_are_each_built_and_compared(tmp_path):
     [old], [new] = ({ycsbpy.read_document(one.file).driver["build"] for one in side.points} for side in result.variants)
     assert (result.exit_code, result.problems[0].kind) == (5, "got_slower")
     assert old != new
+    assert result.variants[1].figures["rate"].value <= 1 / 0.02
     assert all(build[:12] in result.to_markdown() for build in (old, new))
 
 

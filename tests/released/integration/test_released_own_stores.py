@@ -85,7 +85,13 @@ def csv_rows(path):
 )
 def test_a_folder_opens_with_the_verdicts_of_the_release(folder, verdict):
     reports = reports_in(folder)
-    assert verdicts_of(result_in(folder)) == released_verdicts(folder)
+    released = released_verdicts(folder)
+    if folder.startswith("interleaved"):  # corrected: its turns hid waits, and written bytes prove no change of speed
+        released["problems"].append("unequal_runs")
+        for *_, rows in released["comparisons"]:
+            if rows.get("written") in ("slower", "faster"):
+                rows["written"] = "inconclusive"
+    assert verdicts_of(result_in(folder)) == released
     assert verdict in command("report", folder)
     assert verdict in Path(folder, "sweep.html").read_text()
     assert reports_in(folder) == reports
@@ -98,24 +104,11 @@ def test_an_interleaved_sweep_keeps_its_figures_and_intervals():
 
 
 @needs_linux
-def test_a_finished_interleaved_sweep_fails_its_gate_again_without_a_run():
-    reports = reports_in("interleaved")
-    assert "gate 'rate -10%': failed" in command(*stored_arguments("interleaved"), exit_code=5)
-    result = ycsbpy.sweep(
-        "workloada",
-        database="redis://127.0.0.1:${SWEEP_PORT}",
-        recordcount=20,
-        vary={"env.fsync": ["no", "always"]},
-        server=INTERLEAVED_SERVER,
-        interleave=True,
-        repeat=6,
-        duration=0.3,
-        fail_on="rate -10%",
-        out="interleaved",
-        quiet=True,
-    )
-    assert verdicts_of(result) == released_verdicts("interleaved") | {"exit_code": 5, "problems": ["got_slower"]}
-    assert reports_in("interleaved") == reports
+@pytest.mark.parametrize("folder", ["interleaved", "interleaved-killed"])
+def test_pairs_whose_turns_hid_waits_pass_no_gate_and_get_no_new_ones(folder):
+    reports = reports_in(folder)
+    refusal = command(*stored_arguments(folder), exit_code=2)
+    assert ("0.12.0" in refusal, "another --out" in refusal, reports_in(folder)) == (True, True, reports)
 
 
 @pytest.mark.parametrize(
