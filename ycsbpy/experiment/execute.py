@@ -52,6 +52,7 @@ async def run_sweep(
     """
     with lock_folder(path):
         folder = SweepFolder(path, plan, junit_file)
+        plan = folder.plan
         if junit_file:
             check_writable(junit_file)
         builds = SweepBuilds(plan, path, notify)
@@ -82,4 +83,5 @@ async def run_sweep(
 
 def _write_junit(result: SweepResult, path: str) -> None:
     of_runs = (one for one in result.problems if one.kind not in (ProblemKind.GOT_SLOWER, ProblemKind.INCONCLUSIVE))
-    write_file(path, sweep_junit(of_runs, result.comparisons), private=any(one.is_private for one in result.points))
+    text = sweep_junit(of_runs, result.comparisons, result._describe_builds())  # noqa: SLF001  ours
+    write_file(path, text, private=any(one.is_private for one in result.points))

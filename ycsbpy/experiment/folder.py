@@ -33,7 +33,10 @@ __all__ = ["SweepFolder", "lock_folder"]
 
 
 class SweepFolder:
-    """A sweep's output folder, with its saved state and remaining runs. Nothing is written before ``save``."""
+    """A sweep's output folder, with its saved state and remaining runs. Nothing is written before ``save``.
+
+    ``plan`` is the plan to follow, which has the sides of the saved runs.
+    """
 
     def __init__(self, path: Path, plan: SweepPlan, junit_file: str | None = None) -> None:
         """Read any saved progress from the output folder, and determine which benchmark runs remain.
@@ -46,6 +49,7 @@ class SweepFolder:
         with _translate_os_errors(path):
             files = {file.name for file in path.iterdir()} if path.exists() else set()
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
+        self.plan = plan = plan.with_saved_sides(state.side_setting) if files.intersection(state.checksums) else plan
         case_checksums = {case: plan.hash_case_settings(case) for case in plan.cases}
         checksums = {run.report_file_name: case_checksums[run.case] for run in plan.runs}
         legacy = {case: legacy_settings_checksums(plan, case) for case in plan.cases}
@@ -87,6 +91,8 @@ class SweepFolder:
         if plan.options.interleave:  # half a pair is worth nothing
             blocks = {run.block for run in self.remaining_runs}
             self.remaining_runs = [run for run in plan.runs if run.block in blocks]
+        state.side_setting = plan.side_setting
+        state.earlier_reports = tuple(sorted(checksums.keys() - {run.report_file_name for run in self.remaining_runs}))
 
     def save(self) -> None:
         """Write the sweep's state file. Raises ``RunError``."""

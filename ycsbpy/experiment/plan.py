@@ -38,8 +38,9 @@ from ycsbpy.report.comparison.work import Work
 from ycsbpy.report.named_document import NamedReport, differing_settings
 from ycsbpy.report.sweep.comparability import (
     ADDRESS_PROPERTY_SUFFIXES,
+    choose_side_setting,
+    describe_sides,
     find_side_setting,
-    find_varied_server_setting,
     pair_values,
 )
 from ycsbpy.report.sweep.gate import Gate
@@ -353,6 +354,9 @@ class SweepPlan:
     options: SweepOptions
     store_variables: tuple[str, ...] = ()
     """Which of ``SWEEP_DATA`` and ``SWEEP_PORT`` the sweep sets."""
+    side_setting: str = ""
+    """The varied setting whose values are compared; empty if there is none."""
+    warnings: tuple[str, ...] = ()
 
     @classmethod
     def build(
@@ -383,7 +387,8 @@ class SweepPlan:
             cases = _make_redacted_labels_unique(
                 [_build_sweep_case(values, files, configure, options, declared) for values in combinations]
             )
-        _check_can_compare(cases, options)
+        side, warnings = _choose_sides(cases, options)
+        _check_can_compare(cases, options, side)
         by_settings: dict[str, SweepCase] = {}
         for case in cases:
             if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
@@ -391,7 +396,14 @@ class SweepPlan:
         if len({_secret_data_generation_params(case.config) for case in cases} - {()}) > 1:
             # A table's metadata omits secret values, so loads that differ only in a secret would look alike.
             options = replace(options, reload="always")
-        return cls(tuple(cases), options, tuple(stand_ins))
+        return cls(tuple(cases), options, tuple(stand_ins), side, tuple(warnings))
+
+    def with_saved_sides(self, setting: str) -> SweepPlan:
+        """Return the plan that continues a folder whose runs compare the values of ``setting``."""
+        if setting == self.side_setting or not _can_give_sides(setting, self.cases, self.options):
+            return self
+        warning = f"this folder keeps the sides of {setting}; another --out compares those of {self.side_setting}"
+        return replace(self, side_setting=setting, warnings=(*self.warnings, warning))
 
     @cached_property
     def runs(self) -> list[SweepRun]:
@@ -409,12 +421,10 @@ class SweepPlan:
         """Group the variants that differ only in the server. With one server, group those that do the same work."""
         settings: list[Mapping[str, str]] = [case.redacted_settings for case in self.cases]
         if self.options.interleave:
-            return [
-                [self.cases[old], self.cases[new]] for old, new in pair_values(settings, find_side_setting(settings))
-            ]
-        if not (server := find_varied_server_setting(settings)):
+            return [[self.cases[old], self.cases[new]] for old, new in pair_values(settings, self.side_setting)]
+        if not self.side_setting:
             settings = [Work.from_report(NamedReport("", case.job.build_report(()))).settings for case in self.cases]
-        names = [name for name in differing_settings(settings) if name != server]
+        names = [name for name in differing_settings(settings) if name != self.side_setting]
         groups: dict[object, list[SweepCase]] = {}
         for case, each in zip(self.cases, settings, strict=True):
             groups.setdefault((case.varied_settings.get(WORKLOAD_SETTING_NAME), *map(each.get, names)), []).append(case)
@@ -449,10 +459,13 @@ class SweepPlan:
         total, kind = len(self.runs), " of capacity" * self.options.capacity
         yield (
             f"{format_count(len(self.cases), 'variant')}, "
-            f"{format_count(self.options.repeat, 'run')}{kind} for each, in {'short ' * self.options.interleave}turns"
+            f"{format_count(self.options.repeat, 'run')}{kind} for each{', in turns' * self.options.interleave}"
         )
         for name in self.cases[0].redacted_settings:
             yield f"  {name}: {', '.join(dict.fromkeys(case.redacted_settings[name] for case in self.cases))}"
+        if self.side_setting:
+            yield describe_sides(self.side_setting, [case.redacted_settings for case in self.cases])
+        yield from map(WarningLine, self.warnings)
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(
             file.file_description for file, count in writers.items() if count * self.options.repeat > 1
@@ -525,14 +538,25 @@ def _validate_varied_settings(
     return variables
 
 
-def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions) -> None:
-    """Raise ``UsageError`` if the variants have no old and new side for turns or a gate, or lack a gated metric."""
+def _choose_sides(cases: Sequence[SweepCase], options: SweepOptions) -> tuple[str, list[str]]:
+    """Return the setting whose values are compared, and a warning if it is not the one that the user has put first."""
     settings = [case.redacted_settings for case in cases]
-    if options.interleave:
-        variable = find_side_setting(settings)
-        if len({each.get(variable) for each in settings}) != 2:
-            raise UsageError("--interleave: needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
-    elif (options.gate.conditions or options.needs_comparisons) and not find_varied_server_setting(settings):
+    first, other = choose_side_setting(settings, is_interleaved=options.interleave), find_side_setting(settings)
+    if options.interleave and not _can_give_sides(first, cases, options) and _can_give_sides(other, cases, options):
+        return other, [f"--interleave needs exactly two sides, so the values of {first} are not compared"]
+    return first, []
+
+
+def _can_give_sides(setting: str, cases: Sequence[SweepCase], options: SweepOptions) -> bool:
+    count = len({case.redacted_settings.get(setting) for case in cases})
+    return count == 2 if options.interleave else count > 1
+
+
+def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions, side: str) -> None:
+    """Raise ``UsageError`` if the variants have no old and new side for turns or a gate, or lack a gated metric."""
+    if options.interleave and not _can_give_sides(side, cases, options):
+        raise UsageError("--interleave: needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
+    if (options.gate.conditions or options.needs_comparisons) and not side:
         raise UsageError("--fail-on, --markdown and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
     operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
     options.gate.check_is_possible(operations, is_interleaved=options.interleave, is_capacity=options.capacity)

@@ -45,12 +45,13 @@ from ycsbpy.report.named_document import NamedReport, differing_settings
 from ycsbpy.report.sweep.comparability import (
     compare_clients,
     compare_work,
+    describe_sides,
     find_equivalent_variants,
-    find_varied_server_setting,
     group_by_workload_and_size,
     has_one_load_each,
     pair_with_baseline_server,
     server_choice,
+    side_setting_of,
 )
 from ycsbpy.report.sweep.gate import Gate, compare_rows, find_gate_problems
 from ycsbpy.report.sweep.server_comparison import (
@@ -111,6 +112,8 @@ class SweepResult:
     is_sweep: bool = True
     """Whether one ``ycsbpy sweep`` command made all the runs. False for a collection of independent reports."""
     _gate: Gate = field(default=Gate(), kw_only=True)
+    _earlier_reports: frozenset[str] = field(default=frozenset(), kw_only=True)
+    """The files of the runs that an earlier command has made."""
 
     @classmethod
     def read(cls, folder: Path, state: SweepState) -> Self:
@@ -122,8 +125,9 @@ class SweepResult:
                 for file in planned.files
                 if (point := _read_run_report(folder / file, state.failures.get(file), cls._read_run))
             ]
-            variants.append(SweepVariant(planned.values, tuple(points), len(planned.files) - len(points)))
-        return cls(tuple(variants))
+            missing = len(planned.files) - len(points)
+            variants.append(SweepVariant(planned.values, tuple(points), missing, _side_setting=state.side_setting))
+        return cls(tuple(variants), _earlier_reports=frozenset(str(folder / file) for file in state.earlier_reports))
 
     @staticmethod
     def _read_run(named: NamedReport) -> SweepRunResult:
@@ -168,7 +172,7 @@ class SweepResult:
 
     @cached_property
     def _side_setting(self) -> str:
-        return find_varied_server_setting([each.values for each in self.variants])
+        return side_setting_of(self.variants)
 
     def _row_title(self, comparison: Comparison) -> str:
         """Name a comparison by the settings that both its sides have; empty if there is only one."""
@@ -188,12 +192,15 @@ class SweepResult:
         return [min(rows, key=lambda one: ("failed", "inconclusive", "passed").index(one[1])) for rows in by_condition]
 
     def _describe_builds(self) -> list[str]:
-        """Return for each compared side what its runs say about the server's version or build."""
+        """Return which sides are compared, and for each what its runs say about the server's version or build."""
+        if not self._side_setting:
+            return []
         versions: dict[str, dict[str, None]] = {}
-        for variant in self.variants if self._side_setting else ():
+        for variant in self.variants:
             found = filter(None, (get_run_environment(point).server_version for point in variant.points))
             versions.setdefault(variant.values[self._side_setting], {}).update(dict.fromkeys(found))
-        return [f"{side}: {printable('; '.join(texts), 400)}" for side, texts in versions.items() if texts]
+        builds = [f"{side}: {printable('; '.join(texts), 400)}" for side, texts in versions.items() if texts]
+        return [describe_sides(self._side_setting, [each.values for each in self.variants]), *builds]
 
     @property
     def exit_code(self) -> int:
@@ -266,7 +273,7 @@ class SweepResult:
 
     def to_pandas(self, *, runs: bool = False) -> Any:
         """Return a ``pandas.DataFrame`` with a row per tested configuration. Pass ``runs=True`` for a row per run."""
-        return notebook.to_data_frame(self._build_rows_for_export(runs=runs), None)
+        return notebook.to_data_frame(self._export_rows(runs=runs), None)
 
     def to_csv(self) -> str:
         """Return the results as CSV text, with a row for each tested configuration.
@@ -274,7 +281,7 @@ class SweepResult:
         If the result tracks a single configuration over time, there is a row per run. Text that a spreadsheet would
         evaluate is prefixed with an apostrophe.
         """
-        records, file = self._build_rows_for_export(runs=self.is_trend), io.StringIO()
+        records, file = self._export_rows(runs=self.is_trend), io.StringIO()
         names = list(dict.fromkeys(name for record in records for name in record))
         rows: list[Sequence[object]] = [names, *([record.get(name) for name in names] for record in records)]
         csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows(
@@ -354,7 +361,13 @@ class SweepResult:
             (name, warning), *more = found.items()
             others = f" (also {', '.join(dict(more))})" if more else ""
             yield replace(warning, title=f"{name}: {warning.title}", text=warning.text + others)
+        if earlier := self._count_earlier_runs(self.points):
+            text = f"an earlier command made {earlier} of {format_count(len(self.points), 'run')}"
+            yield make_problem(ProblemKind.EARLIER_RUNS, f"{text}; another --out measures all anew")
         yield from self._comparability_warnings()
+
+    def _count_earlier_runs(self, points: Sequence[SweepRunResult]) -> int:
+        return sum(point.file in self._earlier_reports for point in points)
 
     def _comparability_warnings(self) -> Iterator[Problem]:
         """Yield a warning for each difference that makes comparing the runs unfair."""
@@ -453,6 +466,19 @@ class SweepResult:
     def _export_values(self, row: SweepVariant) -> dict[str, object]:
         return {name: text if name in self._text_settings else _parse_number(text) for name, text in row.values.items()}
 
+    def _export_rows(self, *, runs: bool) -> list[dict[str, object]]:
+        """Return a record for each variant or run, which ends with the columns that all kinds of sweep have."""
+        records = self._build_rows_for_export(runs=runs)
+        groups = [(point,) for point in self.points] if runs else [variant.points for variant in self.variants]
+        empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
+        records = [empty | record for record in records]
+        for record, points in zip(records, groups, strict=True):
+            if "baseline" in record and len(self.variants[0].values) > 1:
+                record["side_setting"] = self._side_setting
+            if self._earlier_reports:
+                record["earlier_runs"] = self._count_earlier_runs(points)
+        return records
+
     def _build_rows_for_export(self, *, runs: bool) -> list[dict[str, object]]:
         rows = self.variants
         if runs:
@@ -531,7 +557,11 @@ def replace_urls_with_server_names(result: SweepResult) -> SweepResult:
     def renamed(name: str, value: str) -> tuple[str, str]:
         return (SERVER_COLUMN_NAME, servers.get(value, value)) if name == "database" else (name, value)
 
-    variants = (replace(each, values=dict(starmap(renamed, each.values.items()))) for each in result.variants)
+    side, _ = renamed(side_setting_of(result.variants), "")
+    variants = (
+        replace(each, values=dict(starmap(renamed, each.values.items())), _side_setting=side)
+        for each in result.variants
+    )
     return replace(result, variants=tuple(variants))
 
 

@@ -179,7 +179,7 @@ def sweep(
         echo.print_result(
             "\n".join(
                 [
-                    *plan.describe(found.remaining_runs),
+                    *found.plan.describe(found.remaining_runs),
                     *SweepDatasetPlanner(plan, found.state).describe_planned_data_loads(found.remaining_runs),
                 ]
             )

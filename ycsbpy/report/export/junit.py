@@ -63,9 +63,13 @@ def comparison_junit(comparison: Comparison) -> str:
     return _render_xml("ycsbpy.compare", [*cases, *_metrics_to_test_cases(comparison)], 0.0)
 
 
-def sweep_junit(problems: Iterable[Problem], comparisons: Sequence[Comparison]) -> str:
-    """Return a sweep as JUnit XML: one test for the problems of its runs, and those of each row's comparison."""
-    cases = [_problems_to_test_case("runs", (*problems, *(one for each in comparisons for one in each.behind)))]
+def sweep_junit(problems: Iterable[Problem], comparisons: Sequence[Comparison], sides: Iterable[str] = ()) -> str:
+    """Return a sweep as JUnit XML: one test for the problems of its runs, and those of each row's comparison.
+
+    The text of the first test ends with ``sides``, which say what was compared.
+    """
+    runs = _problems_to_test_case("runs", (*problems, *(one for each in comparisons for one in each.behind)))
+    cases = [runs._replace(result_message="; ".join(filter(None, (runs.result_message, *sides))))]
     for comparison in comparisons:
         cases += (
             case._replace(name=f"{comparison.new[0]}: {case.name}") for case in _metrics_to_test_cases(comparison)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison.work import WorkDifference, find_work_difference
-from ycsbpy.report.formatting.caveats import unequal_clients_warning
+from ycsbpy.report.formatting.caveats import format_truncated_list, unequal_clients_warning
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.variants import (
     CHECKOUT_SETTING_NAME,
@@ -41,8 +41,10 @@ __all__ = [
     "ADDRESS_PROPERTY_SUFFIXES",
     "VariantComparer",
     "bonferroni_significance_level",
+    "choose_side_setting",
     "compare_clients",
     "compare_work",
+    "describe_sides",
     "find_equivalent_variants",
     "find_side_setting",
     "find_varied_server_setting",
@@ -52,6 +54,7 @@ __all__ = [
     "pair_values",
     "pair_with_baseline_server",
     "server_choice",
+    "side_setting_of",
     "throughput_metric_name",
 ]
 
@@ -114,8 +117,33 @@ def find_equivalent_variants(variants: Sequence[SweepVariant]) -> dict[str, str]
     return found
 
 
+def choose_side_setting(values: Sequence[Mapping[str, str]], *, is_interleaved: bool) -> str:
+    """Return the setting whose values a new sweep compares: the first one that can select a server. Empty if none can.
+
+    Checkouts come first in any place, because they are always versions of the same code. If the settings select no
+    server, an interleaved sweep compares the only one that it varies.
+    """
+    varied = differing_settings(values)
+    if CHECKOUT_SETTING_NAME in varied:
+        return CHECKOUT_SETTING_NAME
+    servers = (name for name in values[0] if name in varied and (_is_address(name) or name.startswith("env.")))
+    return next(servers, varied[0] if is_interleaved and len(varied) == 1 else "")
+
+
+def side_setting_of(variants: Sequence[SweepVariant]) -> str:
+    """Return the setting whose values are compared: that of the variants' sweep, or else one that selects a server."""
+    chosen = (each._side_setting for each in variants)  # noqa: SLF001  ours
+    return next(chosen, "") or find_varied_server_setting([each.values for each in variants])
+
+
+def describe_sides(setting: str, values: Sequence[Mapping[str, str]]) -> str:
+    """Say what a sweep compares, as in ``the sides are those of env.build: new against old``."""
+    baseline, *others = dict.fromkeys(each[setting] for each in values)
+    return f"the sides are those of {setting}: {format_truncated_list(others)} against {baseline}"
+
+
 def find_varied_server_setting(values: Sequence[Mapping[str, str]]) -> str:
-    """Return the sweep parameter that switches between servers, such as ``database``; empty if there is none."""
+    """Return a setting that switches between servers, whatever the settings' order; empty if there is none."""
     varied = differing_settings(values)
     names = sorted(filter(_is_address, varied), key=lambda name: name != CHECKOUT_SETTING_NAME)
     names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
@@ -123,7 +151,7 @@ def find_varied_server_setting(values: Sequence[Mapping[str, str]]) -> str:
 
 
 def find_side_setting(values: Sequence[Mapping[str, str]]) -> str:
-    """Return the setting whose values take turns in an interleaved sweep: the server, or else the only varied one."""
+    """Return the setting whose values took turns in an interleaved sweep that has not stored it."""
     varied = differing_settings(values)
     return find_varied_server_setting(values) or (varied[0] if len(varied) == 1 else "")
 
@@ -150,8 +178,7 @@ def pair_with_baseline_server(
 
     The server of the first configuration is the baseline.
     """
-    values = [each.values for each in variants]
-    pairs = pair_values(values, variable or find_varied_server_setting(values))
+    pairs = pair_values([each.values for each in variants], variable or side_setting_of(variants))
     return [(variants[old], variants[new]) for old, new in pairs]
 
 
@@ -180,7 +207,7 @@ class VariantComparer:
     """
 
     def __init__(self, variants: Sequence[SweepVariant], metric: str) -> None:
-        self._metric, self._server = metric, find_varied_server_setting([each.values for each in variants])
+        self._metric, self._server = metric, side_setting_of(variants)
         self._variants = [each for each in variants if not each.failures]
         self._paired: dict[str, list[MetricWithUncertainty]] = {}
         if blocks := self._find_blocks():

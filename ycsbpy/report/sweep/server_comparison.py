@@ -20,9 +20,9 @@ from ycsbpy.report.sweep.comparability import (
     bonferroni_significance_level,
     compare_work,
     find_equivalent_variants,
-    find_varied_server_setting,
     may_come_from_load,
     pair_with_baseline_server,
+    side_setting_of,
     throughput_metric_name,
 )
 from ycsbpy.report.sweep.variants import SweepVariant, format_metric, variant_name
@@ -79,10 +79,7 @@ class ServerComparison(NamedTuple):
 
 def compare_servers(variants: Sequence[SweepVariant]) -> list[ServerComparison]:
     """Compare each server's throughput and p95 with the first server's; empty if only one server was tested."""
-    variable, pairs = (
-        find_varied_server_setting([each.values for each in variants]),
-        pair_with_baseline_server(variants),
-    )
+    variable, pairs = side_setting_of(variants), pair_with_baseline_server(variants)
     with_tpmc = [pair for pair in pairs if throughput_metric_name(pair) == "tpmc"]
     changes = []
     for metric, compared in ((THROUGHPUT_METRIC_KEY, pairs), ("tpmc", with_tpmc), ("p95", pairs)):

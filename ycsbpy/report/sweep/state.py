@@ -13,6 +13,7 @@ from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
 from ycsbpy.measure.problems import Problem  # noqa: TC001  the annotations are read
 from ycsbpy.report.files import write_whole
+from ycsbpy.report.sweep.comparability import find_side_setting, find_varied_server_setting
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -57,6 +58,8 @@ class SweepState:
     - ``checksums``: a checksum of each run's settings.
     - ``failures``: the error of each run that wrote no report.
     - ``loads``: the number of tables created so far, used to give each new table a unique name.
+    - ``side_setting``: the varied setting whose values are compared; empty if there is none.
+    - ``earlier_reports``: the reports that the latest command found in the folder, and did not make again.
     """
 
     identity: int
@@ -66,6 +69,8 @@ class SweepState:
     tables: dict[str, SweepOwnedTable] = field(default_factory=dict)
     loads: int = 0
     is_interleaved: bool = False
+    side_setting: str = ""
+    earlier_reports: tuple[str, ...] = ()
 
     @classmethod
     def read(cls, folder: Path) -> SweepState:
@@ -79,6 +84,9 @@ class SweepState:
             raise UsageError(f"{printable(path)}: not the state of a sweep: {error}") from error
         if len({tuple(variant.values) for variant in state.variants}) != 1:
             raise UsageError(f"{printable(path)}: not the state of a sweep: its variants do not belong together")
+        values = [variant.values for variant in state.variants]
+        if state.side_setting not in values[0]:  # releases up to 0.12 did not store it
+            state.side_setting = (find_side_setting if state.is_interleaved else find_varied_server_setting)(values)
         return state
 
     def write(self, folder: Path) -> None:

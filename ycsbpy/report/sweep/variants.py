@@ -179,6 +179,8 @@ class SweepVariant:
     values: Mapping[str, str]
     points: tuple[SweepRunResult, ...]
     missing: int = 0
+    _side_setting: str = field(default="", kw_only=True, repr=False, compare=False)
+    """The setting whose values the sweep compares; empty if no sweep has chosen one."""
 
     @property
     def name(self) -> str:
