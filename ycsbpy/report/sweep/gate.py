@@ -15,8 +15,8 @@ from ycsbpy.report.sweep.comparability import (
     VariantComparer,
     bonferroni_significance_level,
     compare_work,
-    find_varied_server_setting,
     pair_with_baseline_server,
+    side_setting_of,
 )
 from ycsbpy.report.sweep.server_comparison import NO_EFFECT, compare_variants
 from ycsbpy.report.sweep.variants import PERCENTILES
@@ -103,7 +103,7 @@ def _has_missed_target(variant: SweepVariant) -> bool:
 
 def compare_rows(variants: Sequence[SweepVariant], gate: Gate) -> Iterator[Comparison]:
     """Compare each server of an ordinary sweep with the first: in throughput, and in the latencies that are gated."""
-    variable = find_varied_server_setting([each.values for each in variants])
+    variable = side_setting_of(variants)
     comparers: dict[str, VariantComparer] = {}
     for old, new in pair_with_baseline_server(variants):
         rows = []
