@@ -192,6 +192,8 @@ class Capabilities:
     """Raises ``UsageError`` if creating a table would stop a replication. The driver then checks later tables too."""
     why_not_replicated: Callable[[Any, str], Awaitable[str]] | None = None
     """Returns why a replica may lack a table by design; empty if none does."""
+    is_login_refusal: Callable[[BaseException], bool] = lambda error: isinstance(error, PermissionError)
+    """Returns whether a cause of a failure to connect says that the user, the password or the database is wrong."""
     may_have_shards: Callable[[Any], bool] = lambda _: True
     """Returns whether a small table may lie in one of several shards of the server."""
     get_driver_for_preload: Callable[[Any], Any] = lambda driver: driver

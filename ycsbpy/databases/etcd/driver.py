@@ -55,6 +55,9 @@ class EtcdDriver(Driver):
         has_server=True,
         batches=True,
         supports_pessimistic_locks=False,
+        is_login_refusal=lambda error: (
+            isinstance(error, grpc.aio.AioRpcError) and error.code() is grpc.StatusCode.INVALID_ARGUMENT
+        ),
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
         get_timeouts=lambda driver: {
             "etcd.timeout": driver.config.number("etcd.timeout"),

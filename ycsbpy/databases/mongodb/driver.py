@@ -25,6 +25,7 @@ from ycsbpy.databases.mongodb.catalog import MongoCatalog, extract_binary_fields
 from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector, classify_error, classify_server_error
 from ycsbpy.databases.mongodb.counters import read_mongodb_stats
 from ycsbpy.databases.mongodb.databases import ADMIN_DB, TableToDatabaseMap, parse_privileges
+from ycsbpy.databases.mongodb.login import AUTHENTICATION_FAILED_CODE
 from ycsbpy.databases.mongodb.native import MongoAdapter, is_unreserved_field_name
 from ycsbpy.databases.mongodb.scenario_sessions import MongoPoolAndTimeouts, MongoSessionFactory
 from ycsbpy.databases.mongodb.scenario_tables import MongoTableManager
@@ -71,6 +72,7 @@ class MongoDriver(Driver):
         batches=True,
         has_server=True,
         skips_noop_updates=True,
+        is_login_refusal=lambda error: isinstance(error, OperationFailure) and error.code == AUTHENTICATION_FAILED_CODE,
         data_limits=DataLimits(any_bytes=False, record_bytes=checks.MAX_COMMAND_BYTES),
         get_timeouts=lambda driver: {"mongodb.timeout": driver.config.number("mongodb.timeout")},
         get_server_address=lambda driver: driver.connector.address,

@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.mongodb.connector import Document
 
-__all__ = ["SCRAM_MECHANISMS", "Credentials", "handshake", "log_in"]
+__all__ = ["AUTHENTICATION_FAILED_CODE", "SCRAM_MECHANISMS", "Credentials", "handshake", "log_in"]
 
 SCRAM_MECHANISMS = _SHA_256, _SHA_1 = "SCRAM-SHA-256", "SCRAM-SHA-1"
 _OP_MSG = 2013
-_AUTHENTICATION_FAILED_CODE = 18
+AUTHENTICATION_FAILED_CODE = 18
 _OP_MSG_HEADER = struct.Struct("<iiiiIB")
 """The ``OP_MSG`` header: messageLength, requestID, responseTo, opCode, flagBits, and the first section's kind."""
 
@@ -93,7 +93,7 @@ async def _run_command(login_socket: LoginSocket, database: str, command: Docume
     if rest != [1, _OP_MSG, 0, 0]:
         raise ConnectionError("it speaks another protocol")
     response: Document = bson.decode(await login_socket.receive(length - _OP_MSG_HEADER.size))
-    if response.get("code") == _AUTHENTICATION_FAILED_CODE:
+    if response.get("code") == AUTHENTICATION_FAILED_CODE:
         raise PermissionError(response.get("errmsg"))
     if not response.get("ok"):
         raise ConnectionError(response.get("errmsg", "it refuses the login"))

@@ -86,6 +86,7 @@ _NOT_IN_PLACE_ERROR_CODES = (1845, 1846)
 _NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, 1615, 3101, *tidb_errors.NOT_APPLIED_CODES})
 """Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout,
 missing or invalid column values, a prepared statement whose table has changed, and a rollback by Group Replication."""
+_LOGIN_REFUSAL_CODES = frozenset({1044, 1045, 1049, 1130, 1698})
 _HUNG_UP_CODES = (2006, 2013)
 _PRIMARY_QUERY = "SELECT 1 FROM DUAL WHERE CONCAT(@@read_only, @@innodb_read_only) REGEXP '^(0|OFF)+$'"
 """Aurora's replicas set only ``innodb_read_only``. MySQL gives the values as numbers, and MariaDB as words."""
@@ -642,6 +643,9 @@ class MysqlDriver(SqlDriver):
     _ycsbpy_capabilities = replace(
         SqlDriver._ycsbpy_capabilities,
         create_engine_adapter=MysqlAdapter,
+        is_login_refusal=lambda error: (
+            isinstance(error, MySQLError) and not _LOGIN_REFUSAL_CODES.isdisjoint(error.args[:1])
+        ),
         skips_noop_updates=True,
         supports_tidb=True,
         may_have_shards=lambda driver: any(mark in driver.describe()["server"] for mark in ("Vitess", "OceanBase")),

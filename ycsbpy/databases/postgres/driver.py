@@ -26,7 +26,7 @@ from ycsbpy.databases.postgres.login_stream import LoginStream, connect_asyncpg
 from ycsbpy.databases.postgres.properties import PROPERTIES
 from ycsbpy.databases.postgres.replication import ReplicationGuard
 from ycsbpy.databases.postgres.session_timeouts import describe_timeouts, disable_timeouts
-from ycsbpy.databases.postgres.settings import PostgresSettings
+from ycsbpy.databases.postgres.settings import LoginRefusedError, PostgresSettings
 from ycsbpy.databases.postgres.table_design import read_table_ddl_options
 from ycsbpy.databases.postgres.waits import create_postgres_wait_sampler
 from ycsbpy.databases.sql.dialect import (
@@ -91,6 +91,7 @@ _CREATE_PRIVILEGE_QUERY = (
 )
 _PGPOOL_FORCE_PRIMARY_PREFIX = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
 _ERROR_NAMES = {"42P01": NO_TABLE_ERROR, "3F000": NO_TABLE_ERROR, "42501": NO_PRIVILEGE_ERROR}
+_LOGIN_REFUSALS = (LoginRefusedError, asyncpg.InvalidAuthorizationSpecificationError, asyncpg.InvalidCatalogNameError)
 _DISCONNECT_SQLSTATES = ("08", "57P")
 """The SQLSTATE prefixes after which the server closes the connection."""
 _ASCII_TO_LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
@@ -485,6 +486,7 @@ class PostgresDriver(SqlDriver):
     _ycsbpy_capabilities = replace(
         SqlDriver._ycsbpy_capabilities,
         create_engine_adapter=PostgresAdapter,
+        is_login_refusal=lambda error: isinstance(error, _LOGIN_REFUSALS),
         unusual_durability_marks=("UNLOGGED",),
         check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
         protect_replication=lambda driver, table: driver.replication.protect(table),

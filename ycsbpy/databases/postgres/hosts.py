@@ -7,6 +7,7 @@ import asyncio
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthError, ServerRoleMismatchError
+from ycsbpy.databases.postgres.settings import LoginRefusedError
 from ycsbpy.databases.sql.dialect import NoTlsError, NoUsableHostError
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
@@ -126,4 +127,4 @@ class HostSelector:
         reason = "; ".join(rejections)
         if not any(order) and not server.unix_socket_path and "pg_hba.conf" in reason:
             reason += "; if the server requires TLS, set pg.sslmode=require"
-        raise ConnectionError(reason)
+        raise LoginRefusedError(reason)

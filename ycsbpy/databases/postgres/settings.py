@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = ["PostgresSettings", "ServerAddress"]
+__all__ = ["LoginRefusedError", "PostgresSettings", "ServerAddress"]
 
 _AUTH_METHODS = frozenset({"none", "password", "md5", "scram-sha-256", "gss", "sspi", "oauth"})
 _TLS_ATTEMPTS_BY_SSLMODE = {"disable": (False,), "allow": (False, True), "prefer": (True, False)}
@@ -43,6 +43,10 @@ _DEFAULT_TLS_FILES = {
 _TLS_OPTIONS_UNSUPPORTED_NATIVELY = ("pg.sslcrl", "pg.sslcrldir", "pg.sslnegotiation", "pg.ssl_max_protocol_version")
 _PGPASS_LINE_PATTERN = re.compile(r"((?:\\.|[^:\\])*):" * 4 + r"((?:\\.|[^:\\])*)")
 _CONNECT_TIMEOUT_S = 10.0
+
+
+class LoginRefusedError(ConnectionError):
+    """The server does not admit this user, or wants a password that is not set."""
 
 
 class ServerAddress(NamedTuple):
@@ -151,16 +155,16 @@ class PostgresSettings:
         if login.password:
             return login.password
         if not file.is_file():
-            raise ConnectionError("it wants a password; set pg.password")
+            raise LoginRefusedError("it wants a password; set pg.password")
         if file.stat().st_mode & 0o077:
-            raise ConnectionError(f"it wants a password, and {file} is not used because others may read it")
+            raise LoginRefusedError(f"it wants a password, and {file} is not used because others may read it")
         hosts = {server.host, "localhost"} if server.unix_socket_path else {server.host}
         wanted = (hosts, {str(server.port)}, {login.database}, {login.user})
         for match in filter(None, map(_PGPASS_LINE_PATTERN.match, file.read_text(errors="replace").splitlines())):
             *fields, password = (re.sub(r"\\(.)", r"\1", part) for part in match.groups())
             if all(given == "*" or given in fitting for given, fitting in zip(fields, wanted, strict=True)):
                 return password
-        raise ConnectionError(f"it wants a password, and no line of {file} fits; set pg.password")
+        raise LoginRefusedError(f"it wants a password, and no line of {file} fits; set pg.password")
 
 
 def _parse_servers(config: Config) -> tuple[ServerAddress, ...]:

@@ -239,6 +239,9 @@ class RedisDriver(Driver):
         has_server=True,
         batches=True,
         data_limits=DataLimits(scans=False),
+        is_login_refusal=lambda error: str(error).startswith(
+            ("NOAUTH", "WRONGPASS", "ERR AUTH", "ERR invalid password")
+        ),
         get_timeouts=lambda driver: driver._settings.timeouts,  # noqa: SLF001  of this class
         get_server_address=_address,
         register_progress_callback=lambda driver, notify: driver.catalog().set_scan_progress_callback(notify),
