@@ -105,9 +105,10 @@ _SHELL_WORD_PATTERN = r"""(?:'([^']+)'|"([^"]+)"|([^\s;|&'"]+))"""
 _LONG_FLAG_PATTERN = re.compile(rf"(?<!\S)(--[\w-]+)\s+(?!-){_SHELL_WORD_PATTERN}")
 _CLIENT_PASSWORD_PATTERN = re.compile(
     r"(?:\b(?:mysql|mariadb)[^;|&]*?\s-p|\b(?:mongo|sshpass|dumpling)[^;|&]*?\s-p\s*|\b(?:redis|valkey)-[^;|&]*?\s-a\s+"
-    rf"""|\s(?:-u|--user)[\s=]*['"]?[\w.@-]+:|\b(?i:identified by|password)\s+(?=['"])){_SHELL_WORD_PATTERN}"""
+    rf"""|\s(?:-u|--user)[\s=]*['"]?[\w.@-]+:|\b(?i:identified by|password)\s+(?=['"])"""
+    rf"|\b(?:requirepass|masterauth)[ =]+(?!--)){_SHELL_WORD_PATTERN}"
 )
-"""Matches the ways in which well-known client programs and SQL take a password."""
+"""Matches the ways in which well-known programs and SQL take a password."""
 _SHELL_COMMAND_FLAGS = ("--before", "--during")
 _CONTROL_CHARS_PATTERN = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 _MIN_SECRET_LENGTH = 4

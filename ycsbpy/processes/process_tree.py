@@ -10,8 +10,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.processes import reaper
+from ycsbpy.processes.executed_files import find_executed_files
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from pathlib import Path
+
     from ycsbpy.processes.child import ProcessSupervisor
 
 __all__ = ["ProcessTree", "ResourceUsage"]
@@ -93,16 +97,51 @@ class ProcessTree:
         """Return the sums for all processes, also the ended ones that their parents have waited for."""
         return ResourceUsage(sum(map(_cpu_ns, self._members)), sum(map(_written_bytes, self._members)))
 
+    def executed_files(self) -> set[Path]:
+        """Return the files whose code the root's descendants execute."""
+        return {file for pid in self._members if pid != self._root for file in find_executed_files(pid)}
+
     def socket_inodes(self) -> set[int]:
-        """Return the numbers of the sockets that the processes have open."""
-        inodes = set()
+        """Return the numbers of the sockets that the processes have open, except the privileged ones."""
+        return {inode for pid in self._members for inode in _socket_inodes(pid) or ()}
+
+    def privileged_programs(self) -> list[str]:
+        """Return the names of the processes whose open files the kernel hides from us, as after ``setcap``."""
+        names = []
         for pid in self._members:
-            with suppress(OSError):
-                for descriptor in (reaper.PROC / str(pid) / "fd").iterdir():
-                    with suppress(OSError):
-                        if (target := str(descriptor.readlink())).startswith("socket:["):
-                            inodes.add(int(target.removeprefix("socket:[").removesuffix("]")))
-        return inodes
+            if _socket_inodes(pid) is None and reaper.start_time(pid):  # those of a zombie are hidden too
+                with suppress(OSError):
+                    names.append((reaper.PROC / str(pid) / "comm").read_text(errors="replace").strip())
+        return names
+
+    def has_process_beside(self, sockets: set[int]) -> bool:
+        """Return whether a process runs that neither has one of these sockets, nor is above or below one that has."""
+        parents = {
+            pid: int(fields[_PARENT]) for pid in self._members if reaper.start_time(pid) and (fields := _stat(pid))
+        }
+        owners = {pid for pid in parents if sockets & (_socket_inodes(pid) or set())}
+        above = {ancestor for pid in owners for ancestor in _lineage(pid, parents)}
+        return any(pid not in above and owners.isdisjoint(_lineage(pid, parents)) for pid in parents)
+
+
+def _lineage(pid: int, parents: Mapping[int, int]) -> Iterator[int]:
+    """Yield a process and its ancestors, as far as they are in ``parents``."""
+    while pid in parents:
+        yield pid
+        pid = parents[pid]
+
+
+def _socket_inodes(pid: int) -> set[int] | None:
+    """Return the numbers of a process's sockets, or ``None`` if we may not see them."""
+    inodes = set()
+    try:
+        for descriptor in (reaper.PROC / str(pid) / "fd").iterdir():
+            with suppress(FileNotFoundError):
+                if (target := str(descriptor.readlink())).startswith("socket:["):
+                    inodes.add(int(target.removeprefix("socket:[").removesuffix("]")))
+    except OSError as error:
+        return None if isinstance(error, PermissionError) else inodes
+    return inodes
 
 
 def _stat(pid: int) -> list[bytes]:
