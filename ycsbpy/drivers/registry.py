@@ -37,7 +37,7 @@ from ycsbpy.drivers.server_names import (
     missing_library_message,
     missing_packages_message,
 )
-from ycsbpy.drivers.user_drivers import import_class, is_class_name
+from ycsbpy.drivers.user_drivers import IsolatedPlugin, import_class, is_class_name
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 
@@ -58,6 +58,7 @@ __all__ = [
     "driver_properties",
     "driver_specific_properties",
     "link_properties",
+    "plugin_module",
     "prints_operations",
     "with_checkout",
 ]
@@ -115,12 +116,14 @@ def with_checkout(database: str, checkout: object) -> str:
     return as_binding(database, checkout)
 
 
-def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBase]:
+def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBase]:  # noqa: PLR0911  one for each kind
     """Return the driver of that name. Raises ``UsageError`` if there is none, ``DriverError`` if it cannot be
     imported.
 
     If the name is a property's value, pass its ``origin``, which decides where a module may come from.
     """
+    if isinstance(name, IsolatedPlugin):
+        return name.stand_in
     if has_checkout(name):
         made: type[DriverBase] = pkgutil.resolve_name(_BINDING_CLASS_FACTORY)(name)
         return made
@@ -146,6 +149,15 @@ def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBa
         raise DriverError(f'driver "{name}" is declared by several packages: {packages}')
     restore_gc_for_user_code()
     return _load_driver_class(name, _package_of(entries[0]), entries[0].load)
+
+
+def plugin_module(name: str) -> str:
+    """Return the module of the plugin that a database's name means, without importing it; empty for other names."""
+    if is_class_name(name):
+        module = "" if name.startswith(BINDING_PREFIX) else name.partition(":")[0]
+    else:
+        module = next((entry.module for entry in _entry_points().get(name, [])), "")
+    return "" if module.startswith("ycsbpy.") else module
 
 
 def _import_driver_class(name: str, origin: str) -> type[DriverBase]:

@@ -7,7 +7,8 @@ import re
 import sys
 import traceback
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from pathlib import Path
+from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.user_code import format_error_with_location, hint_if_shadowed, import_path_for
 from ycsbpy.errors import DriverError, UsageError, YcsbpyError, did_you_mean
@@ -15,18 +16,46 @@ from ycsbpy.errors import DriverError, UsageError, YcsbpyError, did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ycsbpy.drivers.base import DriverBase
+
 __all__ = [
+    "IsolatedPlugin",
     "import_class",
     "is_class_name",
     "locate_mistake",
     "mistakes_as_driver_errors",
     "name_of_class",
+    "source_files",
     "unimportable_classes",
 ]
 
 unimportable_classes: dict[str, type] = {}
 """The driver classes that the program has passed and that no import would find, by their ``name_of_class``."""
 _imported_files: set[str] = set()
+_modules_imported_by: dict[str, set[str]] = {}
+"""For each module that ``import_class`` has imported, the modules that were imported with it."""
+
+
+class IsolatedPlugin(str):
+    """The name of a plugin that only processes of its own may import. Those get the name as plain text.
+
+    - ``import_path``: their ``sys.path``.
+    - ``stand_in``: a class with the plugin's declarations, for this process.
+    - ``files``: the plugin's ``source_files``.
+    """
+
+    __slots__ = ("files", "import_path", "stand_in")
+    import_path: list[str]
+    stand_in: type[DriverBase]
+    files: dict[str, str]
+
+    def __new__(cls, name: str, import_path: list[str]) -> Self:
+        made = super().__new__(cls, name)
+        made.import_path = import_path
+        return made
+
+    def __reduce__(self) -> tuple[type[str], tuple[str]]:
+        return str, (str(self),)
 
 
 def is_class_name(name: str) -> bool:
@@ -52,6 +81,7 @@ def import_class(name: str, origin: str) -> object:
     if name in unimportable_classes:
         return unimportable_classes[name]
     module_name, _, class_name = name.partition(":")
+    known_modules = set(sys.modules)
     try:
         with import_path_for(origin):
             module = importlib.import_module(module_name)
@@ -63,11 +93,30 @@ def import_class(name: str, origin: str) -> object:
             raise UsageError(f"{error.filename}:{error.lineno}: {error.msg}") from error
         rule = "a driver's module must be installed, or in the current folder and named on the command line"
         raise UsageError(f"{error}; {rule}") from error
+    if module_name not in known_modules:
+        _modules_imported_by[module_name] = sys.modules.keys() - known_modules
     _imported_files.add(file := getattr(module, "__file__", None) or module_name)
     if not hasattr(module, class_name):
         hint = hint_if_shadowed(module) or did_you_mean(class_name, vars(module))
         raise UsageError(f"{file} has no such class{hint}")
     return getattr(module, class_name)
+
+
+def source_files(plugin: type) -> dict[str, str]:
+    """Return the files of a user's class by their modules: its own, its base classes', and the helpers that it imports.
+
+    Helpers are known only for a class that was named as ``module:Class``, and only those that are imported with it.
+    Other installed packages are left out, and so is the user's program, which also has code that is no plugin's.
+    """
+    own = {base.__module__ for base in plugin.__mro__}
+    packages, files = {name.partition(".")[0] for name in own}, {}
+    for name in sorted(own | _modules_imported_by.get(plugin.__module__, set())):
+        package, file = name.partition(".")[0], getattr(sys.modules.get(name), "__file__", None)
+        if not isinstance(file, str) or package in ("ycsbpy", "__main__") or package in sys.stdlib_module_names:
+            continue
+        if package in packages or {"site-packages", "dist-packages"}.isdisjoint(Path(file).parts):
+            files[name] = str(Path(file).absolute())
+    return files
 
 
 def locate_mistake(error: BaseException) -> str:

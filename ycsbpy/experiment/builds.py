@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 from contextlib import AsyncExitStack, suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
+from ycsbpy.experiment.executed_code import ExecutedCode
 from ycsbpy.experiment.legacy import may_be_same_build
 from ycsbpy.jobs.database import make_database
 from ycsbpy.report.document import read_document
@@ -18,7 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from ycsbpy.experiment.plan import SweepCase, SweepPlan
+    from ycsbpy.experiment.folder import SweepFolder
+    from ycsbpy.experiment.plan import SweepCase
     from ycsbpy.jobs.database import PinnedBuild
     from ycsbpy.jobs.job import Notify
 
@@ -32,21 +35,20 @@ class SweepBuilds:
     built for each run, and variants may have different builds if they select different servers.
     """
 
-    def __init__(self, plan: SweepPlan, folder: Path, notify: Notify) -> None:
-        self._plan = plan
-        self._folder = folder
+    def __init__(self, folder: SweepFolder, notify: Notify) -> None:
+        self.executed_code = ExecutedCode(folder, notify)
+        """Does the same for the servers and plugins that the user builds."""
+        self._plan = folder.plan
+        self._folder = folder.path
         self._notify = notify
         self._in_use = AsyncExitStack()
         self._builds: dict[tuple[str, str | None], PinnedBuild] = {}
         self._driver_by_report: dict[Path, Mapping[str, str]] = {}
         self._warnings: set[str] = set()
 
-    def has_saved_runs(self) -> bool:
-        """Return whether the folder has a report of a database that is built."""
-        return bool(self._cases_to_check())
-
     async def check_saved_runs(self) -> None:
         """Raise ``UsageError`` if the folder has a result of another build, or ``DriverError`` if a build fails."""
+        await asyncio.to_thread(self.executed_code.check_saved_runs)
         for case in self._cases_to_check():
             if self._may_hook_choose_build(case):
                 self._warn("--before may choose the build, so the saved runs are not compared with today's source")
@@ -55,6 +57,7 @@ class SweepBuilds:
 
     async def database_for_run(self, case: SweepCase) -> str:
         """Return the name that selects the build for the next run. Raises as ``check_saved_runs`` does."""
+        self.executed_code.check_plugins_before_run(case)
         if not _is_built(case):
             return case.database
         if not self._plan.options.before:

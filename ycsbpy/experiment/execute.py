@@ -55,10 +55,10 @@ async def run_sweep(
         plan = folder.plan
         if junit_file:
             check_writable(junit_file)
-        builds = SweepBuilds(plan, path, notify)
+        builds = SweepBuilds(folder, notify)
         async with AsyncExitStack() as stack:
             stack.push_async_callback(builds.close)
-            if builds.has_saved_runs():
+            if folder.state.earlier_reports:
                 await stop.unless_requested(builds.check_saved_runs())
                 if stop.reason:
                     raise Interrupted("interrupted before the build of the saved runs was checked")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterable
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
@@ -12,11 +12,13 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config import Placed
 from ycsbpy.config.config import to_property_text
 from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.config.variable_expansion import find_references
 from ycsbpy.drivers.database_names import database_as_text
 from ycsbpy.drivers.registry import DATABASE_TIKV
-from ycsbpy.errors import UsageError
+from ycsbpy.errors import YcsbpyError
 from ycsbpy.experiment.execute import run_sweep
-from ycsbpy.experiment.plan import SweepOptions, SweepPlan, parse_vary_option
+from ycsbpy.experiment.plan import SweepOptions, SweepPlan, declared_property_names, parse_vary_option
+from ycsbpy.experiment.store_rules import PORT_VARIABLE
 from ycsbpy.jobs.command_config import list_workload_sources, read_command_config
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.report.comparison.run_selection import parse_fail_on_conditions
@@ -75,6 +77,7 @@ def sweep(
     - ``before``, the setup command for each run, can also be a function. It receives the run's ``vary`` values as
       strings.
     - Reports are kept only if ``out`` names a folder. The same call then resumes an interrupted sweep.
+    - If a driver or a workload has a property with the name of ``server`` or a later keyword, the keyword sets it.
     - For ``--markdown``, call the result's ``to_markdown``.
     - Progress goes to standard error, unless ``quiet`` is set.
 
@@ -105,8 +108,13 @@ def sweep(
     }
     given |= {"fail_inconclusive": fail_inconclusive, "junit_file": junit_file}
     added = {name: value for name, value in given.items() if value is not None}
-    for name in added.keys() & _parameters_of(sources) if added else ():  # they had these names first
-        values[name] = added.pop(name)
+    varied = [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()]
+    if candidates := _keywords_that_may_be_properties(added, default_database, values, varied):
+        with suppress(YcsbpyError):  # the plan reports any mistake
+            declared = declared_property_names(
+                sources, varied, configure, SweepOptions(default_database, go_ycsb=go_ycsb)
+            )
+            values |= {name: added.pop(name) for name in candidates & declared}  # they had these names first
     junit = str(added.pop("junit_file", "")) or None
     gate = Gate(parse_fail_on_conditions(added.pop("fail_on", ())), added.pop("fail_inconclusive", False))
     options = SweepOptions(
@@ -124,7 +132,6 @@ def sweep(
         needs_comparisons=bool(junit),
         **added,
     )
-    varied = [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()]
     plan = SweepPlan.build(sources, varied, configure, options, suite=suite)
     stop = StopSignal()
     with TemporaryDirectory(prefix="ycsbpy-sweep-") if out is None else nullcontext(out) as folder:
@@ -134,12 +141,18 @@ def sweep(
         return run_blocking(work, stop.request)
 
 
-def _parameters_of(sources: Sequence[Any]) -> set[str]:
-    """Return the names of the properties that a workload has. Any mistake in it is reported later."""
-    try:
-        return set(read_command_config("memory", sources, tolerates=lambda _: True).properties)
-    except UsageError:
-        return set()
+def _keywords_that_may_be_properties(
+    keywords: Iterable[str], database: str, values: Mapping[str, object], varied: Sequence[tuple[str, Sequence[object]]]
+) -> set[str]:
+    """Return those of the sweep's newer keywords that may as well mean a property of a driver or a workload.
+
+    One does not if that property is set in another way. Nor does ``server`` if a setting uses that server's port.
+    """
+    taken = {*values, *(name for name, _ in varied)}
+    settings = (database, *values.values(), *(value for _, each in varied for value in each))
+    if any(PORT_VARIABLE in find_references(text) for text in settings if isinstance(text, str)):
+        taken.add("server")
+    return set(keywords) - taken
 
 
 def _as_value_list(name: str, values: object) -> Sequence[object]:

@@ -3,31 +3,36 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import os
 import signal
 import sys
 import tempfile
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, RunError, YcsbpyError
+from ycsbpy.experiment.executed_code import describe_server_files, with_executed_files
+from ycsbpy.experiment.server_output import read_server_output
 from ycsbpy.experiment.store_rules import DATA_VARIABLE, PORT_VARIABLE, env_var_name
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.table_queries import fetch_table_config, is_table_empty
 from ycsbpy.observe.pd_http import PdHttp, StoreView, answer_or
 from ycsbpy.processes import subreaper
-from ycsbpy.processes.child import ProcessSupervisor, log_tail
+from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.processes.listeners import choose_free_port, listener_inodes
 from ycsbpy.processes.process_tree import ProcessTree
+from ycsbpy.report.files import write_whole
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
+    from ycsbpy.experiment.executed_code import ExecutedFile
     from ycsbpy.experiment.plan import SweepPlan, SweepRun
     from ycsbpy.processes.child import Child
     from ycsbpy.report.document import Document
@@ -37,6 +42,10 @@ __all__ = ["OwnStore"]
 _NO_CONTAINERS = "; run the server itself, and not a container or a service"
 _POLL_INTERVAL_S = 0.05
 _STOP_TIMEOUT_S = 5.0
+_REFUSED_LOGIN_GRACE_S = 2.0
+"""How long a server may refuse the login, because its command may be about to create the user."""
+_SHARED_FOLDER_MODE = 0o1777
+"""The mode of ``/tmp``. A server may switch to another user."""
 _MAX_OUTPUT_LINES, _MAX_OUTPUT_CHARS = 5, 800
 
 
@@ -44,18 +53,23 @@ class OwnStore:
     """The store of one run. At the end of its ``with`` block, the server is stopped and the folder deleted.
 
     ``config`` is the run's configuration with the folder and the port. ``variables`` is for the user's commands.
+    If the run fails, the server's output is kept beside the run's report.
     """
 
     def __init__(self, plan: SweepPlan, run: SweepRun, parent: Path, reserved_ports: Collection[int] = ()) -> None:
         self._options, self.run = plan.options, run
         self.server: ProcessTree | None = None
         self._child: Child | None = None
+        self._kept_log, self._has_failed = (parent / run.report_file_name).with_suffix(".log"), False
+        self._executed_files: dict[str, ExecutedFile] = {}
         self.port = choose_free_port(reserved_ports) if plan.options.server else 0
         with ExitStack() as stack:
             self.supervisor = stack.enter_context(ProcessSupervisor())
             try:
                 self._folder = Path(tempfile.mkdtemp(prefix="data-", dir=parent)).resolve()
                 self.supervisor.remove_on_exit(self._folder)
+                self.began_ns = self._folder.stat().st_ctime_ns
+                """A file that is newer than this may have been made by the run."""
             except OSError as error:
                 raise RunError(f"cannot make a folder in {printable(str(parent))}: {error.strerror}") from error
             values = {DATA_VARIABLE: str(self._folder)} | ({PORT_VARIABLE: str(self.port)} if self.port else {})
@@ -66,10 +80,15 @@ class OwnStore:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, _kind: object, error: object, _traceback: object) -> None:
         with self.supervisor:
             if self.server is not None:
                 self.server.end(_STOP_TIMEOUT_S)
+                with suppress(OSError, RunError):  # the run's own error matters more
+                    if self._has_failed or isinstance(error, Exception):
+                        write_whole(str(self._kept_log), [self._read_output(), "\n"], private=True)
+                    else:
+                        self._kept_log.unlink(missing_ok=True)
 
     async def start(self) -> bool:
         """Start the server, if there is one, and return whether the store has the table. Raises ``YcsbpyError``."""
@@ -77,6 +96,7 @@ class OwnStore:
             return bool(self._options.before) and await self._has_table()
         self._start_command(self._options.server)
         deadline, reason = time.monotonic() + self._options.server_timeout, f"nothing listens on its port {self.port}"
+        accepts_login_by = math.inf
         while time.monotonic() < deadline:
             self.check_server_is_running()
             if self._is_listening():
@@ -84,12 +104,29 @@ class OwnStore:
                     return await self._has_table()
                 except ClusterError as error:  # a server listens before it is ready
                     reason = str(error)
+                    if not self._is_login_refused(error):
+                        accepts_login_by = math.inf
+                    elif time.monotonic() > accepts_login_by:
+                        raise self._server_error(f"refuses the login: {reason}") from error
+                    else:
+                        accepts_login_by = min(accepts_login_by, time.monotonic() + _REFUSED_LOGIN_GRACE_S)
             await asyncio.sleep(_POLL_INTERVAL_S)
         limit = format_seconds(self._options.server_timeout)
         raise self._server_error(f"has not responded within {limit} (--server-timeout): {reason}")
 
+    async def read_executed_files(self) -> list[ExecutedFile]:
+        """Return the files that the server executes now, or did at an earlier call."""
+        if self.server is not None:
+            self.server.find_new_members()
+            paths = {path for path in self.server.executed_files() if str(path) not in self._executed_files}
+            files = await asyncio.to_thread(describe_server_files, paths, self.began_ns)
+            self._executed_files |= {file.path: file for file in files}
+        return list(self._executed_files.values())
+
     async def with_server_named(self, document: Document) -> Document:
-        """Add the build of TiKV's stores to a report, which otherwise names only PD's. Other drivers name theirs."""
+        """Add the server's files to a report, and the build of TiKV's stores, of which it otherwise names only PD's."""
+        self._has_failed |= bool(document.exit_code)
+        document = with_executed_files(document, await self.read_executed_files())
         if not self.run.case.job.declared_capabilities.needs_tikv:
             return document
         stores = await asyncio.to_thread(answer_or, PdHttp(self.config.items("tikv.pd")).stores, list[StoreView]())
@@ -120,6 +157,9 @@ class OwnStore:
         self.supervisor.remove_on_exit(log)
         values = {"repetition": str(self.run.repetition), **self.run.case.varied_settings}
         environment = os.environ | {env_var_name(name): text for name, text in values.items()} | self.variables
+        temporary = self.supervisor.create_temp_folder()  # not in --out, whose path may be too long for a socket
+        temporary.chmod(_SHARED_FOLDER_MODE)
+        environment["TMPDIR"] = str(temporary)
         words = [sys.executable, "-I", "-S", subreaper.__file__, command]
         self._child = self.supervisor.start(
             "--server", words, log, environment=environment, stop_signal=signal.SIGTERM, group=True
@@ -132,9 +172,23 @@ class OwnStore:
         listeners = listener_inodes(self.port)
         self.server.find_new_members()
         if (foreign := listeners - self.server.socket_inodes()) and foreign & listener_inodes(self.port):
+            if programs := self.server.privileged_programs():
+                raise self._server_error(
+                    f"runs {printable(programs[-1])} with privileges that hide whether it listens on port {self.port}, "
+                    "so nothing was written; run it without setcap, setuid or sudo"
+                )
             text = f"has not started the process that listens on port {self.port}, so nothing was written"
             raise self._server_error(text + _NO_CONTAINERS)
         return bool(listeners) and not foreign
+
+    def _is_login_refused(self, error: BaseException) -> bool:
+        """Return whether the server has refused the login, and no other process of the command may still allow it."""
+        assert self.server is not None
+        is_refusal = make_database(self.run.case.database, self.config).capabilities.is_login_refusal
+        cause: BaseException | None = error
+        while cause is not None and not is_refusal(cause):
+            cause = cause.__cause__
+        return cause is not None and not self.server.has_process_beside(listener_inodes(self.port))
 
     async def _has_table(self) -> bool:
         """Ask the store for the table, and adopt its settings. A driver that cannot tell is always loaded."""
@@ -146,7 +200,11 @@ class OwnStore:
         self.config = await asyncio.to_thread(fetch_table_config, database, self.config)
         return True
 
+    def _read_output(self) -> str:
+        return "" if self._child is None else read_server_output(self._child.log, self._options.server or "")
+
     def _server_error(self, text: str) -> ClusterError:
-        assert self._child is not None
-        output = " | ".join(log_tail(self._child.log, _MAX_OUTPUT_LINES).splitlines())[-_MAX_OUTPUT_CHARS:]
-        return ClusterError(f"--server {text}; " + (f"its output ends: {output}" if output else "it printed nothing"))
+        self._has_failed = True
+        end = " | ".join(self._read_output().splitlines()[-_MAX_OUTPUT_LINES:])[-_MAX_OUTPUT_CHARS:]
+        output = f"its output is in {printable(str(self._kept_log), 400)}, and ends: {end}"
+        return ClusterError(f"--server {text}; {output if end else 'it printed nothing'}")

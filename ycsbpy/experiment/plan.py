@@ -25,7 +25,10 @@ from ycsbpy.drivers.database_names import database_as_text, parse_database_name_
 from ycsbpy.drivers.go_bindings import has_checkout
 from ycsbpy.drivers.registry import declared_capabilities, driver_properties, with_checkout
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
+from ycsbpy.drivers.user_drivers import IsolatedPlugin
 from ycsbpy.errors import UsageError
+from ycsbpy.experiment.plugins import check_isolated_jobs, describe_shared_process, isolate_plugins
+from ycsbpy.experiment.sides import can_give_sides, check_can_compare, choose_sides
 from ycsbpy.experiment.store_rules import check_can_interleave, config_for_turns, has_own_store, store_variables
 from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.database import make_database
@@ -33,14 +36,13 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import measurement_output_files
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.plugin_process import CannotIsolateError
 from ycsbpy.ops import Phase
 from ycsbpy.report.comparison.work import Work
 from ycsbpy.report.named_document import NamedReport, differing_settings
 from ycsbpy.report.sweep.comparability import (
     ADDRESS_PROPERTY_SUFFIXES,
-    choose_side_setting,
     describe_sides,
-    find_side_setting,
     pair_values,
 )
 from ycsbpy.report.sweep.gate import Gate
@@ -67,6 +69,7 @@ __all__ = [
     "SweepOptions",
     "SweepPlan",
     "SweepRun",
+    "declared_property_names",
     "parse_vary_option",
     "short_hash",
 ]
@@ -99,6 +102,13 @@ _SETTING_NAME_ALIASES = {
     "cluster": "tikv.pd",
     "duration": "maxexecutiontime",
 }
+_SETTINGS_THAT_ADD_PROPERTIES = (
+    _DATABASE_SETTING_NAME,
+    _FILE_SETTING_NAME,
+    WORKLOAD_SETTING_NAME,
+    CHECKOUT_SETTING_NAME,
+    "tikv.driver",
+)
 _MAX_SETTING_COMBINATIONS, _MAX_RUNS = 1000, 10_000
 _DEFAULT_PAIRS = 20
 _DEFAULT_RUNS_FOR_GATE = 3
@@ -377,18 +387,15 @@ class SweepPlan:
         )
         if WORKLOAD_SETTING_NAME in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
-        combinations = [dict(zip(variables, values, strict=True)) for values in product(*variables.values())]
-        declared: set[str] = set()  # a property is unknown only if the driver and the workload of no variant have it
         stand_ins = store_variables(variables, has_server=bool(options.server))
         with defer_variables(stand_ins):
-            for values in combinations:
-                config = _configure_variant(values, files, configure, options, lambda _: True)[1]
-                declared.update(name.lower() for name in config.properties)
-            cases = _make_redacted_labels_unique(
-                [_build_sweep_case(values, files, configure, options, declared) for values in combinations]
-            )
-        side, warnings = _choose_sides(cases, options)
-        _check_can_compare(cases, options, side)
+            try:
+                cases = _build_cases(_with_isolated_plugins(variables, options), files, configure, options)
+                check_isolated_jobs(case.job for case in cases)
+            except CannotIsolateError:
+                cases = _build_cases(variables, files, configure, options)
+        side, warnings = choose_sides(cases, options)
+        check_can_compare(cases, options, side)
         by_settings: dict[str, SweepCase] = {}
         for case in cases:
             if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
@@ -400,10 +407,15 @@ class SweepPlan:
 
     def with_saved_sides(self, setting: str) -> SweepPlan:
         """Return the plan that continues a folder whose runs compare the values of ``setting``."""
-        if setting == self.side_setting or not _can_give_sides(setting, self.cases, self.options):
+        if setting == self.side_setting or not can_give_sides(setting, self.cases, self.options):
             return self
         warning = f"this folder keeps the sides of {setting}; another --out compares those of {self.side_setting}"
         return replace(self, side_setting=setting, warnings=(*self.warnings, warning))
+
+    @cached_property
+    def shared_process_warning(self) -> str:
+        """The warning for plugins that cannot be kept apart; empty if there are none. Each side of a pair has a worker."""
+        return "" if self.options.interleave else describe_shared_process(case.database for case in self.cases)
 
     @cached_property
     def runs(self) -> list[SweepRun]:
@@ -465,7 +477,7 @@ class SweepPlan:
             yield f"  {name}: {', '.join(dict.fromkeys(case.redacted_settings[name] for case in self.cases))}"
         if self.side_setting:
             yield describe_sides(self.side_setting, [case.redacted_settings for case in self.cases])
-        yield from map(WarningLine, self.warnings)
+        yield from map(WarningLine, filter(None, (*self.warnings, self.shared_process_warning)))
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(
             file.file_description for file, count in writers.items() if count * self.options.repeat > 1
@@ -509,16 +521,16 @@ def short_hash(*parts: object) -> str:
     return hashlib.sha256(ascii(parts).encode()).hexdigest()[:8]
 
 
+def _setting_name(written: str) -> str:
+    return WORKLOAD_SETTING_NAME if written == "script" else _SETTING_NAME_ALIASES.get(written.lower(), written.lower())
+
+
 def _validate_varied_settings(
     vary: Iterable[tuple[str, Sequence[Any]]], options: SweepOptions
 ) -> dict[str, Sequence[Any]]:
     variables: dict[str, Sequence[Any]] = {}
     for written, values in vary:
-        name = (
-            WORKLOAD_SETTING_NAME
-            if written == "script"
-            else _SETTING_NAME_ALIASES.get(written.lower(), written.lower())
-        )
+        name = _setting_name(written)
         if name in variables or not values:
             raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
         if name.startswith(_ENV_PREFIX) and not (options.before or options.server):
@@ -536,30 +548,6 @@ def _validate_varied_settings(
         limits = f"{_MAX_SETTING_COMBINATIONS:,} variants and {_MAX_RUNS:,} runs"
         raise UsageError(f"a sweep has at most {limits}, not {count:,} and {count * options.repeat:,}")
     return variables
-
-
-def _choose_sides(cases: Sequence[SweepCase], options: SweepOptions) -> tuple[str, list[str]]:
-    """Return the setting whose values are compared, and a warning if it is not the one that the user has put first."""
-    settings = [case.redacted_settings for case in cases]
-    first, other = choose_side_setting(settings, is_interleaved=options.interleave), find_side_setting(settings)
-    if options.interleave and not _can_give_sides(first, cases, options) and _can_give_sides(other, cases, options):
-        return other, [f"--interleave needs exactly two sides, so the values of {first} are not compared"]
-    return first, []
-
-
-def _can_give_sides(setting: str, cases: Sequence[SweepCase], options: SweepOptions) -> bool:
-    count = len({case.redacted_settings.get(setting) for case in cases})
-    return count == 2 if options.interleave else count > 1
-
-
-def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions, side: str) -> None:
-    """Raise ``UsageError`` if the variants have no old and new side for turns or a gate, or lack a gated metric."""
-    if options.interleave and not _can_give_sides(side, cases, options):
-        raise UsageError("--interleave: needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
-    if (options.gate.conditions or options.needs_comparisons) and not side:
-        raise UsageError("--fail-on, --markdown and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
-    operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
-    options.gate.check_is_possible(operations, is_interleaved=options.interleave, is_capacity=options.capacity)
 
 
 def _reject_workload_object(source: object) -> None:
@@ -596,6 +584,47 @@ def _configure_variant(
     else:
         database = with_checkout(database, options.go_ycsb)
     return database, configure(database, files, {**in_url, **flags}, tolerates)
+
+
+def declared_property_names(
+    files: Sequence[Any], vary: Iterable[tuple[str, Sequence[Any]]], configure: ConfigFactory, options: SweepOptions
+) -> set[str]:
+    """Return the properties that the driver or the workload of any variant has. Raises ``YcsbpyError``."""
+    choices = {
+        _setting_name(name): values for name, values in vary if _setting_name(name) in _SETTINGS_THAT_ADD_PROPERTIES
+    }
+    with defer_variables(store_variables((), has_server=False)):
+        return _declared_properties(_with_isolated_plugins(choices, options), files, configure, options)
+
+
+def _with_isolated_plugins(
+    variables: Mapping[str, Sequence[Any]], options: SweepOptions
+) -> Mapping[str, Sequence[Any]]:
+    if _DATABASE_SETTING_NAME not in variables or "://" in (options.workers or ""):  # Dask's processes are not ours
+        return variables
+    return {**variables, _DATABASE_SETTING_NAME: isolate_plugins(variables[_DATABASE_SETTING_NAME])}
+
+
+def _combinations(variables: Mapping[str, Sequence[Any]]) -> Iterator[dict[str, Any]]:
+    return (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
+
+
+def _declared_properties(
+    variables: Mapping[str, Sequence[Any]], files: Sequence[Any], configure: ConfigFactory, options: SweepOptions
+) -> set[str]:
+    variants = (
+        _configure_variant(each, files, configure, options, lambda _: True) for each in _combinations(variables)
+    )
+    return {name.lower() for _, config in variants for name in config.properties}
+
+
+def _build_cases(
+    variables: Mapping[str, Sequence[Any]], files: Sequence[Any], configure: ConfigFactory, options: SweepOptions
+) -> list[SweepCase]:
+    declared = _declared_properties(variables, files, configure, options)
+    return _make_redacted_labels_unique(
+        [_build_sweep_case(values, files, configure, options, declared) for values in _combinations(variables)]
+    )
 
 
 def _build_sweep_case(
@@ -703,6 +732,8 @@ def _resolve_workload_name(value: object) -> Scenario | type[Workload] | str | N
 
 
 def _format_setting_value(value: object) -> str:
+    if isinstance(value, IsolatedPlugin):
+        return value
     if isinstance(value, list | tuple):
         return ",".join(map(str, value))
     if isinstance(value, type):

@@ -12,7 +12,8 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.find_capacity import make_capacity_search_executor
-from ycsbpy.config.masking import mask_command_line
+from ycsbpy.conclusion.report import with_later_problems
+from ycsbpy.config.masking import make_record_text_printable, mask_command_line
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import execute_pre_run_command
@@ -71,6 +72,7 @@ class SweepRunner:
         self._tables = SweepTableManager(plan, folder, self._run_load_locally, self._notify_indented)
         self._groups_without_script_error = {_settings_that_affect_scenario(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
+        self._block_began_ns: dict[int, int] = {}
         self._has_report = len(folder.remaining_runs) < len(plan.runs)
 
     async def run_all(self, *, is_temporary: bool) -> None:
@@ -135,15 +137,19 @@ class SweepRunner:
         if run.case.has_own_store:
             environment["own_store"] = True
             document = _with_address_as_written(document)
-        document = replace(document, environment=environment)
+        if warning := self._plan.shared_process_warning:
+            document = with_later_problems(document, make_problem(ProblemKind.WARNING, warning))
+        document = self._builds.executed_code.record(run.case, replace(document, environment=environment))
         write_or_save_elsewhere(
             str(self._folder.path / run.report_file_name), lambda path: write_document(document, path)
         )
         self._has_report = True
+        state = self._folder.state
+        state.earlier_reports = tuple(file for file in state.earlier_reports if file != run.report_file_name)
 
     def _record_failure(self, run: SweepRun, error: YcsbpyError) -> None:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
-        failure = make_problem(ProblemKind.FAILED, str(error), exit_code)
+        failure = make_problem(ProblemKind.FAILED, make_record_text_printable(str(error)), exit_code)
         if isinstance(error, ScriptError):
             failure = make_problem(
                 ProblemKind.FAILED, error.problems[0].text, exit_code, cause=ProblemCause.SCRIPT_ERROR
@@ -184,12 +190,16 @@ class SweepRunner:
 
     async def _build_for(self, store: OwnStore) -> str | None:
         """Run ``--before``, and return the name of the store's database, with its build. ``None`` after a stop."""
+        store.began_ns = self._block_began_ns.setdefault(store.run.block, store.began_ns)  # one may build for all
         await self._run_before_command(store.run, store.config, store.variables)
         return await self._stop.unless_requested(self._builds.database_for_run(store.run.case))
 
     async def _start_store(self, store: OwnStore) -> bool:
         """Start a run's own store, and return whether it has the table. Raises ``YcsbpyError``."""
-        return bool(await self._stop.unless_requested(store.start()))
+        has_table = bool(await self._stop.unless_requested(store.start()))
+        if files := await self._stop.unless_requested(store.read_executed_files()):
+            self._builds.executed_code.check_run(store.run.case, files)
+        return has_table
 
     async def _load_store(self, store: OwnStore, database: str, executor: JobExecutor) -> None:
         """Load a run's own store. Raises ``YcsbpyError``."""

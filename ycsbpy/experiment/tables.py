@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.drop import drop
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.user_drivers import IsolatedPlugin
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.data_plan import SweepDatasetPlanner, config_for_load, config_with_writes_enabled
 from ycsbpy.experiment.existing_data import check_table_names_unused, has_table_metadata
@@ -16,6 +18,7 @@ from ycsbpy.jobs.build import LoadAlreadyComplete, build_resume_job
 from ycsbpy.jobs.execute import most_severe_error
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.plugin_process import call_where_driver_runs
 from ycsbpy.jobs.table_queries import fetch_dataset_manifest, is_table_empty
 from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.ops import Phase
@@ -168,7 +171,9 @@ class SweepTableManager:
         config = with_default_table(config_with_writes_enabled(config), table, _SWEEP_NAME_IN_MESSAGES)
         self._notify(f"dropping the {_describe_tables(case, table)}")
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
-        dropped = await asyncio.to_thread(drop, case.database, config, all_keys=has_any_keys, notify=self._notify)
+        notify = (lambda _: None) if isinstance(case.database, IsolatedPlugin) else self._notify
+        dropping = partial(drop, case.database, config, all_keys=has_any_keys, notify=notify)
+        dropped = await asyncio.to_thread(call_where_driver_runs, case.database, dropping)
         lines = str(dropped).splitlines()
         for remark in lines if case.hardcoded_table_names or case.may_create_undeclared_tables else lines[1:]:
             self._notify(remark)
@@ -212,7 +217,9 @@ class SweepTableManager:
         config = config_for_load(self._config_with_table(config, self._save_table_state(key, "loading")))
         if not case.job.workload.operation_names(Phase.LOAD):
             return
-        if can_resume:
+        if can_resume and isinstance(database, IsolatedPlugin):  # only this process could read the load's progress
+            await self._drop_table_on_server(case, config)
+        elif can_resume:
             try:
                 with suppress(LoadAlreadyComplete):
                     await self._populate_table(case, await asyncio.to_thread(build_resume_job, database, config))

@@ -12,7 +12,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
-from ycsbpy.drivers.user_drivers import unimportable_classes
+from ycsbpy.drivers.user_drivers import IsolatedPlugin, unimportable_classes
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.execute import most_severe_error, run_job_async
 from ycsbpy.jobs.job import Job
@@ -133,7 +133,7 @@ class _WorkerLauncher:
         else:
             count = self._limit_worker_count(running, int(self.worker_count_or_dask_address))
         job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_dask_address)
-        is_isolated = database.capabilities.needs_isolated_worker
+        is_isolated = database.capabilities.needs_isolated_worker and count == 1
         if count == 1 and not self.uses_remote_workers and not is_isolated and self.on_ready is None:
             return None
 
@@ -153,7 +153,9 @@ class _WorkerLauncher:
             running.driver_info = build.driver_info  # in case of a crash
             packed = _pack_job(replace(job, database=build.database))
         if not self.uses_remote_workers:
-            links = await stack.enter_async_context(start_local_workers(count, job.database if is_isolated else ""))
+            import_path = job.database.import_path if isinstance(job.database, IsolatedPlugin) else ()
+            starting = start_local_workers(count, job.database if is_isolated else "", import_path)
+            links = await stack.enter_async_context(starting)
         pool_class = IsolatedWorker if is_isolated or self.on_ready else WorkerPool
         pool = self.pool = pool_class(links[:count], running, partial(self._notify_once, running))
         if isinstance(pool, IsolatedWorker):

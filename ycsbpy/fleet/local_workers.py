@@ -40,10 +40,13 @@ _PRELOAD_PACKAGES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.",
 
 
 @asynccontextmanager
-async def start_local_workers(count: int, isolated_name: str = "") -> AsyncIterator[Sequence[WorkerLink]]:
+async def start_local_workers(
+    count: int, isolated_name: str = "", import_path: Sequence[str] = ()
+) -> AsyncIterator[Sequence[WorkerLink]]:
     """Start local worker processes and stop them on exit. Raises ``ClusterError`` if they cannot start.
 
     With ``isolated_name``, the only worker has that name, and its standard error is watched for the cause of a crash.
+    ``import_path`` replaces this process's ``sys.path`` in the workers.
     """
     raise_file_limit()
     links: list[_SocketLink] = []
@@ -57,7 +60,7 @@ async def start_local_workers(count: int, isolated_name: str = "") -> AsyncItera
                 output = ErrorOutput() if isolated_name else None
                 sockets = [worker_end.fileno() for _, worker_end in pairs]
                 stderr = None if output is None else worker_ends.enter_context(output.pipe)
-                first = _start_worker_that_forks_others(sockets, stderr)
+                first = _start_worker_that_forks_others(sockets, stderr, import_path)
         except OSError as error:
             raise ClusterError(f"--workers {count}: they cannot be started: {error}") from error
         stack.push_async_callback(_stop_workers, first, links)
@@ -69,7 +72,9 @@ async def start_local_workers(count: int, isolated_name: str = "") -> AsyncItera
         yield links
 
 
-def _start_worker_that_forks_others(sockets: Sequence[int], stderr: IO[bytes] | None) -> subprocess.Popen[bytes]:
+def _start_worker_that_forks_others(
+    sockets: Sequence[int], stderr: IO[bytes] | None, import_path: Sequence[str]
+) -> subprocess.Popen[bytes]:
     """Start the first worker process, which forks the others.
 
     The worker stays in the parent's process group, so that Ctrl-Z also pauses the load. It starts with SIGINT blocked,
@@ -77,7 +82,7 @@ def _start_worker_that_forks_others(sockets: Sequence[int], stderr: IO[bytes] | 
     """
     imported = [name for name in list(sys.modules) if name.startswith(_PRELOAD_PACKAGES)]
     with ScenarioModules.temporarily_deactivate():
-        start = [[str(entry) for entry in sys.path], sys.argv, sockets, [*imported, *_PRELOAD_MODULES]]
+        start = [[str(entry) for entry in import_path or sys.path], sys.argv, sockets, [*imported, *_PRELOAD_MODULES]]
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
     try:
         process = subprocess.Popen(

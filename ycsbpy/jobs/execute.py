@@ -158,7 +158,8 @@ async def _connect(
 ) -> JobConnection | None:
     """Open the driver in this process. Return ``None`` if only workers connect to the database."""
     if database.capabilities.needs_isolated_worker and not running.is_worker:
-        running.notify(f"note: {running.job.database} is a {database.describe_address()}")
+        if description := database.describe_address():
+            running.notify(f"note: {running.job.database} is a {description}")
         return None
     return await (connect_job_to_database if is_needed else try_connect_to_database)(running, database, stack)
 

@@ -10,6 +10,7 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
+from ycsbpy.jobs.plugin_process import call_where_driver_runs
 from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.actions.record_range import RecordsToVerify, find_records_to_verify
 from ycsbpy.tables.actions.table_config import fill_config_from_table_metadata
@@ -158,4 +159,4 @@ def query_table(
             await table.refresh_metadata()
             return await query(opened, table)
 
-    return run_blocking(connect_and_query())
+    return call_where_driver_runs(database, lambda: run_blocking(connect_and_query()))

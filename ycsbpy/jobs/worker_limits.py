@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.user_drivers import IsolatedPlugin
 from ycsbpy.errors import NotSupportedError, UsageError
 
 if TYPE_CHECKING:
@@ -16,7 +17,7 @@ def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:  # noqa: PLR
     """Return the error that explains why the job cannot run on workers, or ``None`` if it can."""
     if job.driver is not None:
         return UsageError("workers: they cannot use an open driver of this process; name a database instead")
-    if job.declared_capabilities.needs_isolated_worker:
+    if job.declared_capabilities.needs_isolated_worker and not isinstance(job.database, IsolatedPlugin):
         return NotSupportedError(f"--workers: {job.database} is opened once, and uses all cores from one process")
     if not job.settings.shard.is_unsharded:
         return job.config.error("shard", "--workers divides the work itself; use only one of the two")

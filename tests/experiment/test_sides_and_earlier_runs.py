@@ -1,0 +1,92 @@
+"""Which setting gives a sweep's sides, and what its formats say about the runs of an earlier command."""
+
+import csv
+import json
+import shlex
+
+import pytest
+from click.testing import CliRunner
+
+import ycsbpy
+from ycsbpy.cli.app import app
+from ycsbpy.report.sweep.comparability import choose_side_setting
+
+SMALL = {"database": "memory", "recordcount": 5, "operationcount": 5, "before": lambda _: None, "quiet": True}
+BUILD_FIRST = {"env.build": "old,new", "env.aof": "no,yes"}
+COMPARED_BUILDS = [("old", "new")] * 2
+
+
+def formats(result, folder):
+    texts = {"text": " ".join(str(result).split()), "markdown": result.to_markdown().replace("\\", "")}
+    return texts | {name: (folder / name).read_text() for name in ("sweep.html", "gate.xml")}
+
+
+def csv_column(folder, name):
+    return [row.get(name) for row in csv.DictReader((folder / "sweep.csv").read_text().splitlines())]
+
+
+@pytest.mark.parametrize(
+    ("names", "side"),
+    [
+        ("env.build env.aof", "env.build"),
+        ("threadcount env.build env.aof", "env.build"),
+        ("env.build database", "env.build"),
+        ("redis.addr database env.aof", "redis.addr"),
+        ("database env.aof go-ycsb", "go-ycsb"),
+        ("threadcount fieldcount", ""),
+    ],
+)
+@pytest.mark.parametrize("is_interleaved", [False, True])
+def test_the_first_setting_that_can_select_a_server_gives_the_sides(names, side, is_interleaved):
+    values = [{"env.fixed": "x"} | dict.fromkeys(names.split(), text) for text in "ab"]
+    assert choose_side_setting(values, is_interleaved=is_interleaved) == side
+
+
+def test_the_gate_compares_the_first_setting_and_each_format_names_it(tmp_path):
+    result = ycsbpy.sweep("workloadc", vary=BUILD_FIRST, out=tmp_path, junit_file=tmp_path / "gate.xml", **SMALL)
+    assert [one.labels for one in result.comparisons] == COMPARED_BUILDS
+    assert json.loads((tmp_path / "sweep.json").read_text())["side_setting"] == "env.build"
+    naming = ("env.build=new against env.build=old", "env.build=new (new) against", "env.build: new against old")
+    assert [name for name, text in formats(result, tmp_path).items() if not any(map(text.__contains__, naming))] == []
+    assert set(csv_column(tmp_path, "side_setting")) == {"env.build"}
+    blocks = [[ycsbpy.read_document(one.points[0].file).environment["sweep_block"]] for one in result.variants]
+    assert (blocks[0], blocks[1]) == (blocks[2], blocks[3])
+
+
+@pytest.mark.parametrize(
+    ("flags", "sides", "is_in_turns", "warns"),
+    [
+        ("--vary env.build=old,new --vary env.aof=no,yes", "env.build: new against old", False, False),
+        ("--vary env.build=old,new --vary env.aof=no,yes --interleave", "env.build: new against old", True, False),
+        ("--vary env.build=a,b,c --vary env.aof=no,yes --interleave", "env.aof: yes against no", True, True),
+        ("--vary threads=1,2 --interleave", "threadcount: 2 against 1", True, False),
+    ],
+)
+def test_the_plan_names_the_sides(flags, sides, is_in_turns, warns):
+    words = f"sweep sqlite -P workloadc -p 'sqlite.db=${{SWEEP_DATA}}/db' --before true --dry-run {flags}"
+    plan = CliRunner().invoke(app, shlex.split(words)).output
+    assert (sides in plan, "in turns" in plan, "warning" in plan) == (True, is_in_turns, warns)
+
+
+def test_a_folder_that_has_not_stored_its_sides_keeps_the_old_rule(tmp_path, capsys):
+    ycsbpy.sweep("workloadc", vary=BUILD_FIRST, out=tmp_path, **SMALL)
+    state = json.loads((tmp_path / "sweep.json").read_text())
+    del state["side_setting"], state["earlier_reports"]
+    (tmp_path / "sweep.json").write_text(json.dumps(state))
+    assert "env.aof=yes" in CliRunner().invoke(app, ["report", str(tmp_path)]).output.partition("against")[0]
+    for repeat in (2, 3):
+        result = ycsbpy.sweep("workloadc", vary=BUILD_FIRST, out=tmp_path, repeat=repeat, **SMALL | {"quiet": False})
+        assert [one.labels for one in result.comparisons] == [("no", "yes")] * 2
+        assert "keeps the sides of env.aof" in capsys.readouterr().err
+
+
+def test_each_format_says_if_runs_are_from_an_earlier_command(tmp_path):
+    arguments = {"vary": {"env.build": "old,new"}, "out": tmp_path, "junit_file": tmp_path / "gate.xml", **SMALL}
+    result = ycsbpy.sweep("workloadc", **arguments)
+    assert not any("earlier command" in text for text in formats(result, tmp_path).values())
+    assert csv_column(tmp_path, "earlier_runs") == [None, None]
+    result = ycsbpy.sweep("workloadc", repeat=3, **arguments)
+    assert all("an earlier command made 2 of 6 runs" in text for text in formats(result, tmp_path).values())
+    assert (result.exit_code, "earlier_runs" in [problem.kind for problem in result.problems]) == (0, True)
+    assert csv_column(tmp_path, "earlier_runs") == ["1", "1"]
+    assert list(result.to_pandas(runs=True)["earlier_runs"]) == [1, 0, 0] * 2

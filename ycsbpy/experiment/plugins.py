@@ -1,0 +1,148 @@
+"""Keeps the driver plugins that a sweep compares in separate processes, so that each runs only its own code.
+
+The sweep's process never imports them. It has a stand-in with each class's declarations, and workers run the jobs.
+"""
+
+from __future__ import annotations
+
+import sys
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
+
+from ycsbpy.drivers.base import Driver, SyncDriver
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.database_names import database_as_text
+from ycsbpy.drivers.registry import driver_class, plugin_module
+from ycsbpy.drivers.user_drivers import IsolatedPlugin, source_files, unimportable_classes
+from ycsbpy.errors import DriverError, YcsbpyError
+from ycsbpy.jobs.database import DatabaseUnderTest
+from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.offline_checks import validate_job_without_connecting
+from ycsbpy.jobs.plugin_process import CannotIsolateError, call_where_driver_runs
+from ycsbpy.scenario.module_isolation import ScenarioModules
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy.config import Config, Property
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.capabilities import Capabilities
+
+__all__ = ["StandInDatabase", "check_isolated_jobs", "describe_shared_process", "isolate_plugins"]
+
+
+class _Declarations(NamedTuple):
+    """What a plugin's own process has found out about its class."""
+
+    name: str
+    is_async: bool
+    properties: list[Property]
+    capabilities: Capabilities
+    files: dict[str, str]
+
+
+class StandInDatabase(DatabaseUnderTest):
+    """The database of an isolated plugin, whose jobs only the real driver can validate."""
+
+    def driver_for_config_validation(self) -> None:
+        return None
+
+
+def isolate_plugins(databases: Sequence[object]) -> list[object]:
+    """Return a sweep's databases with each plugin isolated, if there are plugins of several modules.
+
+    Raises the errors of ``driver_class``.
+    """
+    names = [database_as_text(each) if isinstance(each, type) else str(each) for each in databases]
+    modules = {name: module for name in names if (module := plugin_module(name))}
+    if len(set(modules.values())) < 2:
+        return list(databases)
+    isolated = {name: _isolate(name, module, set(modules.values()) - {module}) for name, module in modules.items()}
+    return [isolated.get(name) or database for name, database in zip(names, databases, strict=True)]
+
+
+def check_isolated_jobs(jobs: Iterable[Job]) -> None:
+    """Let each isolated plugin validate one of its jobs. Raises ``UsageError``, or ``CannotIsolateError``."""
+    isolated = [job for job in jobs if isinstance(job.database, IsolatedPlugin)]
+    if any(job.config.boolean("check.writes") for job in isolated):
+        raise CannotIsolateError("the probes of --check-writes run in the sweep's process")
+    for job in {job.database: job for job in isolated if job.capacity_search is None}.values():
+        call_where_driver_runs(job.database, _validate_run, job.database, job.config)
+
+
+def describe_shared_process(databases: Iterable[str]) -> str:
+    """Return a warning if plugins of several modules could not be isolated; otherwise an empty string."""
+    names = {plugin_module(name): name for name in databases if not isinstance(name, IsolatedPlugin)}
+    names.pop("", None)
+    if len(names) < 2:
+        return ""
+    return f"{' and '.join(names.values())} share a process, and so any module that both import under one name"
+
+
+def _isolate(name: str, module: str, other_modules: Iterable[str]) -> IsolatedPlugin | None:
+    """Return ``None`` for a class that has to stay in this process, such as one that no other can import."""
+    if name in unimportable_classes or module == "__main__":
+        return None
+    plugin = IsolatedPlugin(name, _import_path_with_others_last(other_modules))
+    try:
+        declared = call_where_driver_runs(plugin, _read_declarations, name)
+    except YcsbpyError:
+        if module in sys.modules:  # the program has imported it in a way of its own
+            return None
+        raise
+    if declared.capabilities.needs_tikv:  # the sweep's process checks TiKV's cluster with the driver
+        return None
+    if (file := _file_of_imported(module)) and module in declared.files and file != Path(declared.files[module]):
+        return None
+    plugin.stand_in, plugin.files = _make_stand_in(declared), declared.files
+    return plugin
+
+
+def _file_of_imported(module: str) -> Path | None:
+    file = getattr(sys.modules.get(module), "__file__", None)
+    return Path(file).absolute() if file else None
+
+
+def _import_path_with_others_last(other_modules: Iterable[str]) -> list[str]:
+    """Return ``sys.path`` for a plugin's processes. Plugins that the program has imported may have added to it."""
+    folders = [file.parent.resolve() for file in map(_file_of_imported, other_modules) if file]
+    with ScenarioModules.temporarily_deactivate():
+        return sorted(map(str, sys.path), key=lambda entry: any(map(Path(entry).resolve().is_relative_to, folders)))
+
+
+def _read_declarations(name: str) -> _Declarations:
+    real = driver_class(name)
+    return _Declarations(
+        real.name, issubclass(real, Driver), list(real.properties), capabilities_of(real), source_files(real)
+    )
+
+
+def _validate_run(database: str, config: Config) -> None:
+    validate_job_without_connecting(Job.from_config("run", database, config), lambda _: None)
+
+
+def _make_stand_in(declared: _Declarations) -> type[DriverBase]:
+    """Return a driver class with a plugin's properties and capabilities, but none of its code."""
+
+    def refuse(*_arguments: object, **_keywords: object) -> NoReturn:
+        raise DriverError(f"{declared.name} runs only in processes of its own")
+
+    real = declared.capabilities
+    has_method = {
+        "scan": real.data_limits.scans,
+        "catalog": real.can_manage_tables,
+        "access": real.has_key_value_api,
+    }
+    methods = ["open", "read", "insert", "update", "delete", *(name for name, has in has_method.items() if has)]
+    members: dict[str, Any] = dict.fromkeys(methods, refuse)
+    members |= {"name": declared.name, "properties": declared.properties}
+    members["_ycsbpy_capabilities"] = replace(
+        real,
+        needs_isolated_worker=True,
+        database_class_path=f"{__name__}:{StandInDatabase.__name__}",
+        supports_tidb=False,
+        get_server_address=None,
+        create_engine_adapter=None,
+    )
+    return type("StandIn", (Driver if declared.is_async else SyncDriver,), members)
