@@ -19,7 +19,7 @@ from ycsbpy.report.comparison.rows import (
 from ycsbpy.report.export.comparison_formats import comparison_conclusions, format_comparison_text
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.formatting.text_table import wrap_text
-from ycsbpy.report.sweep.comparability import find_side_setting, pair_with_baseline_server
+from ycsbpy.report.sweep.comparability import pair_with_baseline_server
 from ycsbpy.report.sweep.turn_comparison import compare_sides, is_client_limited, list_pairs
 from ycsbpy.report.sweep.turn_notes import InterleavedRow, list_notes, list_warnings
 from ycsbpy.report.sweep.turn_totals import read_side, totals_of
@@ -52,10 +52,6 @@ class InterleavedResult(SweepResult):
     @staticmethod
     def _read_run(named: NamedReport) -> SweepRunResult:
         return read_side(named)
-
-    @cached_property
-    def _side_setting(self) -> str:
-        return find_side_setting([each.values for each in self.variants])
 
     @cached_property
     def _paired_rows(self) -> list[InterleavedRow]:
