@@ -414,7 +414,7 @@ class SweepPlan:
 
     @cached_property
     def shared_process_warning(self) -> str:
-        """The warning for plugins that cannot be kept apart; empty if there are none. Each side of a pair has a worker."""
+        """The warning for plugins that share a process, if any do. With turns, each side has a worker of its own."""
         return "" if self.options.interleave else describe_shared_process(case.database for case in self.cases)
 
     @cached_property
