@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ycsbpy.report.export.function_formats import functions_csv
 from ycsbpy.report.files import write_file
 from ycsbpy.report.interleaved_result import InterleavedResult
 from ycsbpy.report.page.interleaved_report import interleaved_report
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["make_html_report", "read_sweep", "write_sweep_reports"]
+__all__ = ["make_html_report", "read_sweep", "write_functions_csv", "write_sweep_reports"]
 
 _LOG_PROGRESS_EVERY_N_FILES = 50
 """The number of reports read between progress messages."""
@@ -76,6 +77,13 @@ def write_sweep_reports(result: SweepResult, page_file: str, csv_file: str) -> N
     write_file(page_file, page, private=private)
     if csv_file:
         write_file(csv_file, result.to_csv(), private=private)
+
+
+def write_functions_csv(result: SweepResult, path: str) -> None:
+    """Write the functions of a sweep with ``--functions``. Raises ``RunError``."""
+    assert isinstance(result, InterleavedResult)
+    text = functions_csv(result._paired_rows)  # noqa: SLF001  ours
+    write_file(path, text, private=any(point.is_private for point in result.points))
 
 
 def _collect_reports(names: Sequence[str], notify: Notify) -> SweepResult:

@@ -53,16 +53,19 @@ def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan
 
 
 def _describe_changed_mode(document: Document, plan: SweepPlan) -> str:
+    totals = None
+    with suppress(ValueError):
+        totals = TurnTotals.read(document)
     modes = {
         "--interleave": (TURNS_ENTRY in document.environment, plan.options.interleave),
+        "--functions": (bool(totals and totals.samples), plan.options.functions),
         "--capacity": (document.command == "capacity", plan.options.capacity),
     }
     for flag, (was_set, is_set) in modes.items():
         if was_set != is_set:
             return f"it was made {'with' if was_set else 'without'} {flag}"
-    with suppress(ValueError):
-        if plan.options.interleave and TurnTotals.read(document).has_cut_turns:
-            return "version 0.12.0 made it, whose turns did not wait for their responses"
+    if totals and totals.has_cut_turns:
+        return "version 0.12.0 made it, whose turns did not wait for their responses"
     return ""
 
 

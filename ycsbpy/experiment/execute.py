@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.html_report import read_sweep, write_sweep_reports
+from ycsbpy.commands.html_report import read_sweep, write_functions_csv, write_sweep_reports
 from ycsbpy.errors import Interrupted
 from ycsbpy.experiment.builds import SweepBuilds
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
@@ -15,7 +15,7 @@ from ycsbpy.experiment.runner import SweepRunner
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.export.junit import sweep_junit
 from ycsbpy.report.files import check_writable, write_file
-from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
+from ycsbpy.report.sweep.state import CSV_FILE, FUNCTIONS_FILE, HTML_REPORT_FILE
 from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
@@ -76,6 +76,8 @@ async def run_sweep(
             notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
         result = replace(read_sweep(path, folder.state), _gate=plan.options.gate)
         write_sweep_reports(result, str(path / HTML_REPORT_FILE), str(path / CSV_FILE))
+        if plan.options.functions:
+            write_functions_csv(result, str(path / FUNCTIONS_FILE))
         if junit_file:
             _write_junit(result, junit_file)
     return result

@@ -20,7 +20,7 @@ from ycsbpy.report.storage.overwrite_checks import (
     attach_description_to_paths,
     check_no_overwrites,
 )
-from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
+from ycsbpy.report.sweep.state import CSV_FILE, FUNCTIONS_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 
 if TYPE_CHECKING:
@@ -117,7 +117,9 @@ def _settings_changed_error(file: Path, difference: str, advice: str) -> UsageEr
 
 def _check_no_file_collisions(path: Path, plan: SweepPlan, junit_file: str | None) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
-    names = (CSV_FILE, HTML_REPORT_FILE, *(run.report_file_name for run in plan.runs))
+    names = [CSV_FILE, HTML_REPORT_FILE, *(run.report_file_name for run in plan.runs)]
+    if plan.options.functions:
+        names += [FUNCTIONS_FILE, *{run.recording_file_name for run in plan.runs}]
     outputs = [
         *attach_description_to_paths(SWEEP_STATE_FILE_LABEL, path / STATE_FILE),
         *attach_description_to_paths("a result of the sweep", *(path / name for name in names)),

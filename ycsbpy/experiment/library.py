@@ -65,6 +65,7 @@ def sweep(
     fail_on: str | Sequence[str] | None = None,
     fail_inconclusive: bool | None = None,
     junit_file: str | Path | None = None,
+    functions: bool | None = None,
     **more: Any,
 ) -> SweepResult:
     """Run a benchmark for every combination of the settings in ``vary``, and compare the results.
@@ -106,7 +107,7 @@ def sweep(
         "interleave": interleave,
         "fail_on": fail_on,
     }
-    given |= {"fail_inconclusive": fail_inconclusive, "junit_file": junit_file}
+    given |= {"fail_inconclusive": fail_inconclusive, "junit_file": junit_file, "functions": functions}
     added = {name: value for name, value in given.items() if value is not None}
     varied = [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()]
     if candidates := _keywords_that_may_be_properties(added, default_database, values, varied):

@@ -6,19 +6,19 @@ A store that has been running longer than the other can differ by 10 %, which no
 
 from __future__ import annotations
 
-import asyncio
 import secrets
 import time
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
-from itertools import groupby
+from itertools import groupby, starmap
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import YcsbpyError
+from ycsbpy.experiment.function_sampling import FunctionSampler
 from ycsbpy.experiment.own_store import OwnStore
 from ycsbpy.experiment.runner import SweepRunner
-from ycsbpy.experiment.side_report import SideHistory, report_of_side
-from ycsbpy.experiment.turns import LateSweepError, SideError, run_in_turns
+from ycsbpy.experiment.side_report import SideHistory, report_of_side, with_samples
+from ycsbpy.experiment.turns import LateSweepError, SideError, finish_all, run_in_turns
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.report.comparison.rows import format_percent_change
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.experiment.plan import SweepCase, SweepRun
     from ycsbpy.experiment.turns import SideResult
+    from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
 
 __all__ = ["PairRunner"]
@@ -53,6 +54,9 @@ class PairRunner(SweepRunner):
         """Make all remaining pairs. No store outlasts its pair, so ``is_temporary`` changes nothing."""
         self._observer = None  # its rates would include the other side's turns
         self._shown_lines: set[str] = set()
+        self._sampler = None
+        if self._options.functions:
+            self._sampler = await FunctionSampler.create(self._folder.path, self._stop, self._notify_indented)
         self._folder.save()
         pairs = [list(runs) for _, runs in groupby(self._folder.remaining_runs, lambda run: run.block)]
         total, began, failed = len(self._plan.runs) // 2, time.monotonic(), set["SweepCase"]()
@@ -121,15 +125,17 @@ class PairRunner(SweepRunner):
                     sides.append(_NewSide(store, database))
             start_s = await _time_on_both(self._start_side, sides)
             load_s = await _time_on_both(self._load_side, sides)
-            results = None if self._stop.reason else await self._run_in_turns(sides, repeats)
-        if results is None:
-            return None
-        documents = []
-        for index, result in enumerate(results):
-            history = SideHistory(index == 0, start_s[index], load_s[index], repeats)
-            with _blaming_side(index):
-                documents.append(report_of_side(result, history))
-        return documents
+            if self._stop.reason or (results := await self._run_in_turns(sides, repeats)) is None:
+                return None
+            documents = []
+            for index, result in enumerate(results):
+                history = SideHistory(index == 0, start_s[index], load_s[index], repeats)
+                with _blaming_side(index):
+                    documents.append(report_of_side(result, history))
+            if self._sampler is None:
+                return documents
+            samples = await self._sampler.sample(self._make_jobs(sides), [side.store for side in sides])
+            return None if samples is None else list(map(with_samples, documents, samples))
 
     async def _start_side(self, side: _NewSide) -> None:
         side.has_table = await self._start_store(side.store)
@@ -139,11 +145,15 @@ class PairRunner(SweepRunner):
             executor = make_worker_executor("1", on_ready=lambda phase: phase.begin())
             await self._load_store(side.store, side.database, executor)
 
-    async def _run_in_turns(self, sides: Sequence[_NewSide], repeats: int) -> list[SideResult] | None:
-        stores, jobs = [side.store for side in sides], []
+    def _make_jobs(self, sides: Sequence[_NewSide]) -> list[Job]:
+        jobs = []
         for index, side in enumerate(sides):
             with _blaming_side(index):
                 jobs.append(self._make_job(side.store.run.case, side.database, side.store.config))
+        return jobs
+
+    async def _run_in_turns(self, sides: Sequence[_NewSide], repeats: int) -> list[SideResult] | None:
+        stores, jobs = [side.store for side in sides], self._make_jobs(sides)
         try:
             results = await run_in_turns(
                 jobs, stores, self._stop, self._notify_indented, may_repeat=repeats < _MAX_REPEATS
@@ -176,9 +186,7 @@ async def _time_on_both(step: Callable[[_NewSide], Awaitable[None]], sides: Sequ
             await step(side)
         return time.monotonic() - began_s
 
-    steps = [asyncio.create_task(take_step(index, side)) for index, side in enumerate(sides)]
-    await asyncio.gather(*steps, return_exceptions=True)  # no load may outlive its store
-    return [each.result() for each in steps]
+    return await finish_all(starmap(take_step, enumerate(sides)))
 
 
 @contextmanager

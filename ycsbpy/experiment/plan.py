@@ -126,6 +126,7 @@ class SweepOptions:
     - ``workers``: the unparsed value of ``--workers``, such as a process count.
     - ``server``: the shell command that starts a new server for each run.
     - ``needs_comparisons``: whether the user wants the rows' comparisons, as Markdown or JUnit XML.
+    - ``functions``: whether the stores' functions are sampled and compared.
     """
 
     database: str
@@ -143,6 +144,7 @@ class SweepOptions:
     interleave: bool = False
     gate: Gate = field(default_factory=Gate)
     needs_comparisons: bool = False
+    functions: bool = False
 
     @staticmethod
     def default_repeat(gate: Gate, *, interleave: bool) -> int:
@@ -162,6 +164,8 @@ class SweepOptions:
             raise UsageError("--server: write the shell command that runs the server")
         if self.server and "://" in (self.workers or ""):
             raise UsageError("--server: starts the server on this machine, so it needs local workers")
+        if self.functions and not self.interleave:
+            raise UsageError("--functions: compares two sides in turns, so add --interleave")
         if self.interleave and self.repeat < MIN_PAIRS:
             raise UsageError(f"--interleave: needs at least --repeat {MIN_PAIRS}, because each pair is one sample")
         if self.interleave and (self.capacity or self.workers not in (None, "1")):
@@ -355,6 +359,11 @@ class SweepRun(NamedTuple):
         safe = re.sub(r"[^a-z0-9=,._-]+", "_", name.lower())[:120]
         return f"{safe}{f'-{short_hash(name)}' * (safe != name)}.{self.repetition}.json"
 
+    @property
+    def recording_file_name(self) -> str:
+        """The file name of the recording that ``--functions`` keeps. All runs of a variant share it."""
+        return f"{self.report_file_name.removesuffix(f'.{self.repetition}.json')}.perf.data"
+
 
 @dataclass(frozen=True)
 class SweepPlan:
@@ -464,6 +473,8 @@ class SweepPlan:
             optional += [secret_fingerprint(self.options.server or ""), str(self.options.interleave)]
         if self.options.interleave:  # so that these pairs are never pooled with those of 0.12.0
             optional.append("turns wait for responses")
+        if self.options.functions:
+            optional.append("functions")
         return short_hash(settings, scenario_checksum, case.redacted_settings, case.database, search, *optional)
 
     def describe(self, remaining: Sequence[SweepRun]) -> Iterator[str]:
@@ -485,6 +496,8 @@ class SweepPlan:
             yield WarningLine(f"each run replaces {' and '.join(shared)} of the one before; see each run's JSON report")
         if any(case.has_own_store for case in self.cases):
             yield "each run loads a new store, which is deleted afterwards"
+        if self.options.functions:
+            yield "each pair then takes as many turns again, in which perf samples the functions"
         if len(remaining) < total:
             yield (
                 f"{total - len(remaining)} of {format_count(total, 'run')} are in the folder already; "
@@ -499,7 +512,7 @@ class SweepPlan:
         elif remaining:
             yield (
                 f"{format_count(len(remaining), 'run')} to do: "
-                f"about {format_seconds(sum(filter(None, times)))}, without loads"
+                f"about {format_seconds(sum(filter(None, times)) * (1 + self.options.functions))}, without loads"
             )
 
 

@@ -20,8 +20,9 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.turns import SideResult
     from ycsbpy.measure.summary import Series
     from ycsbpy.report.document import Document
+    from ycsbpy.report.sweep.function_samples import FunctionSamples
 
-__all__ = ["SideHistory", "report_of_side"]
+__all__ = ["SideHistory", "count_operations", "report_of_side", "with_samples"]
 
 _WARNINGS_ABOUT_TIMING = (
     ProblemKind.NO_ANSWERS,
@@ -42,17 +43,24 @@ class SideHistory(NamedTuple):
     repeats: int
 
 
+def count_operations(document: Document) -> int:
+    """Return how many operations of a side had a response. Raises ``YcsbpyError`` if its run has failed."""
+    if (error := most_severe_error(document)) is not None:
+        raise error
+    phase = document.phases[-1]
+    if phase.stopped_by != MEASURED:
+        raise RunError("the run ended before its turns did")
+    if not (operations := phase.records + phase.accounting.not_found * phase.batch):
+        raise RunError("nothing succeeded")
+    return operations
+
+
 def report_of_side(result: SideResult, history: SideHistory) -> Document:
     """Return the report to save. Raises ``YcsbpyError`` if the run has failed."""
     document = result.document
-    if (error := most_severe_error(document)) is not None:
-        raise error
+    operations = count_operations(document)
     phase, named = document.phases[-1], NamedReport("", document)
-    if phase.stopped_by != MEASURED:
-        raise RunError("the run ended before its turns did")
     ended, load = phase.accounting, phase.client_load
-    if not (operations := phase.records + ended.not_found * phase.batch):
-        raise RunError("nothing succeeded")
     kinds = sorted(named.successful_operation_names) if named.has_metrics else []
     is_delayed = has_problem(document.headlines, ProblemKind.DELAYED_BY_PYTHON)
     totals = TurnTotals(
@@ -73,6 +81,11 @@ def report_of_side(result: SideResult, history: SideHistory) -> Document:
     problems = [one for one in document.headlines if one.kind not in _WARNINGS_ABOUT_TIMING]
     environment = {**document.environment, TURNS_ENTRY: to_json_value(totals)}
     return replace(without_measurements(document, problems), events=(), environment=environment)
+
+
+def with_samples(report: Document, samples: FunctionSamples) -> Document:
+    totals = replace(TurnTotals.read(report), samples=samples)
+    return replace(report, environment={**report.environment, TURNS_ENTRY: to_json_value(totals)})
 
 
 def _latencies_of(series: Series) -> Latencies:

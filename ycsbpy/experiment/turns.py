@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import time
-from contextlib import ExitStack
-from typing import TYPE_CHECKING, Any, NamedTuple
+from contextlib import ExitStack, nullcontext
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
@@ -20,15 +20,19 @@ from ycsbpy.runner.phase_turns import TurnTimes
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Awaitable, Callable, Iterable, Sequence
+    from contextlib import AbstractAsyncContextManager
 
     from ycsbpy.experiment.own_store import OwnStore
     from ycsbpy.fleet.isolated_worker import PhaseStart
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["LateSweepError", "SideError", "SideResult", "run_in_turns"]
+    _AroundTurns = Callable[[Sequence[list[int]]], AbstractAsyncContextManager[object]]
 
+__all__ = ["LateSweepError", "SideError", "SideResult", "finish_all", "run_in_turns"]
+
+_T = TypeVar("_T")
 _TURN_NS = 50_000_000
 """Shorter turns remove hardly more noise, and cost more throughput."""
 _MAX_SUSPENSION_S = 1.0
@@ -103,12 +107,24 @@ class _Side:
     def store_usage(self) -> ResourceUsage:
         return self._trees[-1].usage()
 
+    def store_pids(self) -> list[int]:
+        """Return the ids of the store's processes. The root of a server's tree only runs the command."""
+        descendants = self._trees[-1].running_descendants()
+        return descendants if self._store.server else [self.phase.worker_pid, *descendants]
+
 
 async def run_in_turns(
-    jobs: Sequence[Job], stores: Sequence[OwnStore], stop: StopSignal, notify: Notify, *, may_repeat: bool
+    jobs: Sequence[Job],
+    stores: Sequence[OwnStore],
+    stop: StopSignal,
+    notify: Notify,
+    *,
+    may_repeat: bool,
+    around_turns: _AroundTurns = nullcontext,
 ) -> list[SideResult] | None:
     """Give each of two jobs turns until it has had its time limit. The first begins. Return ``None`` after a stop.
 
+    ``around_turns`` gets the process ids of each store while both are suspended, and its context lasts for the turns.
     Raises ``SideError`` if a job cannot begin or ends early, and with ``may_repeat`` also ``LateSweepError``.
     """
     sides = [_Side(job, store, notify) for job, store in zip(jobs, stores, strict=True)]
@@ -119,7 +135,8 @@ async def run_in_turns(
             stack.enter_context(stop.listening(side.stop.request))
         try:
             if await _start_together(sides):
-                is_complete = await turns.take_all(round(jobs[0].config.number("maxexecutiontime") * NS_PER_SECOND))
+                duration_ns = round(jobs[0].config.number("maxexecutiontime") * NS_PER_SECOND)
+                is_complete = await turns.take_all(duration_ns, around_turns)
         finally:
             first_to_end = next((side for side in sides if side.has_ended()), None)
             for side in sides:
@@ -136,6 +153,13 @@ async def run_in_turns(
             error = side.task.exception() or most_severe_error(side.task.result())
             raise SideError(index, error or RunError("the run ended before its turns did"))
     return [SideResult(side.task.result(), side.times, side.usage, turns.was_late) for side in sides]
+
+
+async def finish_all(steps: Iterable[Awaitable[_T]]) -> list[_T]:
+    """Take the sides' steps at once. Raise an error only when all have ended, so that none outlives its store."""
+    tasks = [asyncio.ensure_future(step) for step in steps]
+    await asyncio.gather(*tasks, return_exceptions=True)
+    return [task.result() for task in tasks]
 
 
 async def _start_together(sides: Sequence[_Side]) -> bool:
@@ -165,13 +189,17 @@ class _Turns:
         self._sides, self._stop, self._may_repeat = sides, stop, may_repeat
         self.was_late = False
 
-    async def take_all(self, duration_ns: int) -> bool:
+    async def take_all(self, duration_ns: int, around_turns: _AroundTurns = nullcontext) -> bool:
         """Return ``True`` when both sides have had their time, or ``False`` after a stop or the end of a job."""
         for side in self._sides:  # an empty turn ends when the side's clients have started
             if not await self._take_turn(side, 0):
                 return False
         for side in self._sides:
             side.suspend()
+        async with around_turns([side.store_pids() for side in self._sides]):
+            return await self._take_measured_turns(duration_ns)
+
+    async def _take_measured_turns(self, duration_ns: int) -> bool:
         usage_before = [side.store_usage() for side in self._sides]
         while True:
             behind, ahead = sorted(self._sides, key=lambda side: side.times.whole_ns)

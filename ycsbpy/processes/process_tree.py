@@ -23,6 +23,7 @@ __all__ = ["ProcessTree", "ResourceUsage"]
 # Positions in /proc/PID/stat, counted from the field after the name.
 _PARENT, _SESSION, _START_TIME = 1, 3, 19
 _OWN_TICKS, _REAPED_CHILDREN_TICKS = slice(11, 13), slice(13, 15)
+_USER_TICKS = slice(11, 15, 2)
 
 
 class ResourceUsage(NamedTuple):
@@ -30,9 +31,11 @@ class ResourceUsage(NamedTuple):
 
     cpu_ns: int
     written_bytes: int
+    user_ns: int = 0
+    """The part of ``cpu_ns`` in user space, which the kernel only estimates from its ticks."""
 
     def since(self, earlier: ResourceUsage) -> ResourceUsage:
-        return ResourceUsage(max(0, self.cpu_ns - earlier.cpu_ns), max(0, self.written_bytes - earlier.written_bytes))
+        return ResourceUsage(*(max(0, now - before) for now, before in zip(self, earlier, strict=True)))
 
 
 class ProcessTree:
@@ -95,7 +98,11 @@ class ProcessTree:
 
     def usage(self) -> ResourceUsage:
         """Return the sums for all processes, also the ended ones that their parents have waited for."""
-        return ResourceUsage(sum(map(_cpu_ns, self._members)), sum(map(_written_bytes, self._members)))
+        return ResourceUsage(*(sum(map(count, self._members)) for count in (_cpu_ns, _written_bytes, _user_ns)))
+
+    def running_descendants(self) -> list[int]:
+        """Return the ids of the processes below the root, without zombies."""
+        return [pid for pid in self._members if pid != self._root and reaper.start_time(pid)]
 
     def executed_files(self) -> set[Path]:
         """Return the files whose code the root's descendants execute."""
@@ -158,6 +165,10 @@ def _cpu_ns(pid: int) -> int:
     except OSError:
         own_ns = tick_ns * sum(map(int, fields[_OWN_TICKS]))
     return own_ns + tick_ns * sum(map(int, fields[_REAPED_CHILDREN_TICKS]))
+
+
+def _user_ns(pid: int) -> int:
+    return NS_PER_SECOND // os.sysconf("SC_CLK_TCK") * sum(map(int, _stat(pid)[_USER_TICKS]))
 
 
 def _written_bytes(pid: int) -> int:

@@ -17,9 +17,16 @@ from ycsbpy.report.comparison.rows import (
     format_value_of_row,
 )
 from ycsbpy.report.export.comparison_formats import comparison_conclusions, format_comparison_text
+from ycsbpy.report.export.function_formats import (
+    describe_left_out_pairs,
+    format_functions_text,
+    functions_markdown,
+    list_function_notes,
+)
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.formatting.text_table import wrap_text
 from ycsbpy.report.sweep.comparability import pair_with_baseline_server
+from ycsbpy.report.sweep.function_changes import compare_functions
 from ycsbpy.report.sweep.turn_comparison import compare_sides, is_client_limited, list_pairs
 from ycsbpy.report.sweep.turn_notes import InterleavedRow, list_notes, list_warnings
 from ycsbpy.report.sweep.turn_totals import read_side, totals_of
@@ -34,6 +41,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.comparison.rows import ComparisonRow
     from ycsbpy.report.named_document import NamedReport
+    from ycsbpy.report.sweep.function_changes import FunctionChange
     from ycsbpy.report.sweep.variants import SweepRunResult
 
 __all__ = ["InterleavedResult"]
@@ -41,7 +49,8 @@ __all__ = ["InterleavedResult"]
 _EXPORTED_COLUMNS = {THROUGHPUT_METRIC_KEY: "rate", CPU_METRIC_NAME: "cpu_ns", WRITTEN_METRIC_NAME: "written_bytes"}
 """The metrics other than latencies, with their columns. These come first, where 0.12.0 had them."""
 _ERROR_BUDGET = 0.05
-"""The accepted probability that a sweep of equal builds proves any change. All metrics of all rows share it."""
+"""The accepted probability that a sweep of equal builds proves any change. All metrics of all rows share it. The
+functions share another budget of this size."""
 _PROVEN = (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER)
 
 
@@ -56,14 +65,18 @@ class InterleavedResult(SweepResult):
     @cached_property
     def _paired_rows(self) -> list[InterleavedRow]:
         sides = pair_with_baseline_server(self.variants, self._side_setting)
-        rows = []
-        for old, new in sides:
-            pairs = list_pairs(old, new)
-            metrics = list(compare_sides(pairs, _ERROR_BUDGET / len(sides), self._gate.conditions))
-            rows.append(
-                InterleavedRow(old, new, pairs, self._gate.build_comparison(old, new, self._side_setting, metrics))
-            )
-        return rows
+        return [self._compare_row(old, new, _ERROR_BUDGET / len(sides)) for old, new in sides]
+
+    def _compare_row(self, old: SweepVariant, new: SweepVariant, error_budget: float) -> InterleavedRow:
+        pairs = list_pairs(old, new)
+        metrics = list(compare_sides(pairs, error_budget, self._gate.conditions))
+        comparison = self._gate.build_comparison(old, new, self._side_setting, metrics)
+        samples = [(pair.old.samples, pair.new.samples) for pair in pairs if pair.old.samples and pair.new.samples]
+        return InterleavedRow(old, new, pairs, comparison, samples, compare_functions(new.name, samples, error_budget))
+
+    @property
+    def functions(self) -> tuple[FunctionChange, ...]:
+        return tuple(one for row in self._paired_rows if row.functions for one in row.functions.proven)
 
     @cached_property
     def comparisons(self) -> tuple[Comparison, ...]:
@@ -87,7 +100,7 @@ class InterleavedResult(SweepResult):
     @cached_property
     def notes(self) -> list[str]:
         measured = [row for row in self._paired_rows if row.comparison.rows]
-        return list(list_notes(measured)) if measured else []
+        return [*list_function_notes(measured), *list_notes(measured)] if measured else []
 
     def table(self) -> list[list[str]]:
         means = [_geometric_means(variant) for variant in self.variants]
@@ -100,13 +113,19 @@ class InterleavedResult(SweepResult):
 
     def _format_as_text(self) -> str:
         parts = [[line for each in self.problems for line in wrap_text(f"{'✗' if each.exit_code else '!'} {each}")]]
-        for one in self.comparisons:
-            if one.rows:
-                lines = format_comparison_text(replace(one, warnings=()))
-                parts.append([*wrap_text(self._row_title(one)), *lines] if self._row_title(one) else lines)
+        for row in self._paired_rows:
+            if row.comparison.rows:
+                lines = format_comparison_text(replace(row.comparison, warnings=()))
+                parts.append([*wrap_text(self._row_title(row.comparison)), *lines])
+            if row.functions:
+                parts.append(format_functions_text(row.functions))
         below = [*self._describe_builds(), *(f"note: {note}" for note in self.notes)]
         parts.append([line for text in below for line in wrap_text(text)])
         return "\n\n".join("\n".join(part) for part in parts if part)
+
+    def _row_markdown(self, comparison: Comparison) -> str:
+        tables = (row.functions for row in self._paired_rows if row.comparison is comparison and row.functions)
+        return "\n\n".join([super()._row_markdown(comparison), *map(functions_markdown, tables)])
 
     def _is_unfinished(self) -> bool:
         """A row ends at its first failure, which leaves nothing to continue."""
@@ -117,6 +136,8 @@ class InterleavedResult(SweepResult):
 
     def _comparability_warnings(self) -> Iterator[Problem]:
         yield from list_warnings(self._paired_rows)
+        for text in filter(None, map(describe_left_out_pairs, self._paired_rows)):
+            yield make_problem(ProblemKind.WARNING, text)
         yield from super()._comparability_warnings()
 
     def _client_limit_warnings(self) -> Iterator[Problem]:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import csv
-import io
 import math
 import re
 from collections import Counter
@@ -38,7 +36,7 @@ from ycsbpy.report.formatting.durability import (
     differing_server_settings,
     durability_mismatch_warning,
 )
-from ycsbpy.report.formatting.spreadsheet import escape_spreadsheet_text
+from ycsbpy.report.formatting.spreadsheet import format_csv
 from ycsbpy.report.formatting.store_cost import mean_store_cost, store_cost_table
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.report.named_document import NamedReport, differing_settings
@@ -85,6 +83,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Sequence
 
     from ycsbpy.report.compare_documents import Comparison
+    from ycsbpy.report.sweep.function_changes import FunctionChange
     from ycsbpy.report.sweep.state import SweepState
 
 __all__ = [
@@ -158,17 +157,22 @@ class SweepResult:
         """The comparison of each server or build with the first, for each combination of the other settings."""
         return tuple(compare_rows(self.variants, self._gate))
 
+    @property
+    def functions(self) -> tuple[FunctionChange, ...]:
+        """With ``functions=True``, the functions whose CPU time has provably changed, in each row the largest first."""
+        return ()
+
     def to_markdown(self) -> str:
         """Format the problems and ``comparisons`` as Markdown, for example for a pull request."""
         parts = ["\n".join(f"- {'✗' if one.exit_code else '!'} {escape_markdown(str(one))}" for one in self.problems)]
         for comparison in self.comparisons:
             if comparison.rows:
-                parts += [
-                    escape_markdown(self._row_title(comparison)),
-                    comparison_markdown(replace(comparison, warnings=())),
-                ]
+                parts += [escape_markdown(self._row_title(comparison)), self._row_markdown(comparison)]
         parts.append("\n".join(f"- {escape_markdown(text)}" for text in (*self._describe_builds(), *self.notes)))
         return "\n\n".join(filter(None, parts))
+
+    def _row_markdown(self, comparison: Comparison) -> str:
+        return comparison_markdown(replace(comparison, warnings=()))
 
     @cached_property
     def _side_setting(self) -> str:
@@ -281,14 +285,9 @@ class SweepResult:
         If the result tracks a single configuration over time, there is a row per run. Text that a spreadsheet would
         evaluate is prefixed with an apostrophe.
         """
-        records, file = self._export_rows(runs=self.is_trend), io.StringIO()
+        records = self._export_rows(runs=self.is_trend)
         names = list(dict.fromkeys(name for record in records for name in record))
-        rows: list[Sequence[object]] = [names, *([record.get(name) for name in names] for record in records)]
-        csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows(
-            [_escape_spreadsheet_cell(cell) for cell in row] for row in rows
-        )
-        text = file.getvalue()
-        return text if text.isascii() else "\N{BYTE ORDER MARK}" + text
+        return format_csv([names, *([record.get(name) for name in names] for record in records)])
 
     def __repr__(self) -> str:
         return replace_urls_with_server_names(self)._format_as_text()  # noqa: SLF001  of this class
@@ -688,7 +687,3 @@ def _server_comparison_columns(changes: Sequence[ServerComparison]) -> dict[str,
                 record[f"{each.metric}_change{end}"] = round(value, 4) if -1 < value < math.inf else None
         record[f"{each.metric}_verdict"] = each.verdict
     return record
-
-
-def _escape_spreadsheet_cell(cell: object) -> object:
-    return escape_spreadsheet_text(cell) if isinstance(cell, str) else cell

@@ -12,7 +12,7 @@ from ycsbpy.statistics.student_t import critical_value
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["MIN_PAIRS", "compare_pairs"]
+__all__ = ["MIN_PAIRS", "compare_pairs", "half_width_of_mean"]
 
 MIN_PAIRS = 5
 
@@ -40,7 +40,7 @@ def compare_pairs(
     for measure in filter(None, (pairs, second_measure)):
         differences = [after - before for before, after in measure]
         spreads.append(max(stdev(differences), resolution))
-        half_width = critical_value(level, len(pairs) - 1) * spreads[-1] / math.sqrt(len(pairs))
+        half_width = half_width_of_mean(differences, level, resolution)
         ends += (math.expm1(fmean(differences) + sign * half_width) for sign in (-1, 1))
     low, high = min(ends), max(ends)
     if low <= 0 <= high:
@@ -48,3 +48,8 @@ def compare_pairs(
     else:
         verdict = PerformanceVerdict.FASTER if (low > 0) == more_is_faster else PerformanceVerdict.SLOWER
     return MetricChange(old, new, low, high, spreads[0] / math.sqrt(2), verdict, level)
+
+
+def half_width_of_mean(values: Sequence[float], level: float, min_spread: float) -> float:
+    """Return half the width of the mean's t-interval. The standard deviation counts as at least ``min_spread``."""
+    return critical_value(level, len(values) - 1) * max(stdev(values), min_spread) / math.sqrt(len(values))

@@ -36,7 +36,7 @@ from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
 from ycsbpy.report.comparison.run_selection import parse_fail_on_conditions
 from ycsbpy.report.sweep.gate import Gate
-from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
+from ycsbpy.report.sweep.state import CSV_FILE, FUNCTIONS_FILE, HTML_REPORT_FILE
 from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.wording import WarningLine
@@ -115,6 +115,7 @@ class _SweepProgressPrinter(NullObserver):
     help="How long that server may need until it responds. [default: 2m]",
 )
 @click.option("--interleave", is_flag=True, help="Run two builds in short turns, to cancel noise.")
+@click.option("--functions", is_flag=True, help="With --interleave, name the functions that got slower. Needs perf.")
 @regression_threshold_option
 @fail_inconclusive_option
 @markdown_option
@@ -192,7 +193,8 @@ def sweep(
     failures = [failure for variant in result.variants for failure in variant.failures]
     if result.points and len(select_user_script_errors(failures)) == len(result.points):
         raise ScriptError(dict.fromkeys(failures), [file for case in plan.cases for file in case.config.files])
-    echo.notify(f"wrote {folder / HTML_REPORT_FILE} and {folder / CSV_FILE}\n")
+    functions = f", {folder / FUNCTIONS_FILE}" if shared.functions else ""
+    echo.notify(f"wrote {folder / HTML_REPORT_FILE}{functions} and {folder / CSV_FILE}\n")
     click.echo(result.to_markdown() if markdown else str(result), err=junit_file == "/dev/stdout")
     raise click.exceptions.Exit(result.exit_code)
 

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import csv
+import io
 import re
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 
-__all__ = ["escape_spreadsheet_text", "format_csv_text"]
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+__all__ = ["escape_spreadsheet_text", "format_csv", "format_csv_text"]
 
 _UNSAFE_PATTERN = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
 """Matches text that a spreadsheet would misread as a formula, a date or a different number."""
@@ -24,3 +30,13 @@ def format_csv_text(text: str) -> str:
     if re.search('[,;"]', text):
         return '"' + text.replace('"', '""') + '"'
     return text
+
+
+def format_csv(rows: Iterable[Sequence[object]]) -> str:
+    """Format rows as CSV text in which a spreadsheet evaluates nothing, and which it recognises as UTF-8."""
+    file = io.StringIO()
+    csv.writer(file, quoting=csv.QUOTE_NONNUMERIC).writerows(
+        [escape_spreadsheet_text(cell) if isinstance(cell, str) else cell for cell in row] for row in rows
+    )
+    text = file.getvalue()
+    return text if text.isascii() else "\N{BYTE ORDER MARK}" + text

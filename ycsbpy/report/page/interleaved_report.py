@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 from ycsbpy.report.comparison.rows import CPU_METRIC_NAME, WRITTEN_METRIC_NAME
 from ycsbpy.report.export.comparison_formats import comparison_conclusions
+from ycsbpy.report.export.function_formats import describe_functions, format_function_row
 from ycsbpy.report.formatting.report_title import format_report_title
 from ycsbpy.report.page.comparison_report import render_comparison_table
-from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_verdict_list
+from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.sweep_report import list_problems_and_gates, render_environment_section
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.interleaved_result import InterleavedResult
+    from ycsbpy.report.sweep.function_changes import FunctionComparison
     from ycsbpy.report.sweep.turn_notes import InterleavedRow
 
 __all__ = ["interleaved_report"]
@@ -66,7 +68,8 @@ def interleaved_report(result: InterleavedResult) -> str:
     for number, row in enumerate(result._paired_rows):  # noqa: SLF001  ours
         if row.comparison.rows:
             title = f"<h2>{escape(row.new.name)} against {escape(row.comparison.labels[0])}</h2>"
-            parts += [title, render_comparison_table(row.comparison), _render_pairs(number, row)]
+            parts += [title, render_comparison_table(row.comparison)]
+            parts += [_render_functions(row.functions) if row.functions else "", _render_pairs(number, row)]
     parts.append(render_environment_section(result))
     return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
 
@@ -76,6 +79,19 @@ def _summarize_rows(comparisons: Sequence[Comparison]) -> str:
     verdicts = [next(comparison_conclusions(one)).verdict for one in comparisons]
     worst = min(verdicts, key=_WORST_FIRST.index)
     return f"{comparisons[0].labels[1]}: {worst.value} in {verdicts.count(worst)} of {len(verdicts)} rows"
+
+
+def _render_functions(functions: FunctionComparison) -> str:
+    rows = []
+    for one in functions.with_sums:
+        name, change, interval = map(escape, format_function_row(one))
+        if one.owner:
+            name = f"<code>{name}</code>"
+            change = f'<span class="{"bad" if one.change > 0 else "good"}">{change}</span>'
+        rows.append([name, f"{one.old_ns:,.0f} ns", f"{one.new_ns:,.0f} ns", change, interval])
+    head = ["Function", "Old", "New", "Change", "Interval"]
+    table = render_table(head, rows, css_class="functions", optional_columns=(1, 2))
+    return f"<h3>Functions</h3>\n<p>{describe_functions(functions)}</p>\n{table}"
 
 
 def _render_pairs(number: int, row: InterleavedRow) -> str:

@@ -18,9 +18,18 @@ from ycsbpy.report.sweep.comparability import find_side_setting, find_varied_ser
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["CSV_FILE", "HTML_REPORT_FILE", "STATE_FILE", "PlannedVariant", "SweepOwnedTable", "SweepState"]
+__all__ = [
+    "CSV_FILE",
+    "FUNCTIONS_FILE",
+    "HTML_REPORT_FILE",
+    "STATE_FILE",
+    "PlannedVariant",
+    "SweepOwnedTable",
+    "SweepState",
+]
 
 STATE_FILE, CSV_FILE, HTML_REPORT_FILE = "sweep.json", "sweep.csv", "sweep.html"
+FUNCTIONS_FILE = "functions.csv"
 _STATE_FILE_FORMAT = VersionedFormat("sweep")
 
 

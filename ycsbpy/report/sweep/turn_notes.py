@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.problems import Problem
     from ycsbpy.report.compare_documents import Comparison
+    from ycsbpy.report.sweep.function_changes import FunctionComparison
+    from ycsbpy.report.sweep.function_samples import FunctionSamples
     from ycsbpy.report.sweep.turn_comparison import Pair
     from ycsbpy.report.sweep.turn_totals import TurnTotals
     from ycsbpy.report.sweep.variants import SweepVariant
@@ -28,12 +30,14 @@ _MAX_UNNAMED_GAP_S = 1.0
 
 
 class InterleavedRow(NamedTuple):
-    """Two variants that took turns, their pairs, and their comparison."""
+    """Two variants that took turns, their pairs and their comparison, and the same for ``--functions``."""
 
     old: SweepVariant
     new: SweepVariant
     pairs: Sequence[Pair]
     comparison: Comparison
+    samples: Sequence[tuple[FunctionSamples, FunctionSamples]] = ()
+    functions: FunctionComparison | None = None
 
     def changes(self, metric: str) -> list[float]:
         """Return the relative change of a metric in each pair; 0 where a side lacks it."""

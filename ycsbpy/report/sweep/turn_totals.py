@@ -11,6 +11,7 @@ from ycsbpy.measure.dataclass_json import from_json_value
 from ycsbpy.report.comparison.rows import CPU_METRIC_NAME, MIN_WRITTEN_BYTES, WRITTEN_METRIC_NAME
 from ycsbpy.report.comparison.work import Work  # noqa: TC001  the annotations are read
 from ycsbpy.report.named_document import TURNS_ENTRY, NamedReport
+from ycsbpy.report.sweep.function_samples import FunctionSamples  # noqa: TC001  the annotations are read
 from ycsbpy.report.sweep.run_info import describe_server_version
 from ycsbpy.report.sweep.variants import SweepRunResult, get_run_environment
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, MetricWithUncertainty
@@ -44,6 +45,7 @@ class TurnTotals:
     - ``start_seconds``, ``load_seconds``: how long the store took to respond, and to be loaded.
     - ``repeats``: how often the pair was repeated because the sweep itself was late.
     - ``was_sweep_late``: whether it was late in this last attempt too.
+    - ``samples``: those of ``--functions``, from further turns.
     """
 
     was_first: bool
@@ -62,6 +64,7 @@ class TurnTotals:
     load_seconds: float = 0.0
     repeats: int = 0
     was_sweep_late: bool = False
+    samples: FunctionSamples | None = None
 
     @classmethod
     def read(cls, document: Document) -> TurnTotals:

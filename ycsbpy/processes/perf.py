@@ -1,0 +1,154 @@
+"""Samples where other processes spend their CPU time, with Linux's ``perf``. All functions block."""
+
+from __future__ import annotations
+
+import os
+import re
+import select
+import shutil
+import signal
+import subprocess
+from collections import Counter
+from contextlib import ExitStack
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import RunError, UsageError
+from ycsbpy.processes.child import ProcessSupervisor, log_tail
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+    from pathlib import Path
+
+__all__ = ["Location", "Recording", "check_kernel_can_be_sampled"]
+
+_EVENT = "cpu-clock"
+"""A timer, because virtual machines often lack hardware counters."""
+_RECORD_OPTIONS = (
+    "--freq=1999",
+    "--mmap-pages=32",  # so that two recordings fit into the locked memory of an ordinary user
+    "--no-buildid",
+    "--no-buildid-cache",
+    "--no-bpf-event",
+    "--delay=-1",  # until the command "enable"
+)
+_SETTINGS = {"PERF_CONFIG": os.devnull, "DEBUGINFOD_URLS": "", "LC_ALL": "C"}
+"""The user's own settings could turn on call graphs or downloads."""
+_ATTACH_ATTEMPTS = 3
+_TIMEOUT_S = 60.0
+_SAMPLE_PATTERN = re.compile(r"\s*(?P<period>\d+)\s+(?P<address>[0-9a-f]+) (?P<symbol>.*?) \((?P<file>/.*|[^ ()]*)\)")
+_FIRST_KERNEL_ADDRESS = 1 << 63
+
+
+class Location(NamedTuple):
+    """Where a sample was taken. ``symbol`` is empty for code without symbols."""
+
+    symbol: str
+    file: str
+    is_in_kernel: bool
+
+
+class Recording:
+    """One file of ``perf record``. The supervisor ends every ``perf``, also if this process is killed."""
+
+    def __init__(self, supervisor: ProcessSupervisor, *, is_user_only: bool) -> None:
+        self._supervisor, self._event = supervisor, f"{_EVENT}:u" if is_user_only else _EVENT
+        self.file = supervisor.create_temp_folder() / "perf.data"
+        self._running = ExitStack()
+
+    def attach(self, pids: Collection[int]) -> None:
+        """Return once ``perf`` samples these processes, and all that they start. Raises ``RunError``.
+
+        They should be suspended, because ``perf`` misses a thread that starts while it attaches.
+        """
+        log = self.file.with_name("record.log")
+        for _ in range(_ATTACH_ATTEMPTS):
+            if _attach(self._supervisor, self._running, self._event, pids, self.file, log):
+                return
+            self.stop()
+        raise RunError(f"perf could not attach: {_error_in(log)}")
+
+    def stop(self) -> None:
+        self._running.close()
+
+    def read_samples(self) -> tuple[Counter[Location], int]:
+        """Count the samples of each location. Also return the nanoseconds per sample. Raises ``RunError``."""
+        command = ["perf", "script", "--input", str(self.file), "--fields", "period,ip,sym,dso"]
+        log, lines = self.file.with_name("script.log"), Counter[str]()
+        with (
+            log.open("wb") as errors,
+            subprocess.Popen(
+                command,
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=errors,
+                env=os.environ | _SETTINGS,
+                errors="replace",
+            ) as process,
+        ):  # if this process is killed, the closed pipe ends it
+            lines.update(process.stdout)
+        if process.returncode:
+            raise RunError(f"perf could not read its recording: {_error_in(log)}")
+        samples, period_ns = Counter[Location](), 0
+        for line, count in lines.items():
+            if found := _SAMPLE_PATTERN.fullmatch(line.rstrip()):
+                symbol = "" if found["symbol"] == "[unknown]" else found["symbol"]
+                samples[Location(symbol, found["file"], int(found["address"], 16) >= _FIRST_KERNEL_ADDRESS)] += count
+                period_ns = int(found["period"])
+        return samples, period_ns
+
+
+def check_kernel_can_be_sampled() -> bool:
+    """Return whether this user may sample the kernel, or only user space. Raises ``UsageError`` if neither works."""
+    if not shutil.which("perf"):
+        raise UsageError(
+            "--functions: needs perf; install linux-perf on Debian, linux-tools-generic on Ubuntu, or perf"
+        )
+    with ProcessSupervisor() as supervisor:
+        file = supervisor.create_temp_folder() / "perf.data"
+        log = file.with_name("record.log")
+        for space in ("k", "u"):  # without a modifier, perf would fall back to user space in silence
+            with ExitStack() as running:
+                if _attach(supervisor, running, f"{_EVENT}:{space}", [os.getpid()], file, log):
+                    return space == "k"
+        if re.search("perf_event_paranoid|[Pp]ermi", log.read_text(errors="replace")):
+            raise UsageError(
+                "--functions: perf is not permitted; run 'sudo sysctl kernel.perf_event_paranoid=1', "
+                "and give a container the capability PERFMON"
+            )
+        raise UsageError(
+            f"--functions: needs a working perf 5.10 or newer for this kernel; yours says: {_error_in(log)}"
+        )
+
+
+def _attach(
+    supervisor: ProcessSupervisor, running: ExitStack, event: str, pids: Collection[int], file: Path, log: Path
+) -> bool:
+    """Start a ``perf record`` that ends with ``running``, and return whether it has confirmed that it samples."""
+    for earlier in (file, log):
+        earlier.unlink(missing_ok=True)
+    (their_commands, commands), (confirmations, their_confirmations) = os.pipe(), os.pipe()
+    for descriptor in (their_commands, commands, confirmations):
+        running.callback(os.close, descriptor)
+    words = ["perf", "record", f"--event={event}", *_RECORD_OPTIONS, f"--output={file}"]
+    words += [f"--pid={','.join(map(str, pids))}", f"--control=fd:{their_commands},{their_confirmations}"]
+    try:
+        child = supervisor.start(
+            "perf",
+            words,
+            log,
+            environment=os.environ | _SETTINGS,
+            pass_fds=(their_commands, their_confirmations),
+            stop_signal=signal.SIGTERM,
+        )
+    finally:
+        os.close(their_confirmations)  # so that the end of perf ends the wait
+    running.callback(child.stop, _TIMEOUT_S)
+    os.write(commands, b"enable\n")
+    waiting = select.poll()
+    waiting.register(confirmations, select.POLLIN)
+    return bool(waiting.poll(_TIMEOUT_S * 1000)) and os.read(confirmations, 16).startswith(b"ack")
+
+
+def _error_in(log: Path) -> str:
+    return printable(" ".join(log_tail(log, 100).split()).removeprefix("Error: "), 200) or "nothing"
