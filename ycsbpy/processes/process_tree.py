@@ -10,8 +10,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.processes import reaper
+from ycsbpy.processes.executed_files import find_executed_files
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+    from pathlib import Path
+
     from ycsbpy.processes.child import ProcessSupervisor
 
 __all__ = ["ProcessTree", "ResourceUsage"]
@@ -19,6 +23,7 @@ __all__ = ["ProcessTree", "ResourceUsage"]
 # Positions in /proc/PID/stat, counted from the field after the name.
 _PARENT, _SESSION, _START_TIME = 1, 3, 19
 _OWN_TICKS, _REAPED_CHILDREN_TICKS = slice(11, 13), slice(13, 15)
+_USER_TICKS = slice(11, 15, 2)
 
 
 class ResourceUsage(NamedTuple):
@@ -26,9 +31,11 @@ class ResourceUsage(NamedTuple):
 
     cpu_ns: int
     written_bytes: int
+    user_ns: int = 0
+    """The part of ``cpu_ns`` in user space, which the kernel only estimates from its ticks."""
 
     def since(self, earlier: ResourceUsage) -> ResourceUsage:
-        return ResourceUsage(max(0, self.cpu_ns - earlier.cpu_ns), max(0, self.written_bytes - earlier.written_bytes))
+        return ResourceUsage(*(max(0, now - before) for now, before in zip(self, earlier, strict=True)))
 
 
 class ProcessTree:
@@ -91,18 +98,57 @@ class ProcessTree:
 
     def usage(self) -> ResourceUsage:
         """Return the sums for all processes, also the ended ones that their parents have waited for."""
-        return ResourceUsage(sum(map(_cpu_ns, self._members)), sum(map(_written_bytes, self._members)))
+        return ResourceUsage(*(sum(map(count, self._members)) for count in (_cpu_ns, _written_bytes, _user_ns)))
+
+    def running_descendants(self) -> list[int]:
+        """Return the ids of the processes below the root, without zombies."""
+        return [pid for pid in self._members if pid != self._root and reaper.start_time(pid)]
+
+    def executed_files(self) -> set[Path]:
+        """Return the files whose code the root's descendants execute."""
+        return {file for pid in self._members if pid != self._root for file in find_executed_files(pid)}
 
     def socket_inodes(self) -> set[int]:
-        """Return the numbers of the sockets that the processes have open."""
-        inodes = set()
+        """Return the numbers of the sockets that the processes have open, except the privileged ones."""
+        return {inode for pid in self._members for inode in _socket_inodes(pid) or ()}
+
+    def privileged_programs(self) -> list[str]:
+        """Return the names of the processes whose open files the kernel hides from us, as after ``setcap``."""
+        names = []
         for pid in self._members:
-            with suppress(OSError):
-                for descriptor in (reaper.PROC / str(pid) / "fd").iterdir():
-                    with suppress(OSError):
-                        if (target := str(descriptor.readlink())).startswith("socket:["):
-                            inodes.add(int(target.removeprefix("socket:[").removesuffix("]")))
-        return inodes
+            if _socket_inodes(pid) is None and reaper.start_time(pid):  # those of a zombie are hidden too
+                with suppress(OSError):
+                    names.append((reaper.PROC / str(pid) / "comm").read_text(errors="replace").strip())
+        return names
+
+    def has_process_beside(self, sockets: set[int]) -> bool:
+        """Return whether a process runs that neither has one of these sockets, nor is above or below one that has."""
+        parents = {
+            pid: int(fields[_PARENT]) for pid in self._members if reaper.start_time(pid) and (fields := _stat(pid))
+        }
+        owners = {pid for pid in parents if sockets & (_socket_inodes(pid) or set())}
+        above = {ancestor for pid in owners for ancestor in _lineage(pid, parents)}
+        return any(pid not in above and owners.isdisjoint(_lineage(pid, parents)) for pid in parents)
+
+
+def _lineage(pid: int, parents: Mapping[int, int]) -> Iterator[int]:
+    """Yield a process and its ancestors, as far as they are in ``parents``."""
+    while pid in parents:
+        yield pid
+        pid = parents[pid]
+
+
+def _socket_inodes(pid: int) -> set[int] | None:
+    """Return the numbers of a process's sockets, or ``None`` if we may not see them."""
+    inodes = set()
+    try:
+        for descriptor in (reaper.PROC / str(pid) / "fd").iterdir():
+            with suppress(FileNotFoundError):
+                if (target := str(descriptor.readlink())).startswith("socket:["):
+                    inodes.add(int(target.removeprefix("socket:[").removesuffix("]")))
+    except OSError as error:
+        return None if isinstance(error, PermissionError) else inodes
+    return inodes
 
 
 def _stat(pid: int) -> list[bytes]:
@@ -119,6 +165,10 @@ def _cpu_ns(pid: int) -> int:
     except OSError:
         own_ns = tick_ns * sum(map(int, fields[_OWN_TICKS]))
     return own_ns + tick_ns * sum(map(int, fields[_REAPED_CHILDREN_TICKS]))
+
+
+def _user_ns(pid: int) -> int:
+    return NS_PER_SECOND // os.sysconf("SC_CLK_TCK") * sum(map(int, _stat(pid)[_USER_TICKS]))
 
 
 def _written_bytes(pid: int) -> int:
