@@ -27,6 +27,7 @@ def with_command(store, steady=10, **settings):
 @pytest.mark.parametrize(("capacity", "share", "code"), [(190, 0.95, 5), (1e6, 1, 0)])
 def test_uneven_latencies_excuse_no_backlog(latencies, capacity, share, code, seed):
     summary = simulate(Store(capacity, seed=seed, **UNEVEN[latencies]), **RUN)
+    # Chance varies the 40 operations under way by about 6, which is 0.003 of all.
     assert summary.target_share == pytest.approx(share, abs=0.007 if code else 0)
     assert (exit_code(summary), bool(summary.problems)) == (code, bool(code))
 
@@ -102,7 +103,7 @@ def test_a_rare_slow_operation_does_not_keep_a_period_from_ending(seed):
 
 
 @pytest.mark.parametrize("effect", ["read-only", "locked"])
-@pytest.mark.parametrize(("writes", "clients"), [(0.05, 16), (0.05, 500), (0.004, 16)])
+@pytest.mark.parametrize(("writes", "clients"), [(0.05, 16), (0.04, 500), (0.004, 16)])
 def test_a_rare_operation_is_down_from_its_first_vain_attempt(effect, writes, clients):
     settings = {"threadcount": clients, "target": 180, "slo": "during.downtime<2s"}
     settings |= {"readproportion": 1 - writes, "updateproportion": writes}

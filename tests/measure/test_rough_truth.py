@@ -34,9 +34,10 @@ def test_the_share_of_the_target_is_what_the_store_had_caught_up_with(seed):
     seconds = rng.choice([8, 10, 12.5])
     stall = Outage(start := rng.uniform(0.5, 3), start + 1.5)
     hang = Outage(seconds - rng.choice([0.3, 2]), seconds + 12, share=0.1)
-    capacity = TARGET * rng.choice([0.7, 0.95, 100, 100, 100])
+    round_number, kind = divmod(seed, len(LATENCIES))  # so that even a few seeds have each pair
+    capacity = TARGET * [0.95, 100, 0.7, 100][round_number % 4]
     outages = rng.choice([(), (), (stall,), (hang,), (stall, hang)])
-    store = Store(capacity, outages=outages, seed=seed, **rng.choice(LATENCIES))
+    store = Store(capacity, outages=outages, seed=seed, **LATENCIES[kind])
     summary = simulate(store, threadcount=2000, target=TARGET, duration=seconds, slo="rate>=99%")
     due = TARGET * seconds
     share = share_in_log(store.log, TARGET, seconds)
@@ -80,7 +81,7 @@ def test_a_lasting_slowdown_is_told_as_what_it_is(seed):
     store = Store(slowdown=Slowdown(6, **change), seed=seed, **rng.choice(LATENCIES))
     summary = simulate(store, during=lambda: None, steady=5, threadcount=rng.choice([300, 2000]), target=TARGET)
     last = store.log[-3 * TARGET :]
-    has_backlog = min(one.ended - one.arrived - one.work for one in last) > 0.1
+    has_backlog = min(one.ended - one.arrived - one.work for one in last) > 0.1  # at 190, it is a second or more
     assert exit_code(summary) == has_backlog, "exit code"
     assert [one.text for one in summary.problems if "no response" in one.text] == [], "all got a response"
     if "latency" in change:

@@ -23,7 +23,7 @@ def run(tmp_path_factory):
     ycsbpy.run("workloadc", database="memory", operationcount=1, save=path)
     document = read_document(str(path))
 
-    def make(down_s, *, commands=1, fails=False, target=None, problems=(), late_error=False):
+    def make(down_s, *, commands=1, fails=False, target=None, problems=(), late_error=False, is_known=True):
         fault = (
             {"fails": lambda _, at: 12 < at < 12 + down_s or (late_error and 38 < at < 38.1)}
             if fails
@@ -33,6 +33,8 @@ def run(tmp_path_factory):
             queue(40, target=target, **fault), problems=tuple(make_problem(one, "", 1) for one in problems)
         )
         impacts = measure_impacts(summary, [(command(11, 1), 0)] * commands, 10)
+        if not is_known:  # as in merged shards
+            impacts = tuple(replace(one, during=replace(one.during, downtime_s=None)) for one in impacts)
         return NamedReport(f"{down_s}.json", replace(document, phases=(replace(summary, impacts=impacts),)))
 
     return make
@@ -75,7 +77,7 @@ def test_several_runs_give_an_interval(run, new, result):
     assert [check.result for check in comparison.checks] == [result]
 
 
-@pytest.mark.parametrize("other", [{"commands": 0}, {"target": 5}])
+@pytest.mark.parametrize("other", [{"commands": 0}, {"is_known": False}])
 def test_a_gate_on_an_unknown_figure_is_refused(run, other):
     with pytest.raises(UsageError, match="not every run has this figure"):
         gate([run(2)], [run(**{"down_s": 2, **other})], "during.downtime +1s")
