@@ -2,7 +2,8 @@
 
     python planted_server.py wait=2,stall=120,every=100
 
-It responds to reads of records by itself, and passes everything else to a real Redis. Times are in milliseconds.
+It responds to the reads of one field (``readallfields=false``) by itself, and passes everything else, such as the
+checks of a load, to a real Redis. Times are in milliseconds.
 
 - wait: each read waits this long.
 - cpu: each read takes this much CPU time.
@@ -23,7 +24,8 @@ import time
 from pathlib import Path
 
 COMMAND = f"exec {sys.executable} -I -S {__file__}"
-RECORD = b"*20\r\n" + b"".join(b"$6\r\nfield%d\r\n$100\r\n%s\r\n" % (field, b"x" * 100) for field in range(10))
+READ = b"*3\r\n$5\r\nHMGET"
+FIELD = b"*1\r\n$100\r\n%s\r\n" % (b"x" * 100)
 
 
 def true_rate(clients, wait=0.0, cpu=0.0, stall=0.0, slow=0.0, every=1):
@@ -54,7 +56,7 @@ class PlantedServer:
                 elif ready in self.peers:
                     self.receive(ready)
             while self.waiting and self.next_due() <= time.monotonic():
-                self.send(heapq.heappop(self.waiting)[2], RECORD)
+                self.send(heapq.heappop(self.waiting)[2], FIELD)
 
     def next_due(self):
         return max(self.waiting[0][0], self.stalled_until)
@@ -68,8 +70,9 @@ class PlantedServer:
             for end in (self.peers[connection], connection):
                 del self.peers[end]
                 end.close()
-        elif connection in self.clients and data.count(b"HGETALL") == 1 and b"usertable/user" in data:
-            self.plant_cost(connection)
+        elif connection in self.clients and data.startswith(READ):
+            for _ in range(data.count(READ)):
+                self.plant_cost(connection)
         else:
             self.send(self.peers[connection], data)
 

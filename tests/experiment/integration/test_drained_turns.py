@@ -27,12 +27,13 @@ URL = "redis://127.0.0.1:${SWEEP_PORT}"
 REDIS = 'exec redis-server --bind 127.0.0.1 --port $SWEEP_PORT --dir "$SWEEP_DATA" --save ""'
 PLANTED = {"database": URL, "server": f'{planted_server.COMMAND} "$SWEEP_COST"'}
 SLOW_SIDES = {**PLANTED, "vary": {"env.cost": ["wait=70", "wait=140"]}}
+ONE_FIELD = {"readallfields": False}
 
 
 def sweep(files="workloadc", **more):
     given = {"recordcount": 20, "threadcount": 4, "interleave": True, "repeat": 5, "duration": 0.4, "quiet": True}
     result = ycsbpy.sweep(files, out="out", **given | more)
-    assert result.exit_code == 0, result
+    assert result.exit_code == 0, str(result)
     return result
 
 
@@ -61,7 +62,7 @@ def one_pair(monkeypatch):
     ],
 )
 def test_a_planted_cost_is_slower(old, new):
-    [comparison] = sweep(**PLANTED, vary={"env.cost": [old, new]}).comparisons
+    [comparison] = sweep(**PLANTED, **ONE_FIELD, vary={"env.cost": [old, new]}).comparisons
     rate = comparison.rows[0].change
     assert (rate.speed.name, rate.change < -0.5) == ("SLOWER", True)
 
@@ -73,7 +74,7 @@ class Reads(Workload):
     def draw(self, phase, number):
         if phase == Phase.LOAD:
             return Operation(number, OpKind.INSERT, f"user{number}", values={"field0": "x"})
-        return Operation(number, OpKind.READ, f"user{number % 20}")
+        return Operation(number, OpKind.READ, f"user{number % 20}", fields=("field0",))
 """
 SCENARIO = """
 from ycsbpy import Scenario
@@ -82,8 +83,8 @@ twice = Scenario("twice")
 
 @twice.operation
 async def read_twice(db, draw):
-    await db.command("HGETALL", "usertable/user1")
-    await db.command("HGETALL", "usertable/user2")
+    await db.command("HMGET", "usertable/user1", "field0")
+    await db.command("HMGET", "usertable/user2", "field0")
 """
 PLUGINS = """
 import asyncio, time
@@ -122,8 +123,8 @@ EMBEDDED = {"slow.dir": "${SWEEP_DATA}", "vary": {"slow.ms": [70, 140]}}
 @pytest.mark.parametrize(
     ("arguments", "waits"),
     [
-        pytest.param({**SLOW_SIDES, "native.threads": 2, "warmuptime": 1}, 1, id="engine"),
-        pytest.param({**SLOW_SIDES, "engine": "python"}, 1, id="python"),
+        pytest.param({**SLOW_SIDES, **ONE_FIELD, "native.threads": 2, "warmuptime": 1}, 1, id="engine"),
+        pytest.param({**SLOW_SIDES, **ONE_FIELD, "engine": "python"}, 1, id="python"),
         pytest.param({**SLOW_SIDES, "files": "reads.py"}, 1, id="class"),
         pytest.param({**SLOW_SIDES, "files": "twice.py"}, 2, id="scenario"),
         pytest.param({**EMBEDDED, "database": "slow_stores:Blocking"}, 1, id="blocking plugin"),
@@ -157,13 +158,12 @@ def test_each_kind_of_operation_has_its_latencies(arguments, one_pair):
 
 
 def test_the_advantage_of_many_clients_on_a_saturated_redis_proves_nothing():
-    """One script keeps Redis busy for 2 ms, so it serves 500 a second to any number of clients."""
-    spin = "local function now() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end"
-    spin += " local ends = now() + 2000 while now() < ends do end"
-    calls = SCENARIO[: SCENARIO.index("    await")] + f'    await db.command("EVAL", "{spin}", 0)\n'
-    Path("busy.py").write_text(calls)
-    given = {"database": URL, "server": REDIS, "interleave": True, "repeat": 5, "duration": 0.4, "quiet": True}
-    result = ycsbpy.sweep("busy.py", vary={"threadcount": [4, 64]}, out="out", **given)
+    """Each command keeps Redis busy for 2 ms, so it serves at most 500 a second to any number of clients."""
+    Path("busy.py").write_text(
+        SCENARIO[: SCENARIO.index("    await")] + '    await db.command("DEBUG", "SLEEP", 0.002)'
+    )
+    given = {"database": URL, "server": f"{REDIS} --enable-debug-command local", "redis.pool_size": 64}
+    result = sweep("busy.py", vary={"threadcount": [4, 64]}, **given)
     sides = totals(result)
     assert max(side.whole_rate for side in sides) <= 500
     whole_change = geometric_mean(
@@ -175,7 +175,9 @@ def test_the_advantage_of_many_clients_on_a_saturated_redis_proves_nothing():
 
 
 def test_a_stall_of_seconds_is_measured(one_pair):
-    old, new = totals(sweep(**PLANTED, vary={"env.cost": ["wait=1", "wait=1500"]}, duration=1.2, **one_pair))
+    old, new = totals(
+        sweep(**PLANTED, **ONE_FIELD, vary={"env.cost": ["wait=1", "wait=1500"]}, duration=1.2, **one_pair)
+    )
     assert (new.operations, new.whole_seconds >= 1.5, old.whole_seconds >= 1.2) == (4, True, True)
 
 
