@@ -1,10 +1,13 @@
 """Measures how small a change ``sweep --interleave`` finds on real stores, and how often it finds a false one.
 
-    YCSBPY_GO_YCSB_SOURCE=~/src/go-ycsb python bench/bench_interleave.py width planted equal
+    YCSBPY_GO_YCSB_SOURCE=~/src/go-ycsb python bench/bench_interleave.py width planted costs latencies equal
 
 - width: the half-width of the throughput's interval for two equal builds, with and without turns. Both sweeps give each
-  side the same number of fresh stores and the same time. It also shows the mean change, in standard errors.
+  side the same number of fresh stores and the same time. It also shows the mean change, in standard errors. With
+  --against, the second sweep is an interleaved one of another version of ycsbpy.
 - planted: how many sweeps call a binding "slower" that wastes 3 % of its time. With --background, a goroutine does.
+- costs: the measured change in throughput against the true one, on a server with planted CPU time, waits and stalls.
+- latencies: how many sweeps call a planted change of p50 or p99 "slower".
 - equal: how many short sweeps of equal builds prove any change. Every other one has a busy neighbour.
 
 The servers are those on the PATH. TiKV needs pd-server and tikv-server.
@@ -15,6 +18,7 @@ from __future__ import annotations
 import argparse
 import csv
 import io
+import json
 import math
 import os
 import shutil
@@ -30,6 +34,9 @@ from typing import TYPE_CHECKING, Any
 from harness import machine
 
 import ycsbpy
+
+sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
+import planted_server
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -68,6 +75,19 @@ STORES: dict[str, dict[str, Any]] = {
         "threadcount": 8,
         "server": POSTGRES,
     },
+}
+COSTS: dict[str, tuple[int, dict[str, float], dict[str, float]]] = {
+    "CPU time of 1 ms": (8, {"cpu": 1}, {"cpu": 1.3}),
+    "waits of 0.2 ms": (1, {"wait": 0.2}, {"wait": 0.26}),
+    "waits of 5 ms": (8, {"wait": 5}, {"wait": 6.5}),
+    "waits of 55 ms": (8, {"wait": 55}, {"wait": 71.5}),
+    "stalls of 120 ms": (8, {"wait": 2, "every": 100, "stall": 120}, {"stall": 160}),
+    "rare waits of 120 ms": (8, {"wait": 2, "every": 100, "slow": 120}, {"slow": 160}),
+}
+"""The clients, the old side's costs, and what the new side changes. ``planted_server.py`` explains them."""
+LATENCIES: dict[str, tuple[int, dict[str, float], dict[str, float]]] = {
+    "READ.p50": (8, {"wait": 5}, {"wait": 5.5}),
+    "READ.p99": (8, {"wait": 5, "every": 25, "slow": 15}, {"slow": 25}),
 }
 PLANTED_BINDING = """package main
 
@@ -111,8 +131,11 @@ func (p *planted) Read(ctx context.Context, table, key string, fields []string) 
 	return p.DB.Read(ctx, table, key, fields)
 }
 
+//go:noinline
 func spin(ns int64) {
 	for began := time.Now(); time.Since(began) < time.Duration(ns); {
+		for step := 0; step < 3000; step++ { // so that the time is spent here, and not in the clock
+		}
 	}
 }
 
@@ -137,9 +160,18 @@ def sweep(**arguments: Any) -> SweepResult:
     return result
 
 
-def half_width(result: SweepResult) -> float:
-    *_, new = csv.DictReader(io.StringIO(result.to_csv()))
+def half_width(table: str) -> float:
+    *_, new = csv.DictReader(io.StringIO(table))
     return (math.log1p(float(new["rate_change_high"])) - math.log1p(float(new["rate_change_low"]))) / 2
+
+
+def sweep_in_other_version(python: str, arguments: dict[str, Any]) -> str:
+    """Run a sweep with the ycsbpy of another Python, and return its CSV table."""
+    code = "import json, sys, ycsbpy; ycsbpy.sweep(**json.loads(sys.argv[1]))"
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
+        Path(folder).chmod(0o755)
+        subprocess.run([python, "-I", "-c", code, json.dumps({**arguments, "out": folder, "quiet": True})], check=True)
+        return Path(folder, "sweep.csv").read_text()
 
 
 def describe_mean_change(results: list[SweepResult]) -> str:
@@ -159,29 +191,79 @@ def measure_widths(options: argparse.Namespace) -> None:
     for store in options.stores:
         arguments = {**equal_sides(store), "repeat": options.pairs, "duration": 3}
         turns = sweep(**arguments, interleave=True)
-        widths = f"±{half_width(turns):.1%} in turns"
+        width = half_width(turns.to_csv())
+        widths = f"±{width:.1%} in turns"
         if not options.only_turns:
-            plain = sweep(**arguments)
-            ratios.append(half_width(turns) / half_width(plain))
-            widths += f", ±{half_width(plain):.1%} without, ratio {ratios[-1]:.2f}"
+            if options.against:
+                other = half_width(sweep_in_other_version(options.against, {**arguments, "interleave": True}))
+            else:
+                other = half_width(sweep(**arguments).to_csv())
+            ratios.append(width / other)
+            widths += (
+                f", ±{other:.1%} {'in the other version' if options.against else 'without'}, ratio {ratios[-1]:.2f}"
+            )
         print(f"{store}: {widths}; {describe_mean_change([turns])}; proven: {proven_changes(turns)}", flush=True)
     if ratios:
-        print(f"geometric mean of the ratios: {geometric_mean(ratios):.2f} (target 0.33)")
+        print(f"geometric mean of the ratios: {geometric_mean(ratios):.2f} (target {1.2 if options.against else 0.33})")
 
 
-def measure_planted(options: argparse.Namespace) -> None:
+def sweep_planted_server(clients: int, old: dict[str, float], changed: dict[str, float]) -> SweepResult:
+    costs = [",".join(f"{name}={value}" for name, value in side.items()) for side in (old, old | changed)]
+    return sweep(
+        files="workloadc",
+        database=STORES["redis"]["database"],
+        server=f'{planted_server.COMMAND} "$SWEEP_COST"',
+        vary={"env.cost": costs},
+        threadcount=clients,
+        readallfields=False,
+        interleave=True,
+        repeat=10,
+    )
+
+
+def measure_costs(_: argparse.Namespace) -> None:
+    missed = []
+    for name, (clients, old, changed) in COSTS.items():
+        truth = planted_server.true_rate(clients, **old | changed) / planted_server.true_rate(clients, **old) - 1
+        [comparison] = sweep_planted_server(clients, old, changed).comparisons
+        rate = comparison.rows[0].change
+        interval = f"{rate.low:+.1%} to {rate.high:+.1%}"
+        print(f"{name}: true {truth:+.1%}, measured {rate.change:+.1%} ({interval}), {rate.speed.value}", flush=True)
+        if rate.speed.value != "slower" or abs(rate.change / truth - 1) > 1 / 3:
+            missed.append(name)
+    if missed:
+        sys.exit(f"not slower, or not within a third of the true change: {', '.join(missed)}")
+
+
+def measure_latencies(options: argparse.Namespace) -> None:
+    for metric, planted in LATENCIES.items():
+        found = 0
+        for _ in range(options.sweeps or 3):
+            result = sweep_planted_server(*planted)
+            found += proven_changes(result).get(metric) == "slower"
+            print(f"{metric} planted: {'; '.join(result.verdicts)}", flush=True)
+        print(f"{metric}: slower in {found} of {options.sweeps or 3} sweeps (target: all)")
+
+
+@contextmanager
+def planted_checkouts(share: float, *, in_background: bool = False) -> Iterator[dict[str, Any]]:
+    """Yield the arguments of a sweep of BoltDB whose new side wastes this share of its time in ``main.spin``."""
     original = Path(os.environ["YCSBPY_GO_YCSB_SOURCE"]).resolve()
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
-        for checkout, share in (("main", "0.0"), ("pr", "0.03")):
+        for checkout, wasted in (("main", 0.0), ("pr", share)):
             shutil.copytree(original, checkout)
             binding = Path(checkout, "db/boltdb/db.go")
             binding.write_text(binding.read_text().replace('Creator("boltdb"', 'Creator("original"'))
-            source = PLANTED_BINDING.replace("SHARE", share).replace("BACKGROUND", str(options.background).lower())
+            source = PLANTED_BINDING.replace("SHARE", str(wasted)).replace("BACKGROUND", str(in_background).lower())
             Path(checkout, "cmd/go-ycsb/planted.go").write_text(source)
-        arguments = {**STORES["boltdb"], "vary": {"go-ycsb": "main,pr"}, "repeat": options.pairs}
+        yield {**STORES["boltdb"], "vary": {"go-ycsb": "main,pr"}}
+
+
+def measure_planted(options: argparse.Namespace) -> None:
+    with planted_checkouts(0.03, in_background=options.background) as arguments:
         found = 0
         for _ in range(options.sweeps or 10):
-            result = sweep(**arguments, interleave=True)
+            result = sweep(**arguments, interleave=True, repeat=options.pairs)
             found += proven_changes(result).get("cpu" if options.background else "rate") == "slower"
             print(result, end="\n\n", flush=True)
     print(f"slower in {found} of {options.sweeps or 10} sweeps (target: 8 of 10)")
@@ -217,13 +299,15 @@ def measure_false_verdicts(options: argparse.Namespace) -> None:
 
 
 def main() -> None:
-    parts = {"width": measure_widths, "planted": measure_planted, "equal": measure_false_verdicts}
+    parts = {"width": measure_widths, "planted": measure_planted, "costs": measure_costs}
+    parts |= {"latencies": measure_latencies, "equal": measure_false_verdicts}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="+", choices=parts)
     parser.add_argument("--stores", nargs="+", choices=STORES, default=list(STORES))
     parser.add_argument("--pairs", type=int, default=20)
     parser.add_argument("--sweeps", type=int)
     parser.add_argument("--only-turns", action="store_true", help="leave out the sweeps without turns")
+    parser.add_argument("--against", metavar="PYTHON", help="a Python that has another version of ycsbpy")
     parser.add_argument("--background", action="store_true")
     options = parser.parse_args()
     print(*machine(), sep="\n")
