@@ -187,6 +187,13 @@ def test_a_planned_change_after_an_outage_is_not_its_cost(later, start):
     assert "afterwards" not in describe_cost(impact)
 
 
+@pytest.mark.parametrize("outages", [(), (Outage(7, 9),)])
+def test_a_planned_pause_of_a_slow_store_is_no_outage(outages):
+    store = Store(latency=0.3, jitter=0.5, outages=outages)
+    summary = simulate(store, threadcount=600, stages="0s:200,8s:200,0s:0,4s:0,0s:200,4s:200")
+    assert len(summary.impacts) == len(outages)
+
+
 @pytest.mark.parametrize("clients", [300, 700])
 def test_a_ramp_beyond_the_capacity_is_not_blamed_on_the_client(clients):
     summary = simulate(Store(200), threadcount=clients, stages="0s:50,25s:50,2s:1500")

@@ -102,12 +102,14 @@ def test_stages_keep_their_plan(seed):
     for stage in summary.stages:
         served = sum(stage.start_s <= one.ended < stage.end_s for one in store.log)
         # The time line ends with the last response, which may come a few intervals before the plan does.
-        assert stage.total.rate == pytest.approx(served / 8, rel=0.02), "throughput"
+        # One response can come just at the edge of a stage.
+        assert stage.total.rate == pytest.approx(served / 8, rel=0.02, abs=1.1 / 8), "throughput"
     if capacity > TARGET:
         assert (len(summary.impacts), "target_missed" in kinds(summary)) == (len(outages), False), "outages"
         for impact in summary.impacts:
             # The manual promises 0.3 s. Rare slow requests that are alone in a pause count as blocked, for each kind.
-            most_s = 2.3 + (2 * store.tail[1] if 0 in rates else 0)
-            assert 1.7 <= impact.during.downtime_s <= most_s, "downtime"
-            assert impact.low_s <= most_s, "a pause is no dip"
+            most_s = 2.3 + (2 * max(store.tail[1], 5 * store.latency) if 0 in rates else 0)
+            least_s = 1.7 if store.tail[1] < 1.5 else 0  # with stages, only what takes 0.5 s longer than usual counts
+            assert least_s <= impact.during.downtime_s <= most_s, "downtime"
+            assert impact.low_s <= 3, "a pause is no dip"  # two seconds touch three windows
             assert "afterwards" not in describe_cost(impact), "a step down is no cost"

@@ -115,7 +115,7 @@ class Store(ycsbpy.Driver):
                 continue
             if outage.effect == "hang":
                 ended = outage.end + work
-                if outage.share == 1:
+                if outage.share == 1 and admitted + latency >= outage.start:  # an early straggler blocks no others
                     self._free_at = max(self._free_at, outage.end) + 1 / capacity
                     ended = max(ended, self._free_at)
             elif outage.effect == "locked":

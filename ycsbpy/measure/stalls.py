@@ -13,6 +13,7 @@ from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import operation_name_of
+from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.success_gaps import MIN_GAP_NS
 from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES, get_time_series_cache
 from ycsbpy.ops import TOTAL
@@ -188,6 +189,8 @@ def find_stalls(summary: Summary) -> list[_Stall]:
     for start_ns, end_ns in index.response_gaps.overlapping(0, index.ends_ns[-1]):
         is_after_sending = start_ns > index.ends_ns[index.sending_window_count - 1] - MIN_GAP_NS and start_ns > 0
         if end_ns - start_ns < min_stall_ns or (is_after_sending and was_stopped):  # it only waited for a few
+            continue
+        if mean_target_rate(summary.targets, start_ns + MIN_GAP_NS, end_ns - MIN_GAP_NS) == 0:  # a planned pause
             continue
         # Idle clients and immediate errors leave gaps too, but no long latencies.
         span = index.windows_between(start_ns, end_ns + MIN_GAP_NS)
