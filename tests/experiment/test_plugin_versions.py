@@ -82,7 +82,7 @@ def write_versions(tmp_path, monkeypatch):
         importlib.invalidate_caches()
 
     yield write
-    for name in ("main", "main.store", "pr", "pr.store", "engine"):
+    for name in ("main", "main.store", "pr", "pr.store", "main.carts", "pr.carts", "engine"):
         sys.modules.pop(name, None)
 
 
@@ -183,6 +183,14 @@ def test_a_workload_that_cannot_be_sent_keeps_running_with_a_warning(write_versi
         lock = threading.Lock()
 
     result = ycsbpy.sweep(Unsendable, vary=BOTH, readproportion=1, updateproportion=0, **SMALL)
+    assert (result.exit_code, "share a process" in str(result.problems)) == (0, True)
+
+
+def test_two_versions_of_a_workload_class_get_a_warning(tmp_path, write_versions):
+    write_versions()
+    for side in ("main", "pr"):
+        (tmp_path / side / "carts.py").write_text("from ycsbpy.workload.core import CoreWorkload as C\nclass W(C): ...")
+    result = ycsbpy.sweep(vary={"workload": "main.carts:W,pr.carts:W"}, database="memory", **SMALL)
     assert (result.exit_code, "share a process" in str(result.problems)) == (0, True)
 
 

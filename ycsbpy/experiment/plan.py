@@ -424,7 +424,7 @@ class SweepPlan:
     @cached_property
     def shared_process_warning(self) -> str:
         """The warning for plugins that share a process, if any do. With turns, each side has a worker of its own."""
-        return "" if self.options.interleave else describe_shared_process(case.database for case in self.cases)
+        return "" if self.options.interleave else describe_shared_process([case.job for case in self.cases])
 
     @cached_property
     def runs(self) -> list[SweepRun]:

@@ -14,7 +14,7 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import database_as_text
 from ycsbpy.drivers.registry import driver_class, plugin_module
-from ycsbpy.drivers.user_drivers import IsolatedPlugin, source_files, unimportable_classes
+from ycsbpy.drivers.user_drivers import IsolatedPlugin, is_class_name, source_files, unimportable_classes
 from ycsbpy.errors import DriverError, YcsbpyError
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.job import Job
@@ -71,13 +71,19 @@ def check_isolated_jobs(jobs: Iterable[Job]) -> None:
         call_where_driver_runs(job.database, _validate_run, job.database, job.config)
 
 
-def describe_shared_process(databases: Iterable[str]) -> str:
-    """Return a warning if plugins of several modules could not be isolated; otherwise an empty string."""
-    names = {plugin_module(name): name for name in databases if not isinstance(name, IsolatedPlugin)}
-    names.pop("", None)
+def describe_shared_process(jobs: Sequence[Job]) -> str:
+    """Return a warning if drivers of several modules, or versions of a workload class, share the sweep's process."""
+    drivers = {
+        plugin_module(job.database): job.database for job in jobs if not isinstance(job.database, IsolatedPlugin)
+    }
+    drivers.pop("", None)
+    versions: dict[str, list[str]] = {}
+    for name in filter(is_class_name, dict.fromkeys(job.config.text("workload") for job in jobs)):
+        versions.setdefault(name.rpartition(".")[2], []).append(name)  # main.carts:Carts and pr.carts:Carts
+    names = max([list(drivers.values()), *versions.values()], key=len)
     if len(names) < 2:
         return ""
-    return f"{' and '.join(names.values())} share a process, and so any module that both import under one name"
+    return f"{' and '.join(names)} share a process, and so any module that both import under one name"
 
 
 def _isolate(name: str, module: str, other_modules: Iterable[str]) -> IsolatedPlugin | None:
