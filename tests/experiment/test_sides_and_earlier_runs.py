@@ -46,11 +46,16 @@ def test_the_gate_compares_the_first_setting_and_each_format_names_it(tmp_path):
     result = ycsbpy.sweep("workloadc", vary=BUILD_FIRST, out=tmp_path, junit_file=tmp_path / "gate.xml", **SMALL)
     assert [one.labels for one in result.comparisons] == COMPARED_BUILDS
     assert json.loads((tmp_path / "sweep.json").read_text())["side_setting"] == "env.build"
-    naming = ("env.build=new against env.build=old", "env.build=new (new) against", "env.build: new against old")
-    assert [name for name, text in formats(result, tmp_path).items() if not any(map(text.__contains__, naming))] == []
+    assert [name for name, text in formats(result, tmp_path).items() if "env.build: new against old" not in text] == []
     assert set(csv_column(tmp_path, "side_setting")) == {"env.build"}
     blocks = [[ycsbpy.read_document(one.points[0].file).environment["sweep_block"]] for one in result.variants]
     assert (blocks[0], blocks[1]) == (blocks[2], blocks[3])
+
+
+def test_the_result_names_the_setting_as_the_user_wrote_it(tmp_path):
+    vary = {"database": ["memory", "sqlite"], "env.aof": "no,yes"}
+    result = ycsbpy.sweep("workloadc", vary=vary, properties={"sqlite.db": tmp_path / "db"}, **SMALL)
+    assert "the sides are those of database:" in str(result)
 
 
 @pytest.mark.parametrize(

@@ -28,7 +28,7 @@ from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.drivers.user_drivers import IsolatedPlugin
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.plugins import check_isolated_jobs, describe_shared_process, isolate_plugins
-from ycsbpy.experiment.sides import can_give_sides, check_can_compare, choose_sides
+from ycsbpy.experiment.sides import can_give_sides, choose_sides
 from ycsbpy.experiment.store_rules import check_can_interleave, config_for_turns, has_own_store, store_variables
 from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.database import make_database
@@ -403,8 +403,8 @@ class SweepPlan:
                 check_isolated_jobs(case.job for case in cases)
             except CannotIsolateError:
                 cases = _build_cases(variables, files, configure, options)
-        side, warnings = choose_sides(cases, options)
-        check_can_compare(cases, options, side)
+        side, warnings = choose_sides([case.redacted_settings for case in cases], is_interleaved=options.interleave)
+        _check_can_compare(cases, options, side)
         by_settings: dict[str, SweepCase] = {}
         for case in cases:
             if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
@@ -416,7 +416,10 @@ class SweepPlan:
 
     def with_saved_sides(self, setting: str) -> SweepPlan:
         """Return the plan that continues a folder whose runs compare the values of ``setting``."""
-        if setting == self.side_setting or not can_give_sides(setting, self.cases, self.options):
+        settings = [case.redacted_settings for case in self.cases]
+        if setting == self.side_setting or not can_give_sides(
+            setting, settings, is_interleaved=self.options.interleave
+        ):
             return self
         warning = f"this folder keeps the sides of {setting}; another --out compares those of {self.side_setting}"
         return replace(self, side_setting=setting, warnings=(*self.warnings, warning))
@@ -487,7 +490,7 @@ class SweepPlan:
         for name in self.cases[0].redacted_settings:
             yield f"  {name}: {', '.join(dict.fromkeys(case.redacted_settings[name] for case in self.cases))}"
         if self.side_setting:
-            yield describe_sides(self.side_setting, [case.redacted_settings for case in self.cases])
+            yield describe_sides(self.side_setting, (case.redacted_settings[self.side_setting] for case in self.cases))
         yield from map(WarningLine, filter(None, (*self.warnings, self.shared_process_warning)))
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(
@@ -561,6 +564,16 @@ def _validate_varied_settings(
         limits = f"{_MAX_SETTING_COMBINATIONS:,} variants and {_MAX_RUNS:,} runs"
         raise UsageError(f"a sweep has at most {limits}, not {count:,} and {count * options.repeat:,}")
     return variables
+
+
+def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions, side: str) -> None:
+    """Raise ``UsageError`` if the variants have no old and new side for turns or a gate, or lack a gated metric."""
+    if options.interleave and not can_give_sides(side, [case.redacted_settings for case in cases], is_interleaved=True):
+        raise UsageError("--interleave: needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
+    if (options.gate.conditions or options.needs_comparisons) and not side:
+        raise UsageError("--fail-on, --markdown and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
+    operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
+    options.gate.check_is_possible(operations, is_interleaved=options.interleave, is_capacity=options.capacity)
 
 
 def _reject_workload_object(source: object) -> None:

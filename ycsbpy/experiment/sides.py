@@ -1,40 +1,27 @@
-"""Chooses the varied setting whose values a sweep compares, and checks that turns and gates are possible."""
+"""Chooses the varied setting whose values a sweep compares. ``settings`` has the varied values of each variant."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import UsageError
-from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.comparability import choose_side_setting, find_side_setting
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
-    from ycsbpy.experiment.plan import SweepCase, SweepOptions
-
-__all__ = ["can_give_sides", "check_can_compare", "choose_sides"]
+__all__ = ["can_give_sides", "choose_sides"]
 
 
-def choose_sides(cases: Sequence[SweepCase], options: SweepOptions) -> tuple[str, list[str]]:
+def choose_sides(settings: Sequence[Mapping[str, str]], *, is_interleaved: bool) -> tuple[str, list[str]]:
     """Return the setting whose values are compared, and a warning if it is not the one that the user has put first."""
-    settings = [case.redacted_settings for case in cases]
-    first, other = choose_side_setting(settings, is_interleaved=options.interleave), find_side_setting(settings)
-    if options.interleave and not can_give_sides(first, cases, options) and can_give_sides(other, cases, options):
+    first, other = choose_side_setting(settings, is_interleaved=is_interleaved), find_side_setting(settings)
+    can_take_turns = {name: can_give_sides(name, settings, is_interleaved=True) for name in (first, other)}
+    if is_interleaved and not can_take_turns[first] and can_take_turns[other]:
         return other, [f"--interleave needs exactly two sides, so the values of {first} are not compared"]
     return first, []
 
 
-def can_give_sides(setting: str, cases: Sequence[SweepCase], options: SweepOptions) -> bool:
-    count = len({case.redacted_settings.get(setting) for case in cases})
-    return count == 2 if options.interleave else count > 1
-
-
-def check_can_compare(cases: Sequence[SweepCase], options: SweepOptions, side: str) -> None:
-    """Raise ``UsageError`` if the variants have no old and new side for turns or a gate, or lack a gated metric."""
-    if options.interleave and not can_give_sides(side, cases, options):
-        raise UsageError("--interleave: needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
-    if (options.gate.conditions or options.needs_comparisons) and not side:
-        raise UsageError("--fail-on, --markdown and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
-    operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
-    options.gate.check_is_possible(operations, is_interleaved=options.interleave, is_capacity=options.capacity)
+def can_give_sides(name: str, settings: Sequence[Mapping[str, str]], *, is_interleaved: bool) -> bool:
+    """Return whether a setting has several values, and exactly two for turns."""
+    count = len({each.get(name) for each in settings})
+    return count == 2 if is_interleaved else count > 1

@@ -113,6 +113,8 @@ class SweepResult:
     _gate: Gate = field(default=Gate(), kw_only=True)
     _earlier_reports: frozenset[str] = field(default=frozenset(), kw_only=True)
     """The files of the runs that an earlier command has made."""
+    _written_side_setting: str = field(default="", kw_only=True)
+    """The user's name for the setting that gives the sides, if its column has another."""
 
     @classmethod
     def read(cls, folder: Path, state: SweepState) -> Self:
@@ -204,7 +206,12 @@ class SweepResult:
             found = filter(None, (get_run_environment(point).server_version for point in variant.points))
             versions.setdefault(variant.values[self._side_setting], {}).update(dict.fromkeys(found))
         builds = [f"{side}: {printable('; '.join(texts), 400)}" for side, texts in versions.items() if texts]
-        return [describe_sides(self._side_setting, [each.values for each in self.variants]), *builds]
+        return [describe_sides(self._written_side_setting or self._side_setting, versions), *builds]
+
+    def _describe_choice_of_sides(self) -> list[str]:
+        """Return which setting gives the sides, if a sweep has varied several."""
+        has_choice = self.is_sweep and any(len(each.values) > 1 for each in self.variants)
+        return self._describe_builds()[:1] if has_choice else []
 
     @property
     def exit_code(self) -> int:
@@ -297,6 +304,8 @@ class SweepResult:
         texts += [text for text, _ in self._describe_gates()]
         if self._gate.conditions or self._side_setting == CHECKOUT_SETTING_NAME:
             texts += self._describe_builds()
+        else:
+            texts += self._describe_choice_of_sides()
         texts += [f"note: {note}" for note in self.notes]
         parts = [[line for text in texts for line in wrap_text(text)]]
         if changes := self._changes_vs_baseline_server:
@@ -556,12 +565,13 @@ def replace_urls_with_server_names(result: SweepResult) -> SweepResult:
     def renamed(name: str, value: str) -> tuple[str, str]:
         return (SERVER_COLUMN_NAME, servers.get(value, value)) if name == "database" else (name, value)
 
-    side, _ = renamed(side_setting_of(result.variants), "")
+    written = side_setting_of(result.variants)
+    side, _ = renamed(written, "")
     variants = (
         replace(each, values=dict(starmap(renamed, each.values.items())), _side_setting=side)
         for each in result.variants
     )
-    return replace(result, variants=tuple(variants))
+    return replace(result, variants=tuple(variants), _written_side_setting=written)
 
 
 def _short_server_names(urls: Collection[str]) -> dict[str, str]:

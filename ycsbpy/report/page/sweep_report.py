@@ -96,7 +96,7 @@ def sweep_report(result: SweepResult) -> str:
         f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
         render_heading(subject, headline, kind),
         render_verdict_list(lines) if lines else "",
-        *(f"<p>{escape(text)}</p>" for text in verdicts),
+        *(f"<p>{escape(text)}</p>" for text in (*verdicts, *result._describe_choice_of_sides())),  # noqa: SLF001  ours
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
     if changes := compare_servers(result.variants):

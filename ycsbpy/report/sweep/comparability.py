@@ -33,7 +33,7 @@ from ycsbpy.statistics.comparison import (
 from ycsbpy.statistics.pairing import remove_drift
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy.report.sweep.variants import SweepVariant
 
@@ -136,9 +136,9 @@ def side_setting_of(variants: Sequence[SweepVariant]) -> str:
     return next(chosen, "") or find_varied_server_setting([each.values for each in variants])
 
 
-def describe_sides(setting: str, values: Sequence[Mapping[str, str]]) -> str:
+def describe_sides(setting: str, values: Iterable[str]) -> str:
     """Say what a sweep compares, as in ``the sides are those of env.build: new against old``."""
-    baseline, *others = dict.fromkeys(each[setting] for each in values)
+    baseline, *others = dict.fromkeys(values)
     return f"the sides are those of {setting}: {format_truncated_list(others)} against {baseline}"
 
 
