@@ -52,6 +52,23 @@ def test_the_gate_compares_the_first_setting_and_each_format_names_it(tmp_path):
     assert (blocks[0], blocks[1]) == (blocks[2], blocks[3])
 
 
+def test_the_gate_fails_for_a_slower_build_beside_another_varied_setting():
+    installed = {}
+
+    class Store(ycsbpy.SyncDriver):
+        keeps_data = False
+
+        def read(self, *_):
+            sum(range(500_000 if installed["env.build"] == "new" else 0))
+            return ycsbpy.Result(ycsbpy.Outcome.OK, {"field0": b""})
+
+        insert = update = delete = read
+
+    settings = SMALL | {"database": Store, "before": installed.update, "operationcount": 60}
+    result = ycsbpy.sweep("workloadc", vary=BUILD_FIRST, fail_on="rate -10%", repeat=1, **settings)
+    assert result.exit_code == 5
+
+
 def test_the_result_names_the_setting_as_the_user_wrote_it(tmp_path):
     vary = {"database": ["memory", "sqlite"], "env.aof": "no,yes"}
     result = ycsbpy.sweep("workloadc", vary=vary, properties={"sqlite.db": tmp_path / "db"}, **SMALL)
