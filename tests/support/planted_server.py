@@ -42,15 +42,14 @@ class PlantedServer:
 
     def serve(self, port):
         redis = f'exec redis-server --bind 127.0.0.1 --port {port + 1} --dir "$SWEEP_DATA" --save ""'
-        subprocess.Popen(["sh", "-c", redis])
-        while connect(port + 1) is None:
-            time.sleep(0.01)
+        log = subprocess.Popen(["sh", "-c", redis], stdout=subprocess.PIPE).stdout
+        next(line for line in log if b"Ready to accept" in line)
         listener = socket.create_server(("127.0.0.1", port))
         while True:
             timeout = max(0, self.next_due() - time.monotonic()) if self.waiting else None
             for ready in select.select([listener, *self.peers], [], [], timeout)[0]:
                 if ready is listener:
-                    client, upstream = listener.accept()[0], connect(port + 1)
+                    client, upstream = listener.accept()[0], socket.create_connection(("127.0.0.1", port + 1))
                     self.peers |= {client: upstream, upstream: client}
                     self.clients.add(client)
                 elif ready in self.peers:
@@ -93,13 +92,6 @@ class PlantedServer:
     def on_continued(self, *_):
         if self.waiting:
             sys.exit(9)
-
-
-def connect(port):
-    try:
-        return socket.create_connection(("127.0.0.1", port))
-    except ConnectionError:
-        return None
 
 
 if __name__ == "__main__":

@@ -28,7 +28,8 @@ _COMPILERS_ADDITIONS = re.compile(
 )
 _LIBRARY_VERSION = re.compile(r"(?<=\.so)[.\d]+$")
 _GENERATED_CODE = re.compile(r".*/perf-\d+\.map$|//anon")
-_OUR_GO_FUNCTION = re.compile(r"main\.\(?\*?ycsbpy")
+_OUR_GO_FUNCTION = re.compile(r"(?:main\.|_cgo).*ycsbpy|ycsbpy")
+"""Every name in ``bridge.go`` has this word."""
 _OUR_EXTENSIONS = Path(__file__).resolve().parents[1] / "_native"
 
 

@@ -8,11 +8,11 @@ import select
 import shutil
 import signal
 import subprocess
+import textwrap
 from collections import Counter
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.processes.child import ProcessSupervisor, log_tail
 
@@ -151,4 +151,4 @@ def _attach(
 
 
 def _error_in(log: Path) -> str:
-    return printable(" ".join(log_tail(log, 100).split()).removeprefix("Error: "), 200) or "nothing"
+    return textwrap.shorten(log_tail(log, 100).removeprefix("Error:"), 200, placeholder=" …") or "nothing"

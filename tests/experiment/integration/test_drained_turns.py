@@ -157,6 +157,19 @@ def test_each_kind_of_operation_has_its_latencies(arguments, one_pair):
         assert side.operations == batch * sum(each.count for each in side.latencies.values())
 
 
+@pytest.mark.skipif(not shutil.which("initdb"), reason="initdb is not in PATH")
+def test_a_suspension_does_not_cut_the_commit_delay_of_postgresql(one_pair):
+    """A signal ends the sleep of some versions early."""
+    as_user = "exec setpriv --reuid nobody --regid 65534 --clear-groups "
+    start = 'initdb -U bench -A trust --no-sync -D "$TMPDIR/pg" && exec postgres -D "$TMPDIR/pg" -h 127.0.0.1'
+    start += ' -p $SWEEP_PORT -k "" -c commit_delay=80000 -c commit_siblings=0'
+    server = f"{as_user if os.geteuid() == 0 else ''}sh -c 'cd / && {start}'"
+    given = {"database": "postgres://bench@127.0.0.1:${SWEEP_PORT}/postgres", "vary": {"env.build": "old,new"}}
+    updates = {"readproportion": 0, "updateproportion": 1, "threadcount": 1, "recordcount": 2}
+    for side in totals(sweep("workloada", server=server, **given, **updates, **one_pair)):
+        assert (side.metrics["rate"] <= 12.5, side.latencies["UPDATE"].p50_ns >= 80e6) == (True, True)
+
+
 def test_the_advantage_of_many_clients_on_a_saturated_redis_proves_nothing():
     """Each command keeps Redis busy for 2 ms, so it serves at most 500 a second to any number of clients."""
     Path("busy.py").write_text(

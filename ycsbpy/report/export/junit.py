@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from xml.etree import ElementTree as ET
 
 from ycsbpy.config.values import printable
-from ycsbpy.report.comparison.rows import format_change_verdict
+from ycsbpy.report.comparison.rows import describe_change_of_count, format_change_verdict
 from ycsbpy.report.export.comparison_formats import format_comparison_row
 from ycsbpy.report.files import write_file
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
@@ -83,7 +83,10 @@ def _metrics_to_test_cases(comparison: Comparison) -> list[_JunitCase]:
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
     cases = []
     rows = [*(row for row in comparison.periods if row.figure == "during.downtime"), *comparison.rows]
-    for name, row, result in tests or [(row.name, row, format_change_verdict(row.change)) for row in rows]:
+    tests = tests or [
+        (row.name, row, describe_change_of_count(row) or format_change_verdict(row.change)) for row in rows
+    ]
+    for name, row, result in tests:
         _, old, new, _, interval, _ = format_comparison_row(row)
         text = f"{result}: from {old} to {new}"
         if interval:
