@@ -66,10 +66,11 @@ LoadGeneratorBase::LoadGeneratorBase(const PhasePlan& plan, const OperationSourc
     if (plan.batch_size == 0) {
         throw std::invalid_argument("batch_size: an operation has one row at the least");
     }
-    if (plan.batch_size > 1 && source.spec().proportions[static_cast<std::size_t>(OpKind::scan)] > 0) {
+    const auto& shares = source.spec().proportions;
+    const bool has_scans = plan.phase_kind != PhaseKind::load && shares[static_cast<std::size_t>(OpKind::scan)] > 0;
+    if (plan.batch_size > 1 && has_scans) {
         throw std::invalid_argument("batch_size: a scan is one request by itself; it cannot be part of a batch");
     }
-    const auto& shares = source.spec().proportions;
     const bool only_reads = plan.phase_kind == PhaseKind::run && std::accumulate(shares.begin(), shares.end(), 0.0) ==
                                                                      shares[static_cast<std::size_t>(OpKind::read)];
     if (plan.reads_per_batch != 1 && (!only_reads || plan.batch_size > 1 || plan.queue != nullptr)) {
