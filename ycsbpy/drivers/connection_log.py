@@ -55,6 +55,8 @@ class ConnectionLog:
         self._timed_out: dict[int, object] = {}
         """The connections that are being closed after a timeout, by their ``id``."""
         self._breaks: dict[tuple[str, bool], list[ConnectionBreak]] = {}
+        self.closing_ns = 0
+        """How long the native engine has taken to close its connections."""
 
     def notify_failover(self) -> None:
         """Notify the listeners of a possible failover. Drivers call this on their event loop when a server changes its

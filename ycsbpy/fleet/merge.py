@@ -90,6 +90,7 @@ def merge_shard_reports(documents: Mapping[Shard, Document], timeline: WindowLog
     facts = {shard: job_facts_of(document) for shard, document in documents.items()}
     observed = _merge_problems({shard: one.observed for shard, one in facts.items()})
     passed_checks = (check for one in facts.values() for check in one.passed_checks)
+    closing_ns = max(one.closing_ns for one in facts.values())
     return replace(
         first,
         config={name: value for name, value in first.config.items() if name != "shard"},
@@ -97,7 +98,7 @@ def merge_shard_reports(documents: Mapping[Shard, Document], timeline: WindowLog
         phases=phases,
         events=tuple(events),
         warnings=tuple(line for document in documents.values() for line in deduplicated_warnings(document)),
-        _facts=JobFacts(tuple(observed), tuple(dict.fromkeys(passed_checks))),
+        _facts=JobFacts(tuple(observed), tuple(dict.fromkeys(passed_checks)), closing_ns=closing_ns),
         written_at=datetime.now(UTC).isoformat(timespec="seconds"),
     )
 

@@ -62,6 +62,7 @@ class RunningJob:
     """Whether a sample of reads before the run found none of the expected records."""
     records_left: Sequence[int] = ()
     """How many of how many loaded records were left when the run began; empty if that is unknown."""
+    closing_ns: int = 0
     checkpointer: Checkpointer | None = None
     """Saves a load's progress for ``--resume``. ``None`` for a run, and for a load that cannot store checkpoints."""
     cluster_info: dict[str, str] = field(default_factory=dict)
@@ -135,6 +136,7 @@ class RunningJob:
             observed=tuple(problems),
             passed_checks=tuple(self.passed_checks),
             timeouts=self.timeouts,
+            closing_ns=self.closing_ns,
             leaves_writes_unchecked=job.command == "run" and not (job.needs_existing_data or is_checked),
         )
         driver = dict(self.driver_info)

@@ -6,6 +6,7 @@ Nothing is written here.
 from __future__ import annotations
 
 import asyncio
+import time
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -13,6 +14,7 @@ from ycsbpy.clock import SystemClock
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.columns import ColumnCatalog
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
 from ycsbpy.jobs.finalize import check_output_paths
@@ -127,9 +129,17 @@ async def _check_table_has_data(table: BenchmarkTable) -> None:
 async def _open_job_driver(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> None:
     driver = database.driver()
     if database.user_driver is None:
-        await stack.enter_async_context(open_driver(driver, running.notify))
+        await stack.enter_async_context(_open_and_time_closing(running, driver))
     stack.push_async_callback(wait_for_cancellations, driver, running.problems.append)
     running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
+
+
+@asynccontextmanager
+async def _open_and_time_closing(running: RunningJob, driver: Driver | SyncDriver) -> AsyncIterator[None]:
+    async with open_driver(driver, running.notify):
+        yield
+        began_ns = time.perf_counter_ns()
+    running.closing_ns = current_connection_log().closing_ns + time.perf_counter_ns() - began_ns
 
 
 async def _build_job_connection(running: RunningJob, database: DatabaseUnderTest) -> JobConnection:

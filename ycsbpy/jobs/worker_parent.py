@@ -135,6 +135,7 @@ async def run_on_workers(
             running.warn(warning)
     running.problems += job_facts_of(shards).observed
     running.passed_checks += job_facts_of(shards).passed_checks
+    running.closing_ns = job_facts_of(shards).closing_ns
     running.records_left = shards.environment.get("records_left", ())
     running.events += shards.events
     if running.has_run_measured_phase:

@@ -146,6 +146,8 @@ class JobFacts:
     """Whether the user's program has stopped the job, which is no failure, unlike Ctrl-C."""
     was_baseline_faster: bool = False
     """Whether the baseline was faster, and had no more clients."""
+    closing_ns: int = 0
+    """How long it took to close all connections; with workers, in the slowest one."""
 
 
 def observations_among(problems: Iterable[Problem]) -> tuple[Problem, ...]:

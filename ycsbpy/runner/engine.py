@@ -10,6 +10,7 @@ Clients that run in Python can also use an engine, only to send their requests (
 from __future__ import annotations
 
 import asyncio
+import time
 from contextlib import asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -17,6 +18,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
@@ -206,7 +208,9 @@ class NativeEngineRunner(NativeEngineStatsReader):
 
     async def close(self) -> None:
         """Close the connections. This is only needed if ``run`` is not called."""
+        began_ns = time.perf_counter_ns()
         await run_in_thread_until_done(self._native.close)
+        current_connection_log().closing_ns = time.perf_counter_ns() - began_ns
 
     async def run(self, origin_ns: int, deadline_ns: int | None, clock: Clock) -> EngineResult:
         """Run the phase from ``origin_ns`` on and return when its last operation has ended."""
