@@ -8,6 +8,9 @@ from __future__ import annotations
 import hashlib
 import os
 import re
+import shlex
+import subprocess
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
@@ -27,6 +30,7 @@ PACKAGE_FORMAT = "\t".join(
         "".join("{{range ." + kind + "Files}}{{.}}\v{{end}}" for kind in _FILE_KINDS),
         "{{if .CgoFiles}}cgo\v{{end}}"
         + "".join("{{range .Cgo" + kind + "FLAGS}}{{.}}\v{{end}}" for kind in _FLAG_KINDS),
+        "{{range .CgoPkgConfig}}{{.}}\v{{end}}",
     ]
 )
 """The template with which ``go list`` prints what ``Package.parse`` reads."""
@@ -34,6 +38,11 @@ _SETTING_THAT_CHANGES_CODE = re.compile(
     r"CGO_\w+|CC|CXX|FC|PKG_CONFIG|GO(VERSION|FLAGS|EXPERIMENT|FIPS140|OS|ARCH|386|AMD64|ARM\w*|MIPS\w*|PPC64|RISCV64)"
 )
 _INCLUDE = re.compile(rb'#[ \t]*include[ \t]*["<]([^">\n\0]+)')
+_HEADER_FOLDER_OPTIONS = ("-I", "-isystem", "-iquote", "-idirafter", "--include-directory=")
+_HEADER_FOLDER_VARIABLES = ("CPATH", "C_INCLUDE_PATH", "CPLUS_INCLUDE_PATH", "OBJC_INCLUDE_PATH")
+_HEADER_FILE_OPTIONS = ("-include", "-imacros", "--include=", "--imacros=")
+_PKG_CONFIG_TIMEOUT_S = 60
+_USUAL_FOLDER_OF_OWN_HEADERS = Path("/usr/local/include")
 _USUAL_FOLDER_OF_OWN_LIBRARIES = Path("/usr/local/lib")
 _FINGERPRINT_DIGITS = 12
 
@@ -47,13 +56,13 @@ class Package:
     go_version: str
     files: tuple[str, ...]
     c_flags: tuple[str, ...]
+    pkg_config_arguments: tuple[str, ...]
 
     @classmethod
     def parse(cls, line: bytes) -> Self:
-        import_path, folder, go_version, files, c_flags = os.fsdecode(line).split("\t")
-        return cls(
-            import_path, Path(folder), go_version, tuple(files.split("\v")[:-1]), tuple(c_flags.split("\v")[:-1])
-        )
+        import_path, folder, go_version, *lists = os.fsdecode(line).split("\t")
+        files, c_flags, pkg_config_arguments = (tuple(words.split("\v")[:-1]) for words in lists)
+        return cls(import_path, Path(folder), go_version, files, c_flags, pkg_config_arguments)
 
     @property
     def paths(self) -> list[Path]:
@@ -89,13 +98,14 @@ class Sources:
             return total.hexdigest()
 
         of_code = {name: text for name, text in settings.items() if _SETTING_THAT_CHANGES_CODE.fullmatch(name)}
-        shared_flags = [word for name, text in of_code.items() if name.startswith("CGO_") for word in text.split()]
+        with_flags = [text for name, text in of_code.items() if name.startswith("CGO_") or name in ("CC", "CXX")]
+        shared_flags = [word for text in with_flags for word in _split_flags(text)]
         headers: list[Path] = []
         others = [Path(settings["GOMOD"]), Path(settings["GOWORK"]), packages[-1].folder / "default.pgo"]
         others += [checkout / flag.partition("=")[2] for flag in settings["GOFLAGS"].split()]  # such as -pgo=FILE
         for package in packages:
             if package.c_flags:
-                flags = [*package.c_flags, *shared_flags]
+                flags = [*package.c_flags, *shared_flags, *_flags_from_pkg_config(package, settings)]
                 headers += _headers_outside(package, flags)
                 others += _linked_files(package, flags)
         code = [(each.import_path, each.go_version, each.files, checksum(each.paths)) for each in packages]
@@ -103,6 +113,23 @@ class Sources:
         inputs = ascii((of_code, compiler, code, headers_checksum, checksum(dict.fromkeys(others))))
         fingerprint = hashlib.sha256(inputs.encode()).hexdigest()[:_FINGERPRINT_DIGITS]
         return cls(tuple(packages), fingerprint, headers_checksum, changed_at_ns)
+
+
+def _split_flags(text: str) -> list[str]:
+    """Split flags as Go does: quotes count only around a whole word."""
+    return ["".join(parts) for parts in re.findall(r"""'([^']*)'|"([^"]*)"|(\S+)""", text)]
+
+
+def _flags_from_pkg_config(package: Package, settings: Mapping[str, str]) -> list[str]:
+    """Return the flags of a package's ``#cgo pkg-config``. If that fails, the build will say why."""
+    if package.pkg_config_arguments:
+        command = [*_split_flags(settings["PKG_CONFIG"])[:1], "--cflags", "--libs", *package.pkg_config_arguments]
+        with suppress(OSError, subprocess.SubprocessError, ValueError):
+            output = subprocess.check_output(
+                command, cwd=package.folder, stderr=subprocess.DEVNULL, timeout=_PKG_CONFIG_TIMEOUT_S
+            )
+            return shlex.split(os.fsdecode(output))
+    return []
 
 
 def _option_values(option: str, flags: Sequence[str]) -> Iterator[str]:
@@ -115,17 +142,26 @@ def _option_values(option: str, flags: Sequence[str]) -> Iterator[str]:
 
 def _headers_outside(package: Package, flags: Sequence[str]) -> list[Path]:
     """Return the files that a package includes, apart from its own and the system's."""
-    folders = [
-        package.folder / name for option in ("-I", "-isystem", "-iquote") for name in _option_values(option, flags)
-    ]
+    flags = [word for flag in flags for word in (flag.split(",")[1:] if flag.startswith("-Wp,") else [flag])]
+    names = [name for option in _HEADER_FOLDER_OPTIONS for name in _option_values(option, flags)]
+    names += [name for variable in _HEADER_FOLDER_VARIABLES for name in os.environ.get(variable, "").split(os.pathsep)]
+    folders = list(dict.fromkeys([package.folder, *(package.folder / name for name in names)]))
+    folders.append(_USUAL_FOLDER_OF_OWN_HEADERS)
     files = [file.resolve() for file in package.paths]
     seen = set(files)
+
+    def include(name: str, first_folder: Path) -> None:
+        for header in (folder / name for folder in (first_folder, *folders)):
+            if os.path.isfile(header) and header.resolve() not in seen:  # noqa: PTH113  it raises nothing
+                seen.add(header.resolve())
+                files.append(header.resolve())
+
+    for option in _HEADER_FILE_OPTIONS:
+        for name in _option_values(option, flags):
+            include(name, package.folder)
     for file in files:  # the list grows
         for name in map(os.fsdecode, _INCLUDE.findall(file.read_bytes())):
-            for header in (folder / name for folder in (file.parent, package.folder, *folders)):
-                if os.path.isfile(header) and header.resolve() not in seen:  # noqa: PTH113  it raises nothing
-                    seen.add(header.resolve())
-                    files.append(header.resolve())
+            include(name, file.parent)
     return files[len(package.files) :]
 
 

@@ -140,6 +140,40 @@ def test_c_code_outside_a_package_is_built_again_and_needs_fpic(tiny, tmp_path):
         version(2, 2, "-fno-PIC")
 
 
+@pytest.mark.parametrize(
+    ("preamble", "variables"),
+    [
+        ("#include <outer.h>", {"CPATH": "/nowhere:{c}"}),
+        ("#include <outer.h>", {"C_INCLUDE_PATH": "{c}"}),
+        ("#include <outer.h>", {"CGO_CFLAGS": "-O2 '-idirafter{c}'"}),
+        ("#include <outer.h>", {"CC": "cc -I{c}"}),
+        ("#cgo CFLAGS: -include {c}/outer.h", {}),
+        ("", {"CGO_CPPFLAGS": "-Wp,-I,{c} -imacros outer.h"}),
+        ("#cgo pkg-config: engine\n#include <outer.h>", {"PKG_CONFIG": "{tmp}/pkg-config"}),
+    ],
+)
+def test_an_edited_header_gets_a_new_build_however_it_is_found(tmp_path, monkeypatch, preamble, variables):
+    checkout, c = shutil.copytree(CHECKOUT, tmp_path / "fork"), tmp_path / "c"
+    (checkout / "db/tiny/c_part.go").write_text(f'package tiny\n/*\n{preamble.format(c=c)}\n*/\nimport "C"\n')
+    c.mkdir()
+    (c / "outer.h").write_text('#include "inner.h"')
+    (tmp_path / "pkg-config").write_text(f"#!/bin/sh\necho -I{c}")
+    (tmp_path / "pkg-config").chmod(0o755)
+    for name, text in variables.items():
+        monkeypatch.setenv(name, text.format(c=c, tmp=tmp_path))
+    wrap_go_build(
+        tmp_path, monkeypatch, 'for word; do case $word in -o=*) echo $CGO_CPPFLAGS > "${word#-o=}";; esac; done'
+    )
+
+    async def build(version):
+        (c / "inner.h").write_text(f"#define VERSION {version}")
+        async with build_library(checkout, print) as built:
+            return built.fingerprint, built.library.read_text()  # without other flags, Go would use its cache
+
+    first, second = asyncio.run(build(1)), asyncio.run(build(2))
+    assert [one != other for one, other in zip(first, second, strict=True)] == [True, True]
+
+
 @pytest.mark.long
 @pytest.mark.timeout(1800)
 @pytest.mark.skipif(not REAL_CHECKOUT, reason="YCSBPY_GO_YCSB_SOURCE does not name a checkout")
