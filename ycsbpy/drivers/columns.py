@@ -67,10 +67,6 @@ class TableColumns:
 class ColumnCatalog(Catalog):
     """A catalog whose tables need a column for each field."""
 
-    limits_lock_waits = False
-    """Whether statements on a whole table raise ``LockWaitError`` instead of waiting long. This is for users' classes,
-    whose own connections may hold the lock."""
-
     @abstractmethod
     def expect_columns(self, table: str, columns: WorkloadColumns) -> None:
         """Use these columns instead of YCSB's from now on, in statements, checks and new tables. Nothing is written."""
@@ -88,6 +84,10 @@ class ColumnCatalog(Catalog):
     async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
         """Drop an empty table that does not suit the expected columns, but only if this catalog has just created it,
         or has emptied it for ``dropdata``. Return warnings about what is lost with it."""
+
+    @abstractmethod
+    async def drop_if_just_created(self, table: str) -> None:
+        """Drop an empty table if this catalog has created it, and nobody has changed its definition since."""
 
     @abstractmethod
     async def add_columns(self, table: str, names: Sequence[str]) -> None:

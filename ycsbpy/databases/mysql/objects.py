@@ -35,6 +35,7 @@ from ycsbpy.databases.sql.schema.objects import (
     split_table_name,
     table_references,
 )
+from ycsbpy.drivers.columns import LockWaitError
 from ycsbpy.drivers.scenario_tables import DatabaseObject
 from ycsbpy.errors import ClusterError
 
@@ -327,7 +328,9 @@ class MysqlSchemaObjects(SchemaObjectManager):
 
         async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
             try:
-                await self._catalog.run_with_long_timeout(partial(self._drop_group, group, only_if_empty))
+                await self._catalog.run_ddl(partial(self._drop_group, group, only_if_empty))
+            except LockWaitError:  # another order would not help
+                raise
             except ClusterError as error:
                 if not isinstance(error.__cause__, Exception) or self.dialect.classify_error(error.__cause__) is None:
                     raise
@@ -343,7 +346,7 @@ class MysqlSchemaObjects(SchemaObjectManager):
         if keys and all(key.table in tables for key in keys):
             for key in keys:
                 sql = f"ALTER TABLE {key.table} DROP FOREIGN KEY {self.dialect.quoted(key.name)}"
-                await self._catalog.execute_with_long_timeout(sql)
+                await self._catalog.execute_ddl(sql)
             rest = await drop_until_no_progress(rest, try_to_drop)
         if rest:
             raise errors[-1]

@@ -362,7 +362,8 @@ class PostgresDialect(Dialect):
             if connection.is_open():
                 await connection.end_transaction("ROLLBACK")
             raise
-        await connection.end_transaction("COMMIT")
+        if connection.is_in_transaction():
+            await connection.end_transaction("COMMIT")
 
     async def add_columns(
         self, connection: SqlConnection, table: TableLayout, names: Sequence[str], length: int

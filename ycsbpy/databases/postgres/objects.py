@@ -152,7 +152,8 @@ class PostgresSchemaObjects(SchemaObjectManager):
                     return False
                 return True
 
-            await connection.begin()
+            if not connection.is_in_transaction():  # the limit on waits for locks has begun one
+                await connection.begin()
             if only_if_empty and (tables := table_references(objects)):
                 await self._lock_empty_tables(connection, tables, f"LOCK TABLE {', '.join(tables)}")
             rest = [
@@ -163,5 +164,5 @@ class PostgresSchemaObjects(SchemaObjectManager):
             await connection.end_transaction("ROLLBACK" if rest and all_or_nothing else "COMMIT")
             return reasons[rest[0]] if rest else ""
 
-        if reason := await self._catalog.run_with_long_timeout(in_one_transaction):
+        if reason := await self._catalog.run_ddl(in_one_transaction):
             raise ClusterError(reason)

@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
+from ycsbpy.databases.sql.dialect import LOCK_TIMEOUT_ERRORS, NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 from ycsbpy.databases.sql.layout import KeyIndexInfo, TableDdlOptions, TableLayout, TableName
 from ycsbpy.databases.sql.optional_queries import BestEffortQueryRunner
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
@@ -37,7 +37,6 @@ T = TypeVar("T")
 _CONCURRENT_CREATE_ERRORS = ("unique_violation", "duplicate_table", "duplicate_object")
 """The errors from PostgreSQL's CREATE TABLE IF NOT EXISTS when two commands create the table concurrently."""
 _LOCK_TIMEOUT_S = 20
-_LOCK_TIMEOUT_ERRORS = ("lock_not_available", "lock_wait_timeout")
 _DDL_TIMEOUT_S = 3600
 """Limits a whole statement on the servers that cannot limit its wait for a lock."""
 _FALLBACK_DDL_OPTIONS = TableDdlOptions(
@@ -151,7 +150,13 @@ class SqlTableAdmin(ColumnCatalog):
         await self.choose_insert_or_upsert(table)
 
     async def analyze(self, table: str) -> None:
-        await self._run_command_on_table(self._dialect.analyze_table_sql, table)
+        name = self._dialect.qualified_name(await self._resolve_name_cached(table))
+        await self.analyze_reference(name)
+
+    async def analyze_reference(self, reference: str) -> None:
+        """Update the statistics of a table, given as in SQL. Servers without a lock timeout take no lock for that."""
+        execute = self.execute_ddl if self._dialect.has_ddl_lock_timeout else self.execute_with_long_timeout
+        await execute(f"{self._dialect.analyze_table_sql} {reference}")
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         layout = await self.refresh_table_definition(table)
@@ -237,8 +242,8 @@ class SqlTableAdmin(ColumnCatalog):
     async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
         layout = await self.refresh_table_definition(table)
         if table in self._created:
-            if layout == self._created[table] and layout.columns and not self._columns_match_workload(layout):
-                await self._run_command_on_table("DROP TABLE IF EXISTS", table)
+            if not self._columns_match_workload(layout):
+                await self.drop_if_just_created(table)
             return []
         was_truncated = self._recreate_reasons.get(table) == ""
         if not was_truncated or self.decide_whether_to_truncate(table, max_key_bytes=0):
@@ -250,6 +255,11 @@ class SqlTableAdmin(ColumnCatalog):
             ]
         return []
 
+    async def drop_if_just_created(self, table: str) -> None:
+        layout = await self.refresh_table_definition(table)
+        if layout == self._created.get(table) and layout.columns:
+            await self._run_command_on_table("DROP TABLE IF EXISTS", table)
+
     async def add_columns(self, table: str, names: Sequence[str]) -> None:
         await self._alter(self._dialect.add_columns, table, names)
 
@@ -260,7 +270,7 @@ class SqlTableAdmin(ColumnCatalog):
         layout = self._statements.layout(table)
         if self.check_alteration is not None:
             await self.check_alteration(layout.name)
-        await self._run_ddl(lambda connection: change(connection, layout, names, self.value_length))
+        await self.run_ddl(lambda connection: change(connection, layout, names, self.value_length))
 
     @property
     def knows_fields(self) -> bool:
@@ -477,25 +487,25 @@ class SqlTableAdmin(ColumnCatalog):
         return self._dialect.qualified_name(TableName(NOTES, name.schema)), self._dialect.fold_case(name.name)
 
     async def _run_command_on_table(self, command: str, table: str) -> None:
-        sql = f"{command} {self._dialect.qualified_name(await self._resolve_name_cached(table))}"
-        await self._run_ddl(lambda connection: connection.execute_unprepared(sql))
+        await self.execute_ddl(f"{command} {self._dialect.qualified_name(await self._resolve_name_cached(table))}")
 
-    async def _run_ddl(self, work: Callable[[SqlConnection], Awaitable[None]]) -> None:
-        """Run statements that lock a whole table. Their work may take long, but see ``limits_lock_waits``."""
+    async def execute_ddl(self, sql: str) -> None:
+        """Run one statement with ``run_ddl``."""
+        await self.run_ddl(lambda connection: connection.execute_unprepared(sql))
 
-        async def with_lock_timeout(connection: SqlConnection) -> None:
+    async def run_ddl(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
+        """Run statements that lock a whole table. They may work for long, but a long wait raises ``LockWaitError``."""
+
+        async def with_lock_timeout(connection: SqlConnection) -> T:
             async with self._dialect.limit_lock_waits(connection, _LOCK_TIMEOUT_S):
-                await work(connection)
+                return await work(connection)
 
         try:
-            if not self.limits_lock_waits:
-                await self.run_with_long_timeout(work)
-            elif self._dialect.has_ddl_lock_timeout:
-                await self.run_with_long_timeout(with_lock_timeout)
-            else:
-                await self._calls.run_admin_call(self._clients, work, seconds=_DDL_TIMEOUT_S)
+            if self._dialect.has_ddl_lock_timeout:
+                return await self.run_with_long_timeout(with_lock_timeout)
+            return await self._calls.run_admin_call(self._clients, work, seconds=_DDL_TIMEOUT_S)
         except DatabaseCallError as error:
-            if self.limits_lock_waits and error.error_name in _LOCK_TIMEOUT_ERRORS:
+            if error.error_name in LOCK_TIMEOUT_ERRORS:
                 raise LockWaitError(_LOCK_TIMEOUT_S) from error
             raise
 

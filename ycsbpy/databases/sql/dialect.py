@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Result
 
 __all__ = [
+    "LOCK_TIMEOUT_ERRORS",
     "NO_PRIVILEGE_ERROR",
     "NO_TABLE_ERROR",
     "STATEMENT_CACHE_SIZE",
@@ -43,6 +44,7 @@ __all__ = [
     "proves_write_not_applied",
 ]
 
+LOCK_TIMEOUT_ERRORS = ("lock_not_available", "lock_wait_timeout")
 NO_TABLE_ERROR, NO_PRIVILEGE_ERROR = "no_such_table", "not_allowed"
 """The dialect-independent error names for a missing table and a missing privilege."""
 STATEMENT_CACHE_SIZE = 64
@@ -268,11 +270,14 @@ class Dialect(Connector[SqlConnection]):
     async def _connect_with_tls_fallback(self, host: str, port: int) -> SqlConnection:
         """Connect, falling back from TLS to plaintext if ``sslmode=prefer`` allows it. All later connections use the
         same mode as the first."""
+        connection: SqlConnection | None
         try:
             connection = await self.connect_to(host, port)
         except NoTlsError:
             if self._is_tls_settled:
                 raise
+            connection = None
+        if connection is None:  # outside the handler, so that a failure is not blamed on TLS
             self.tls = None
             connection = await self.connect_to(host, port)
         self._is_tls_settled = True

@@ -24,6 +24,8 @@ __all__ = ["SqliteCatalog", "error_name", "quote"]
 _KEY_DEFINITION = "`YCSB_KEY` VARCHAR(64) PRIMARY KEY"
 """SQLite stores a table's definition as it was written, so this spelling marks the tables that ycsbpy has created."""
 _FIELD_DEFINITIONS_PATTERN = re.compile(r"(, `([^`]|``)+` VARCHAR\(\d+\))+\)")
+_TEXT_TYPE_PATTERN = re.compile(r"(?!.*INT).*(CHAR|CLOB|TEXT|BLOB).*|", re.IGNORECASE | re.DOTALL)
+"""Matches the declared types under which SQLite never converts a value to a number."""
 _SPELLING_OF_GO_YCSB = re.compile(r"^FIELD(?=[0-9]+$)")
 _SPELLING_OF_EARLIER_RELEASES = re.compile(r"(?<![a-z])FIELD")
 """They stored each "field" in a name as "FIELD". After a small letter, it may also be the user's own spelling."""
@@ -94,9 +96,10 @@ class SqliteCatalog(ColumnCatalog):
         self.field_names.cache_clear()
 
     async def read_columns(self, table: str) -> TableColumns:
-        columns = [name.decode() for (name,) in await self._query("SELECT name FROM pragma_table_xinfo(?)", table)]
+        rows = await self._query("SELECT name, type FROM pragma_table_xinfo(?)", table)
+        columns = {name.decode(): declared.decode() for name, declared in rows}
         fields = [name for name in columns if name.upper() != "YCSB_KEY"]
-        if fields == columns:
+        if len(fields) == len(columns):
             self._readable.pop(table, None)
             return TableColumns({})
         self._readable[table] = {"rowid", "oid", "_rowid_", *map(str.lower, columns)}
@@ -105,16 +108,19 @@ class SqliteCatalog(ColumnCatalog):
         self._stored_spelling = _SPELLING_OF_EARLIER_RELEASES if key else _SPELLING_OF_GO_YCSB
         return TableColumns(
             {name.lower(): UNLIMITED_LENGTH for name in fields},  # SQLite enforces no length
-            fields=list(map(self._unconverted_name, fields)),
+            fields=[self._unconverted_name(name) for name in fields if _TEXT_TYPE_PATTERN.fullmatch(columns[name])],
             is_created_by_ycsbpy=bool(key),
             has_legacy_definition=_FIELD_DEFINITIONS_PATTERN.fullmatch(definitions) is not None,
         )
 
     async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
-        created = self._created.get(table)
-        if created == await self._schema_of(table) and not created.endswith(self._definition_of_table()):
-            await self._query(f"DROP TABLE {quote(table)}")
+        if not self._created.get(table, "").endswith(self._definition_of_table()):
+            await self.drop_if_just_created(table)
         return []
+
+    async def drop_if_just_created(self, table: str) -> None:
+        if self._created.get(table) == await self._schema_of(table):
+            await self._query(f"DROP TABLE {quote(table)}")
 
     async def _schema_of(self, table: str) -> str:
         """Return the statements that define a table, its indexes and its triggers."""

@@ -1,4 +1,4 @@
-"""A job with a ``Workload`` class gives up if the user's own transaction keeps it from changing the table."""
+"""A command gives up if another session's transaction keeps it from changing the table."""
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
@@ -87,3 +87,36 @@ def test_a_transaction_of_draw_fails_a_load_only_if_the_new_table_lacks_a_column
     else:
         with pytest.raises(ClusterError, match=r"no column owner.* a lock .*Fields"):
             ycsbpy.load(Counts, **where)
+
+
+def test_a_drop_of_the_core_workloads_locked_table_ends(server, table, where, open_transaction):
+    ycsbpy.load("workloada", **where)
+    open_transaction()
+    with pytest.raises(ClusterError, match=r"a lock .*stays as it was"):
+        ycsbpy.load("workloada", dropdata=True, **where)
+    with pytest.raises(ClusterError, match=r"a lock .*stays as it was"):
+        ycsbpy.drop(**where)
+    assert server.sql(f"SELECT count(*) FROM {table}") == "3"
+    assert ycsbpy.run("workloadc", operationcount=3, **where).accounting.ok == 3
+
+
+@pytest.mark.parametrize("has_own_tables", [True, False])
+def test_a_drop_of_a_scenarios_locked_table_ends(server, table, where, open_transaction, has_own_tables):
+    scenario = ycsbpy.Scenario("own", tables=[table]) if has_own_tables else "economy"
+    if has_own_tables:
+
+        @scenario.schema
+        async def create(db):
+            await db.sql(f"CREATE TABLE {table} (id INT PRIMARY KEY)")
+
+        @scenario.load
+        async def add(db, draw):
+            await db.sql(f"INSERT INTO {table} VALUES ($1)", draw.number)
+
+    ycsbpy.load(scenario, **where)
+    open_transaction()
+    with pytest.raises(ClusterError, match="a lock "):
+        ycsbpy.load(scenario, dropdata=True, **where)
+    with pytest.raises(ClusterError, match="a lock "):
+        ycsbpy.drop(scenario, **where)
+    assert server.sql(f"SELECT count(*) FROM {table}") == "3"

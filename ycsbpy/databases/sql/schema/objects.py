@@ -10,7 +10,7 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.dialect import NO_TABLE_ERROR
+from ycsbpy.databases.sql.dialect import LOCK_TIMEOUT_ERRORS, NO_TABLE_ERROR
 from ycsbpy.databases.sql.schema.actions import normalize_object_type
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
@@ -177,7 +177,8 @@ class SchemaObjectManager(ABC):
         try:
             await connection.execute_unprepared(lock_sql)
         except Exception as error:
-            if self.dialect.classify_error(error) is None:
+            rejection = self.dialect.classify_error(error)
+            if rejection is None or rejection.error in LOCK_TIMEOUT_ERRORS:
                 raise
             # The server or the account cannot lock tables, so the check only narrows the gap.
             await connection.end_transaction("ROLLBACK")

@@ -181,8 +181,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
 
     async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:
         tables = [table for table in (await self._objects.fetch_tables(names)).values() if table.kind == "table"]
-        statements = [f"{self._dialect.analyze_table_sql} {table.reference}" for table in tables]
-        calls = [partial(self._catalog.execute_with_long_timeout, statement) for statement in statements]
+        calls = [partial(self._catalog.analyze_reference, table.reference) for table in tables]
         await run_concurrently(calls, clients, notify, "updating the statistics")
 
     async def create_key_value_table(self, table: str) -> None:
@@ -193,7 +192,7 @@ class SqlScenarioTableManager(ScenarioTableManager):
 
     async def drop_key_value_table(self, table: str) -> None:
         name = self._dialect.qualified_name(self._catalog.cached_table_definition(table).name)
-        await self._catalog.execute_with_long_timeout(f"DROP TABLE IF EXISTS {name}")
+        await self._catalog.execute_ddl(f"DROP TABLE IF EXISTS {name}")
         await self._catalog.refresh_table_definition(table)
 
     async def read_committed_batch_log(self, table: str) -> CommittedBatchLog:
