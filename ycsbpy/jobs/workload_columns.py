@@ -74,6 +74,12 @@ class JobColumns:
             await self.manager.record_columns()
         self._check_server = check_server
 
+    async def restore_users_columns(self) -> None:
+        """Create the table after a parent's ``dropdata``, because its workers do not know which columns must stay."""
+        if self.manager.users_columns:
+            await self._catalog.create(self._table.name)
+            await self.manager.record_columns()
+
     async def run_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Prepare the table for a phase, and run it."""
         if not self._holds_operations:
@@ -86,27 +92,34 @@ class JobColumns:
             return await run(request if request.stop.reason else replace(request, workload=cast("Workload", held)))
 
     async def _prepare(self, held: HeldWorkload, request: RunPhaseArguments) -> None:
-        await held.hold_first_operations(request.plan)
+        try:
+            await held.hold_first_operations(request.plan)
+        except (Exception, SystemExit):
+            if self._check_server is not None and await self._has_table_to_itself():
+                await self.manager.drop_provisional_table()
+            raise
         if request.start_barrier is not None:  # all workers must agree on the columns
             for lengths in await request.start_barrier.all_gather(self.manager.needed_lengths.copy()):
                 for name, length in lengths.items() if isinstance(lengths, dict) else ():
                     self.manager.require(name, length)
         if self._check_server is not None:
             self.manager.update_driver()
-            if await self._is_only_load():
+            if self._is_unsharded_load and await self._has_table_to_itself():
                 await self.manager.drop_if_unsuitable()
             await self._check_server()
             await self._catalog.create(self._table.name)
             self._check_server = None
         await self._alter(request.start_barrier)
 
-    async def _is_only_load(self) -> bool:
-        """Return whether this is a load that has the table to itself."""
-        if not self._is_unsharded_load:
+    async def _has_table_to_itself(self) -> bool:
+        """Return whether no other process can be about to write to the table."""
+        if not self._job.settings.shard.is_unsharded:
             return False
         await self._table.refresh_metadata()
         if writers := writers_with_heartbeat(self._table):
             return len(writers) == 1
+        if self._job.command != "load":
+            return False
         own = ShardLoadRange.from_config(self._job.config)  # without heartbeats, another range may be loading unseen
         return (own.first, own.end) == (0, own.recordcount)
 

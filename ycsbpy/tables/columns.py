@@ -6,14 +6,16 @@ import asyncio
 import re
 import threading
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.columns import ColumnCatalog, LockWaitError, TableColumns, WorkloadColumns
+from ycsbpy.drivers.columns import UNLIMITED_LENGTH, ColumnCatalog, LockWaitError, TableColumns, WorkloadColumns
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.tables.field_lists import record_fields, recorded_fields
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -68,6 +70,8 @@ class ColumnManager:
         self._adopted_columns: Sequence[str] = ()
         """The columns, besides YCSB's, that count as the workload's although the metadata may not list them."""
         self._columns_before_drop: set[str] = set()
+        self.users_columns: Sequence[str] = ()
+        """Those adopted columns that the user has defined. They stay whenever ``dropdata`` replaces the table."""
         self._missing_fields: set[str] = set()
         self._missing_field_warnings = 0
         self._existing = TableColumns({})
@@ -127,7 +131,6 @@ class ColumnManager:
 
     async def open(self, *, drops_table: bool = False) -> None:
         """Read the table as the job finds it, and set up the driver for it."""
-        self._catalog.limits_lock_waits = True
         existing = self._existing = await self._catalog.read_columns(self._table.name)
         if self._declared is None and (drops_table or are_all_columns_ours(self._table, existing)):
             numbered = re.compile(f"{re.escape(self._config.text('fieldnameprefix'))}[0-9]+", re.IGNORECASE)
@@ -136,6 +139,9 @@ class ColumnManager:
             self._adopted_columns = [spellings.get(name.lower(), name) for name in own_names]
         if drops_table:
             self._columns_before_drop = set(existing.lengths)
+            is_ours = existing.is_created_by_ycsbpy or existing.has_legacy_definition
+            taken_over = {name.lower() for name in recorded_fields(self._table, "columns")}
+            self.users_columns = [name for name in self._adopted_columns if not is_ours or name.lower() in taken_over]
         self.update_driver()
 
     async def refresh(self) -> None:
@@ -166,11 +172,12 @@ class ColumnManager:
 
     def _spare_fields(self) -> list[str]:
         """Return the other columns of the table before ``dropdata``. If it had all that the load writes, it seems to
-        be this workload's, and a run may write them."""
+        be this workload's, and a run may write them. Otherwise, only the user's columns stay."""
         needed = {name.lower() for name in self.needed_lengths.copy()}
-        if not self._columns_before_drop or not needed <= self._columns_before_drop:
-            return []
-        return [name for name in self._adopted_columns if name.lower() not in needed]
+        had_all = bool(self._columns_before_drop) and needed <= self._columns_before_drop
+        return [
+            name for name in (self._adopted_columns if had_all else self.users_columns) if name.lower() not in needed
+        ]
 
     def _length_of_new_columns(self, longest: int) -> int:
         """Return a length that leaves room for longer values than those seen so far; 0 if ``fieldlength`` does."""
@@ -214,6 +221,12 @@ class ColumnManager:
             if unmet and (isinstance(error, LockWaitError) or not self._existing.is_created_by_ycsbpy):
                 raise self._make_error(unmet, f"cannot be replaced: {error}") from error
             self._warn(f"{self._table} keeps its columns, because it cannot be replaced: {error}")
+
+    async def drop_provisional_table(self) -> None:
+        """Drop an empty table that this job has created, and whose columns it will never learn."""
+        with suppress(ClusterError):  # the job's own error says more
+            if not self.users_columns and await self._table.is_empty():
+                await self._catalog.drop_if_just_created(self._table.name)
 
     async def record_columns(self) -> None:
         """Read the table's columns, and store which are the workload's. ``dropdata`` has deleted the earlier list."""
@@ -284,6 +297,20 @@ class ColumnManager:
             raise self._make_error(unmet, f"cannot be altered: {failure or 'nothing changed'}")
         if not failure:
             announce(f"{verb} {_describe_columns(names)} in {self._table} {when}")
+            self._warn_if_row_was_full(names, before)
+
+    def _warn_if_row_was_full(self, names: Sequence[str], before: TableColumns) -> None:
+        """Warn if columns have lost their length limit beside provisional ones, as MySQL's do in a full row."""
+        needed = {name.lower() for name in self.needed_lengths.copy()}
+        unused = [name for name in field_names(self._config) if name.lower() not in needed]
+        unused = [name for name in unused if before.lengths.get(name.lower(), UNLIMITED_LENGTH) != UNLIMITED_LENGTH]
+        unlimited = [name for name in names if self._length_of(name) == UNLIMITED_LENGTH]
+        if unused and unlimited:
+            self._warn(
+                f"{self._table} has a type like LONGTEXT for {_describe_columns(unlimited)}, which may be slower than "
+                f"VARCHAR; {format_count(len(unused), 'column')} such as {printable(unused[0])} take up room in its "
+                "rows; to leave those out, declare the class's Fields, and load a new table"
+            )
 
     def _make_error(self, unmet: Mapping[str, int], failure: str) -> ClusterError:
         advice = _ADVICE_AFTER_FAILURE if self._declared is None else "a new table gets all columns of Fields at once"

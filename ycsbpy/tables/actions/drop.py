@@ -16,6 +16,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
+from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.tables.columns import are_all_columns_ours
 from ycsbpy.tables.field_lists import recorded_fields
 from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, send_periodic_heartbeats
@@ -41,6 +42,7 @@ DROP_MARKER_FORMAT = VersionedFormat("note of a drop", version_key="format")
 
 _READ_BATCH_SIZE = 256
 _PROGRESS_INTERVAL_S = 2.0
+_SHOW_TIME_AFTER_S = 5.0
 _TABLE_INTACT_CHECK_TIMEOUT_S = 5.0
 
 
@@ -179,16 +181,15 @@ class TableDropper:
         recorded = [*recorded_fields(table), *recorded_fields(table, "columns")]
         if workload is None or is_defined_by_ycsbpy(workload.draw) or not isinstance(table.catalog, ColumnCatalog):
             return recorded
-        table.catalog.limits_lock_waits = True
         declared = declared_fields(workload)
         if declared is not None:
             return [*recorded, *declared.names]
         columns = await table.catalog.read_columns(table.name)
-        if are_all_columns_ours(table, columns) or (self._is_before_load and await table.is_empty()):
+        if are_all_columns_ours(table, columns):
             return columns.lengths
         if self._is_before_load and not columns.is_created_by_ycsbpy:  # the user has made it for this class
             return columns.fields
-        return recorded
+        return columns.lengths if self._is_before_load and await table.is_empty() else recorded
 
     async def _can_drop_atomically(self) -> bool:
         """Return whether the drop cannot be left half done, because the table is empty or is dropped atomically.
@@ -198,9 +199,16 @@ class TableDropper:
         """
         return getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False) or await self._table.is_empty()
 
+    async def _drop_data(self) -> Sequence[str]:
+        """Drop the data. A single statement cannot report its progress, so show the time that it has taken."""
+        if not getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False):
+            return await self._lifecycle.drop(self._table, self)
+        with report_elapsed_time(self.say, f"dropping {self._table}, which may wait for a lock:", _SHOW_TIME_AFTER_S):
+            return await self._lifecycle.drop(self._table, self)
+
     async def _drop_table_atomically(self) -> None:
         try:
-            self.result.remarks = await self._lifecycle.drop(self._table, self)
+            self.result.remarks = await self._drop_data()
         except ClusterError as error:
             self._is_untouched = await self._is_table_intact_after_error(error)
             raise
@@ -215,7 +223,7 @@ class TableDropper:
         await table.write_metadata(DROP_IN_PROGRESS_KEY, json.dumps(DROP_MARKER_FORMAT.version_field))
         self._is_untouched = False
         try:
-            self.result.remarks = await self._lifecycle.drop(table, self)
+            self.result.remarks = await self._drop_data()
         except BaseException as error:
             if not was_interrupted and not table.is_lost and await self._is_table_intact_after_error(error):
                 self._is_untouched = True

@@ -12,13 +12,13 @@ from pathlib import Path
 
 import pytest
 from mysql_family import MySQL
-from servers import MariaDB, PostgreSQL
+from servers import MariaDB, PostgreSQL, ProgramError
 from shared_servers import on
 
 import ycsbpy
 from ycsbpy import Fields, Operation, OpKind, Phase, Property
 from ycsbpy.config import Kind
-from ycsbpy.errors import UsageError
+from ycsbpy.errors import UsageError, YcsbpyError
 from ycsbpy.runner import first_operations
 from ycsbpy.tables.heartbeat import HEARTBEAT_FORMAT, WriterProcessInfo
 
@@ -315,3 +315,73 @@ def test_reads_of_a_missing_field_get_one_warning(server, where, declared):
         12,
         [1],
     )
+
+
+class Writes(ycsbpy.Workload):
+    def __init__(self, **values):
+        self.values = values
+
+    def draw(self, phase, number):
+        if not self.values:
+            raise ValueError("not written yet")
+        return Operation(number, OpKind.INSERT, f"k{number}", values=self.values)
+
+
+def has_column(server, table, name):
+    try:
+        server.sql(f"SELECT count({name}) FROM {table}")
+    except (ProgramError, sqlite3.OperationalError):
+        return False
+    return True
+
+
+@pytest.mark.each_value_once
+@pytest.mark.parametrize(("has_index", "workers"), [(False, None), (True, None), (False, 2)])
+def test_dropdata_keeps_the_users_columns_for_any_class(server, table, where, has_index, workers):
+    server.sql(f"CREATE TABLE {table} (YCSB_KEY VARCHAR(64) PRIMARY KEY, email VARCHAR(50), note TEXT)")
+    server.sql(f"INSERT INTO {table} VALUES ('old', 'a', 'b')")
+    if has_index:
+        server.sql(f"CREATE INDEX {table}_email ON {table} (email)")
+    for field in ("owner", "field0", "city"):
+        ycsbpy.load(Writes(**{field: "v"}), dropdata=True, workers=workers, **where)
+        assert server.sql(f"SELECT count({field}) - count(email) - count(note) FROM {table}") == "20"
+    with pytest.raises((ValueError, YcsbpyError), match="not written yet"):
+        ycsbpy.load(Writes(), dropdata=True, **where)
+    assert has_column(server, table, "email")
+
+
+@pytest.mark.parametrize("rows", [0, 1])
+def test_dropdata_spares_a_table_of_the_user_with_a_number(server, table, where, rows):
+    server.sql(f"CREATE TABLE {table} (YCSB_KEY VARCHAR(64) PRIMARY KEY, email VARCHAR(50), visits INTEGER)")
+    if rows:
+        server.sql(f"INSERT INTO {table} VALUES ('old', 'a', 1)")
+    with pytest.raises(UsageError, match="visits"):
+        ycsbpy.load(Writes(email="v"), dropdata=True, **where)
+    assert server.sql(f"SELECT count(visits) FROM {table}") == str(rows)
+
+
+@pytest.mark.parametrize("command", [ycsbpy.load, ycsbpy.run], ids=["load", "run"])
+def test_a_first_draw_that_raises_leaves_no_provisional_table(server, table, where, command):
+    with pytest.raises((ValueError, YcsbpyError), match="not written yet"):
+        command(Writes(), operationcount=3, **where)
+    assert not has_column(server, table, "YCSB_KEY")
+    if server.database == "mysql":
+        server.sql(f"CREATE USER {table}; GRANT SELECT, INSERT, CREATE, DROP ON test.* TO {table}")
+        where |= {"properties": server.properties | {"mysql.user": table}}
+    assert ycsbpy.load(Writes(owner="ann"), **where).accounting.ok == 20
+    assert not has_column(server, table, "field0")
+
+
+def test_a_first_draw_that_raises_leaves_an_older_table(server, table, where):
+    ycsbpy.load(Writes(owner="ann"), **where)
+    server.sql(f"DELETE FROM {table}")
+    with pytest.raises((ValueError, YcsbpyError), match="not written yet"):
+        ycsbpy.load(Writes(), **where)
+    assert has_column(server, table, "owner")
+
+
+def test_workers_warn_if_the_provisional_columns_leave_no_room_for_varchar(server, table, where):
+    loaded = ycsbpy.load(Writes(a="v", b="v"), workers=2, fieldlength=6000, **where)
+    is_long = server.database == "mysql" and "longtext" in server.sql(f"SHOW COLUMNS FROM {table} LIKE 'a'")
+    assert ("LONGTEXT" in str(loaded.problems)) == is_long
+    assert is_long or type(server) is not MariaDB
