@@ -32,6 +32,8 @@ from ycsbpy.tables.metadata.manifest import (
 from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.records.failover_watch import FailoverWatch
+from ycsbpy.tables.records.lookup import estimate_missing_fraction
+from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -210,11 +212,16 @@ class Checkpointer(NullObserver):
         if DROP_IN_PROGRESS_KEY in outdated:
             warn(f"the drop of {table} was interrupted; records that this load does not replace may remain")
         shapes = (new.record_format, with_legacy_secret_masking(new.record_format))
-        if old is not None and old.record_format in shapes and not outdated:  # the later records are still there
-            new = replace(new, total_records=max(new.total_records, old.total_records))
+        has_later_records = False
+        if old is not None and old.record_format in shapes and not outdated:  # this load leaves the later records alone
+            later = range(new.total_records, old.total_records)
+            missing = await self._find_missing_fraction(later)
+            has_later_records = missing == 0
+            outdated = _checkpoints_of_deleted_records(parts, later) if missing == 1 else []
+            new = new if outdated else replace(new, total_records=max(new.total_records, old.total_records))
         else:
             outdated += [name for name, each in parts.items() if each is None or DROP_IN_PROGRESS_KEY in outdated]
-            parts = {name: each for name, each in parts.items() if name not in outdated}
+        parts = {name: each for name, each in parts.items() if name not in outdated}
         if self.is_unverifiable and not self.previously_loaded:
             # This load rewrites the suspect records of earlier loads.
             outdated += [
@@ -241,11 +248,22 @@ class Checkpointer(NullObserver):
             # Which means that the holes will be searched.
             self.failover_watch.possibly_lost_ranges += ranges_to_check_on_resume(table, config, part.first)
         await self._write_checkpoint()
-        if new.total_records > (loaded := config.integer("recordcount")):
+        if has_later_records:
             notify(
                 f"the table has {new.total_records:,} records from an earlier load; later commands use the first "
-                f"{loaded:,}, and all with -p recordcount={new.total_records}"
+                f"{config.integer('recordcount'):,}, and all with -p recordcount={new.total_records}"
             )
+
+    async def _find_missing_fraction(self, records: range) -> float | None:
+        """Return which fraction of these records the table lacks, judging by a sample; ``None`` if that is unknown."""
+        if not records:
+            return None
+        with suppress(ClusterError):
+            fraction = None
+            if isinstance(self._workload, CoreWorkload):  # a user's class may have no keys beyond its own records
+                fraction = await estimate_missing_fraction(self._table.driver, self._workload, records)
+            return float(await self._table.is_empty()) if fraction is None else fraction
+        return None
 
     def _start_of_loaded_range(self, parts: dict[str, ShardLoadRange | None]) -> int:
         """Return the record number at which this data load began. For a resumed load, return where the original load
@@ -373,6 +391,12 @@ class Checkpointer(NullObserver):
         await self._table.delete_metadata(
             *(name for name, part in earlier.items() if part.end == own.end and part.next > record)
         )
+
+
+def _checkpoints_of_deleted_records(parts: Mapping[str, ShardLoadRange | None], missing: range) -> list[str]:
+    """Return the checkpoints that reach into missing records. If none has written them, a load may be about to."""
+    reaching = {name: part for name, part in parts.items() if part is not None and part.end > missing.start}
+    return list(reaching) if any(part.next > max(part.first, missing.start) for part in reaching.values()) else []
 
 
 def _first_written_record(parts: list[ShardLoadRange], end: int) -> int:
