@@ -15,7 +15,7 @@ from urllib.parse import unquote
 from ycsbpy.config.origins import Origin
 from ycsbpy.errors import UsageError
 
-__all__ = ["DatabaseUrl", "drop_empty_values", "is_url", "scheme_of"]
+__all__ = ["BAD_PORT_PATTERN", "DatabaseUrl", "check_ports", "drop_empty_values", "is_url", "scheme_of"]
 
 _SCHEME_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9+.:_-]{0,40})://")
 _URL_PATTERN = re.compile(
@@ -25,6 +25,21 @@ _URL_PATTERN = re.compile(
 _HOST_PORT_PATTERN = re.compile(r"(?:\[(?P<ipv6>[^]]+)\]|(?P<host>[^:,[\]]*))(?::(?P<port>[0-9]*|\$\{SWEEP_PORT\}))?")
 _QUERY_OPTION_PATTERN = re.compile(r"([A-Za-z][\w.-]*)=(.*)", re.DOTALL)
 _PERCENT_ENCODING_HINT = "in a password, write / as %2F, ? as %3F and % as %25"
+BAD_PORT_PATTERN = re.compile(
+    r"\b(?:mongodb|postgres|mysql|mariadb|tidb|redis)[\w+]*://(?![^/?]*@)[^:/?\[]*:"
+    r"(?!(?:[0-9]{0,5}|PORT|\$\{\w+\})(?:[,/?;\s]|$))(?P<rest>.+)",
+    re.DOTALL,
+)
+"""Matches a URL whose first host is followed by no port, but probably by a password: the ``@`` is missing, or the
+password has a ``/`` or a ``?``."""
+
+
+def check_ports(url: str, where: str) -> None:
+    """Raise ``UsageError`` if a parser would take pieces of the password for a port or for options, and quote them."""
+    if BAD_PORT_PATTERN.search(url):
+        raise UsageError(
+            f"{where}: its port is no number; put @ between a password and the host; {_PERCENT_ENCODING_HINT}"
+        )
 
 
 def is_url(text: object) -> bool:
@@ -47,6 +62,7 @@ class DatabaseUrl:
         self.scheme, rest = scheme_of(text), text.partition("://")[2]
         self.text = f"{self.scheme}://{rest}"
         self._parts = self._match_or_raise(_URL_PATTERN, rest)
+        check_ports(self.text, Origin.URL)
         self.address: str = self._parts["address"]
         self.db = _percent_decode(self._parts["db"])
         options = [

@@ -27,6 +27,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 from urllib.parse import quote, quote_plus, unquote
 
+from ycsbpy.config.database_url import BAD_PORT_PATTERN
 from ycsbpy.config.properties import PROPERTY_TABLE
 
 if TYPE_CHECKING:
@@ -90,6 +91,8 @@ _PORT_AND_PATH_PATTERN = re.compile(r"[0-9]{2,5}/(?:[^@]*/|[^@]*[?&]\w+=[^@&]*)?
 _ASSIGNED_NAME_PATTERN = re.compile(r"""(?<![\w.-])(?P<name>[\w.-]++)(?: ?= ?|["']: ?(?=["']))""")
 _QUOTED_VALUE_PATTERN = r"""'((?>\\.|''|[^'\\])++)'|"((?>\\.|""|[^"\\])++)"|\{((?>\}\}|[^}])++)\}"""
 _URL_QUERY_VALUE_PATTERN = re.compile(r"([^&\s]+)")
+_OPTIONS_WITHOUT_VALUES_PATTERN = re.compile(r"(?:&[^&=\s]*+(?!=))+")
+"""Matches the rest of a password with ``&`` in a URL's query."""
 _SEMICOLON_DELIMITED_VALUE_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|([^;\n]+)")
 _SPACE_DELIMITED_VALUE_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|((?:\\ |\S)+)")
 _AUTH_TOKEN_PATTERN = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
@@ -324,7 +327,9 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
     ``name`` is the property whose value is ``text``, or empty for other text. The name helps to decide whether the text
     is a server address.
     """
-    yield from _secret_spans_in_assignments(text, is_secret)
+    for begin, end in _secret_spans_in_assignments(text, is_secret):
+        rest = _OPTIONS_WITHOUT_VALUES_PATTERN.match(text, end) if "://" in text else None
+        yield begin, end if rest is None or not rest[0].strip("&") else rest.end()
     yield from (token.span(1) for token in _AUTH_TOKEN_PATTERN.finditer(text))
     for option in _AUTH_MECHANISM_PATTERN.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
         yield from (one.span(2) for one in _AUTH_PROPERTY_PATTERN.finditer(text, *option.span(1)) if is_secret(one[1]))
@@ -333,6 +338,8 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
         and not _never_holds_server_address(name)
         and bool(_ADDRESS_NAME_PATTERN.search(name) or _SCHEME_OR_DSN_PATTERN.search(text))
     )
+    if is_address and (url := BAD_PORT_PATTERN.search(text)) and "@" not in url["rest"]:
+        yield url.span("rest")
     for begin, end in _password_spans(text, _ADDRESS_IN_VALUE_PATTERN if is_address else _ADDRESS_IN_TEXT_PATTERN):
         if _ENDS_INSIDE_URL_PATTERN.search(text, max(0, begin - 300), begin) or _HOST_AFTER_AT_SIGN_PATTERN.match(
             text, end
