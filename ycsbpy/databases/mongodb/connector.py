@@ -31,6 +31,7 @@ from pymongo.monitoring import ServerHeartbeatFailedEvent, ServerHeartbeatListen
 from pymongo.read_concern import ReadConcern
 from pymongo.uri_parser import parse_uri
 
+from ycsbpy.config.database_url import check_ports
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
 from ycsbpy.databases.common.cancellations import CallCanceller
@@ -193,6 +194,7 @@ class MongoConnector(Connector[AsyncClientSession]):
 
     def __init__(self, config: Config) -> None:
         url = config.text(_URL_PROPERTY)
+        check_ports(url, _URL_PROPERTY)
         _check_url_options(config)
         patch_pymongo_cancel_deadlock()
         self.options = _client_options(config)
@@ -213,6 +215,7 @@ class MongoConnector(Connector[AsyncClientSession]):
             raise config.error(_URL_PROPERTY, "with w=0, writes are not acknowledged; use w=1")
         self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
         self.server_label = f"mongodb at {self.address}"
+        self._has_one_host = url.startswith("mongodb://") and "," not in self.address
 
     def can_read_pymongo_tls_context(self) -> bool:
         """Return whether this version of PyMongo has the private attribute that ``pymongo_tls_context`` reads."""
@@ -293,7 +296,17 @@ class MongoConnector(Connector[AsyncClientSession]):
             and self.pymongo_tls_context() is None
         ):
             return f"{reason}; if the server requires TLS, add tls=true to mongodb.url"
+        if self._has_left_its_host():
+            advice = f"to use only {self.address}, as for a forwarded port, add directConnection=true to mongodb.url"
+            return f"{reason}; the replica set gives its members other addresses; {advice}"
         return reason
+
+    def _has_left_its_host(self) -> bool:
+        """Return whether the URL's only host has named the members of its replica set, and is not among them."""
+        topology = self.client.topology_description
+        if topology.replica_set_name is None or topology.has_known_servers or not self._has_one_host:
+            return False
+        return parse_uri(f"mongodb://{self.address}")["nodelist"][0] not in topology.server_descriptions()
 
 
 def _split_url_options(config: Config) -> list[str]:
