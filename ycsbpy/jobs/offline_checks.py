@@ -24,7 +24,9 @@ from ycsbpy.runner.engine_choice import (
     why_native_engine_cannot_run,
 )
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.wording import format_count
 from ycsbpy.workload.legacy import settings_of
+from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.config.settings import WorkloadSettings
@@ -75,6 +77,7 @@ def validate_job_without_connecting(
         )
     database.check_job_is_supported(job, warn)
     _check_dropdata_option(job, database, warn)
+    _warn_of_range_without_count(job, warn)
     ensure_consistency_checks_can_run(job, is_worker=is_worker)
     if not is_worker:
         ensure_writes_can_be_checked(job, warn, keeps_data=capabilities.keeps_data)
@@ -161,6 +164,20 @@ def _check_dropdata_option(job: Job, database: DatabaseUnderTest, warn: Notify) 
         raise job.config.error("dropdata", f"a part of a load would drop the other parts; {advice} before them")
     if job.command != "load" and replace(job, command="load").drops_table:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
+
+
+def _warn_of_range_without_count(job: Job, warn: Notify) -> None:
+    """Warn if a load writes fewer records than Java YCSB and go-ycsb would with the same properties."""
+    config = job.config
+    if job.command != "load" or isinstance(config, ConfigWithWorkload) or config.value("insertcount") is not None:
+        return
+    first, end = config.integer("insertstart"), config.integer("recordcount")
+    if first:
+        warn(
+            f"insertstart={first} without insertcount loads {format_count(end - first, 'record')}, whereas Java YCSB "
+            f"and go-ycsb load {end:,}; add insertcount={end - first}, or for theirs, "
+            f"insertcount={end} and recordcount={first + end}"
+        )
 
 
 def _require_start_time_for_inserts(job: Job) -> None:

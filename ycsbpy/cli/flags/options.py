@@ -13,6 +13,7 @@ import click
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.env_vars import OptionWithGlobalEnvVar, RepeatableOption, tag_with_source_env_var
+from ycsbpy.cli.java import is_java_link
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_config_file
 from ycsbpy.deprecated import hide_flag_if_deprecated
@@ -107,12 +108,13 @@ class BenchArguments:
     """Whether the program was started through a link named ``go-ycsb``."""
     force_human_readable: bool = False
     go_ycsb_checkout: str | None = None
+    _is_load_through_link: bool = field(default=False, kw_only=True)
 
     def config(self, tolerates: Callable[[str], bool] | None = None) -> Config:
         """Read the property files, apply ``-p`` and the flags, and return the configuration. Raises ``UsageError``."""
         from ycsbpy.jobs.command_config import read_command_config
 
-        return read_command_config(
+        config = read_command_config(
             self.database,
             self.property_files,
             self.properties,
@@ -122,6 +124,18 @@ class BenchArguments:
             lenient=self.allow_unknown_properties,
             as_go_ycsb=self.go_ycsb_compatibility_mode,
         )
+        return _with_record_range_of_other_tools(config) if self._is_load_through_link else config
+
+
+def _with_record_range_of_other_tools(config: Config) -> Config:
+    """Let a load without ``insertcount`` write ``recordcount`` records from ``insertstart`` on, as both YCSBs do."""
+    from ycsbpy.workload.registry import ConfigWithWorkload
+
+    first, count = config.integer("insertstart"), config.integer("recordcount")
+    if not first or not count or config.value("insertcount") is not None or isinstance(config, ConfigWithWorkload):
+        return config
+    config = config.with_value("insertcount", str(count), config.origin("recordcount"))
+    return config.with_value("recordcount", str(first + count), "insertstart + recordcount")
 
 
 def database_options(command: Callable[..., None]) -> Callable[..., None]:
@@ -208,7 +222,10 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         arguments = BenchArguments(
             database, property_files, properties, flags, lenient, user_defaults_file=find_user_config_file()
         )
-        as_go_ycsb = click.get_current_context().find_root().info_name == "go-ycsb"
+        context = click.get_current_context()
+        as_go_ycsb = context.find_root().info_name == "go-ycsb"
+        if context.command.name == "load" and (as_go_ycsb or is_java_link()):
+            arguments = replace(arguments, _is_load_through_link=True)
         command(replace(arguments, go_ycsb_compatibility_mode=as_go_ycsb, go_ycsb_checkout=checkout), **rest)
 
     return wrapped
