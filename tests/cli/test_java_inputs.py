@@ -15,7 +15,9 @@ pytestmark = pytest.mark.skipif(
 )
 MYSQL = "jdbc -p db.url=jdbc:mysql://db/x"
 POSTGRESQL = "jdbc -p db.url=jdbc:postgresql://db/x"
+MARIADB = "jdbc -p db.url=jdbc:mariadb://db/x"
 MONGODB = "mongodb -p mongodb.url=mongodb://db/x"
+LINK_AND_US = ("ycsb", "ycsbpy")
 SCENARIO = """
 import ycsbpy
 own = ycsbpy.Scenario("own")
@@ -86,6 +88,22 @@ def without_effect(result):
         (f"load {MYSQL} -p db.batchsize=50 -p jdbc.autocommit=false", "batch.size=50"),
         (f"load {MONGODB} -p batchsize=50 -p mongodb.upsert=True", "batch.size=50"),
         (f"run {MONGODB} -p mongodb.writeConcern=MAJORITY", "mongodb.url=mongodb://db/x?w=majority"),
+        (f"run {MONGODB}?wtimeout=50", "mongodb.url=mongodb://db/x?wTimeoutMS=50"),
+        (f"run {MONGODB}?slaveOk=yes", "mongodb.url=mongodb://db/x?readPreference=secondaryPreferred"),
+        (f"run {MONGODB}?safe=true&maxLifeTimeMS=9&ssl=1", "mongodb.url=mongodb://db/x?ssl=true&w=1"),
+        (f"run {MONGODB}?safe=false&w=2", "mongodb.url=mongodb://db/x?w=2"),
+        (
+            f"run {MONGODB}?readPreferenceTags=a:b&readPreferenceTags= -p mongodb.readPreference=nearest",
+            "mongodb.url=mongodb://db/x?readPreferenceTags=a:b&readPreferenceTags=&readPreference=nearest",
+        ),
+        (f"run {MONGODB}?w=0 -P workloadc", "mongodb.url=mongodb://db/x"),
+        ("run redis -p redis.timeout=1800000000", "redis.read_timeout=7d"),
+        (f"run {POSTGRESQL}?socketTimeout=999999999", "pg.timeout=604800"),
+        (f"run {POSTGRESQL}?options=-c+jit%3Don", "'pg.options=-c jit=on'"),
+        (f"run {POSTGRESQL}?gssEncMode=require", "pg.gssencmode=require"),
+        (f"run {MYSQL}?user=a+b%21", "'mysql.user=a b!'"),
+        (f"run {MARIADB}?user=a+b%21", "mysql.user=a+b%21"),
+        (f"run {MYSQL}?permitMysqlScheme&user=bob -p db.user=ann", "mysql.user=bob mysql.sslmode=disable"),
         (f"run {MONGODB}?j=true&compression=snappy -s", "mongodb.url=mongodb://db/x?journal=true"),
         (
             "run mongodb://db -p mongodb.readPreference=secondary_preferred",
@@ -95,6 +113,36 @@ def without_effect(result):
 )
 def test_translations(read, line, settings):
     has(read(line), settings)
+
+
+@pytest.mark.parametrize(
+    ("line", "mode", "warnings"),
+    [
+        (f"{MYSQL}?useSSL=yes&requireSSL=yes", "require", 0),
+        (f"{MYSQL}?requireSSL=TRUE&verifyServerCertificate=no", "require", 0),
+        (f"{MYSQL}?verifyServerCertificate=YES", "verify-ca", 0),
+        (f"{MYSQL}?useSSL=yes", "prefer", 0),
+        (f"{MYSQL}?useSSL=no&requireSSL=true", "disable", 0),
+        (f"{MYSQL}?useSSL=false&sslMode=required", "require", 0),
+        (f"{MYSQL}?useSSL=ture", "require", 1),
+        (f"{MYSQL}?requireSSL=on", "require", 1),
+        (f"{MYSQL}?permitMysqlScheme&useSsl", "verify-full", 0),
+        (f"{MARIADB}?useSsl=1&trustServerCertificate", "require", 0),
+        (f"{MARIADB}?useSsl=1&disableSslHostnameVerification=true", "verify-ca", 0),
+        (f"{MARIADB}?useSsl=true&sslMode=disable", "verify-full", 0),
+        (f"{MARIADB}?useSsl=0", "disable", 0),
+        (f"{MARIADB}?useSsl=on", "verify-full", 1),
+        (f"{MARIADB}?sslMode=TRUST", "require", 0),
+        (f"{MARIADB}?sslMode=true", "verify-full", 0),
+        (f"{POSTGRESQL}?ssl=yes", "verify-full", 0),
+        (f"{POSTGRESQL}?ssl=on", "verify-full", 1),
+        (f"{POSTGRESQL}?ssl=false", "prefer", 0),
+        (f"{POSTGRESQL}?ssl=true&sslmode=Require", "require", 0),
+    ],
+)
+def test_tls_is_as_in_the_jdbc_drivers_and_on_after_an_unclear_value(read, line, mode, warnings):
+    result = read(f"run {line}")
+    assert (result.config.text(f"{result.database}.sslmode"), len(result.config.warnings)) == (mode, warnings)
 
 
 def test_a_file_of_the_jdbc_binding(read):
@@ -123,6 +171,11 @@ def test_a_file_of_the_jdbc_binding(read):
             {"mongodb.batchsize", "mongodb.maxconnections"},
         ),
         ("run redis -p redis.timeout=0", {"redis.timeout"}),
+        (f"run {MYSQL} -P workloadd -p db.batchsize=9 -p jdbc.batchupdateapi=true", {"db.batchsize"}),
+        (f"run {MONGODB} -P workloade -p batchsize=9", {"batchsize"}),
+        (f"load {MYSQL} -p jdbc.batchupdateapi=true", {"jdbc.batchupdateapi"}),
+        (f"run {MONGODB} -P workloadc -p mongodb.writeConcern=unacknowledged", {"w"}),
+        (f"run {MONGODB}?slaveOk=true&readPreference=nearest&maxLifeTimeMS=1", {"slaveOk", "maxLifeTimeMS"}),
     ],
 )
 def test_settings_without_effect_are_named(read, line, names):
@@ -138,9 +191,12 @@ def test_settings_without_effect_are_named(read, line, names):
             f"run {MYSQL}?useCompression=true;jdbc:mysql://b/x -p jdbc.autocommit=false",
             ["shards", "useCompression", "jdbc.autocommit=false"],
         ),
-        (f"load {MYSQL} -p jdbc.batchupdateapi=true", ["db.batchsize"]),
+        (f"run {MYSQL}?readOnly&useCompression=yes", ["readOnly", "useCompression", "leave it out"]),
+        (f"run {MYSQL}?sslMode=on", ["sslmode", "require"]),
+        (f"load {MONGODB}?safe=no", ["safe=false", "w=1"]),
+        (f"run {MONGODB}?w=0 -P workloadc --check-writes", ["w=0"]),
         ("run jdbc -p db.url=jdbc:mysql://a,b/x", ["several hosts"]),
-        (f"run {MONGODB}?w=0 -P workloadd -p batchsize=9", ["w=0", "batchsize=9"]),
+        (f"run {MONGODB}?w=0 -P workloadd -p batchsize=9", ["w=0", "w=1"]),
         (
             f"load {MONGODB} -p mongodb.writeConcern=errors_ignored -threads 4 -p mongodb.maxconnections=3",
             ["mongodb.writeConcern", "mongodb.maxconnections"],
@@ -152,7 +208,6 @@ def test_settings_without_effect_are_named(read, line, names):
         ("run redis -p redis.host=", ["redis.host"]),
         ("run redis -p redis.host=db -p redis.hots=db", ["redis.hots"]),
         ("run memory -db site.ycsb.db.CassandraCQLClient", ["CassandraCQLClient"]),
-        ("run memory -load", ["-load"]),
         ("run memory -threads", ["-threads"]),
     ],
 )
@@ -225,3 +280,57 @@ def test_a_variable_that_is_not_set_is_named(read, monkeypatch):
     result = read("run jdbc -p db.url=jdbc:mysql://${DB_HOST}/x -p db.passwd=a${nowhere}")
     has(result, "mysql.host=there")
     assert [warning.partition(":")[0] for warning in result.config.warnings] == ["db.passwd"]
+
+
+@pytest.mark.parametrize(("name", "code"), [("ycsbpy", 0), ("ycsb", 0), ("ycsb.sh", 2)])
+def test_the_flag_of_the_other_command_counts_only_where_it_wins_in_java(read, name, code):
+    for line in ("load memory -t", "run memory -load"):
+        [message] = read(line, name=name, code=code).stderr.splitlines()
+        assert line.split()[-1] in message
+
+
+@pytest.mark.parametrize(
+    ("url", "is_direct"),
+    [
+        ("mongodb://db:1/x?w=2", True),
+        ("mongodb://ann:a%2Cb@db", True),
+        ("mongodb://a,b/x", False),
+        ("mongodb+srv://db/x", False),
+        ("mongodb://db/x?replicaSet=set", False),
+        ("mongodb://db/x?directConnection=false", False),
+        ("mongodb://db/x?loadBalanced=true", False),
+    ],
+)
+def test_the_link_uses_just_the_one_host_of_a_mongodb_url(read, url, is_direct):
+    urls = [read(f"run mongodb -s -p mongodb.url={url}", name=name).config.text("mongodb.url") for name in LINK_AND_US]
+    assert [one.endswith("directConnection=true") for one in urls] == [is_direct, False]
+
+
+@pytest.mark.parametrize(
+    ("more", "is_named"), [(" -threads 100", False), (" -threads 101", True), ("?maxPoolSize=256 -threads 256", False)]
+)
+def test_more_connections_than_javas_pool_has_are_named(read, more, is_named):
+    assert bool(read(f"run {MONGODB}{more}", name="ycsb").config.warnings) == is_named
+
+
+@pytest.mark.parametrize("name", LINK_AND_US)
+@pytest.mark.parametrize(
+    "address",
+    [
+        "mongodb -p mongodb.url=mongodb://ann:QQQQQQ127.0.0.1:1/x",
+        "mongodb -p mongodb.url=mongodb://127.0.0.1:QQQQQQ/x",
+        "mongodb -p mongodb.url=mongodb://ann:QQQ?QQ=Q@127.0.0.1:1/x",
+        "mongodb -p mongodb.url=mongodb://127.0.0.1:1/x?tlsCertificateKeyFilePassword=QQQQ&QQQQ",
+        "mongodb://ann:QQ?Q=QQ@127.0.0.1:1/x",
+        "redis://ann:QQ?Q=QQ@127.0.0.1:1",
+        "redis://:QQQQQQ127.0.0.1:1",
+        "jdbc -p db.url=jdbc:mysql://ann:QQ?QQ@127.0.0.1:1/x",
+        "jdbc -p db.url=jdbc:mysql://127.0.0.1:1/x?password=QQ&QQ&user=ann",
+        "jdbc -p db.url=jdbc:postgresql://127.0.0.1:1/x?password=QQQQ&QQQQQQ&Q",
+    ],
+)
+def test_no_piece_of_a_password_in_a_malformed_url_is_printed(monkeypatch, name, address):
+    monkeypatch.setattr("ycsbpy.config.masking._known_secrets", set())
+    result = CliRunner().invoke(app, f"load {address} -P workloada -v", prog_name=name)
+    assert result.exit_code in (2, 4), result.output
+    assert "QQ" not in result.output

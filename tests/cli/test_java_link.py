@@ -1,8 +1,11 @@
 """Through a link named ``ycsb``, loads and runs print what scripts for Java YCSB parse."""
 
+import asyncio
 import json
 import re
 import shlex
+import sqlite3
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -37,6 +40,7 @@ def counts(text):
     return {
         f"{series} {name}": int(count)
         for series, name, count in re.findall(r"^\[(\S+)\], (Operations|Return=\w+), (\d+)$", text, re.MULTILINE)
+        if series != "CLEANUP"
     }
 
 
@@ -63,6 +67,39 @@ def test_status_lines_need_the_flag(more, streams):
 def test_status_lines_add_up_to_the_result():
     result = ran(f"load memory {SMALL} -p batch.size=2 -s -target 100 -p status.interval=50ms")
     assert sum(int(count) for _, count in re.findall(LATENCIES, result.stderr)) == 25
+
+
+@pytest.mark.parametrize("command", ["load", "run"])
+def test_cleanup_has_the_time_for_closing_once_for_each_thread(command, monkeypatch):
+    async def close(_):
+        await asyncio.sleep(0.05)
+
+    monkeypatch.setattr(MemoryDriver, "close", close)
+    lines = re.findall(r"^\[CLEANUP\], (\S+), (\S+)$", ran(f"{command} memory {SMALL} -threads 3").stdout, re.MULTILINE)
+    figures = {name.removesuffix("Latency(us)"): float(value) for name, value in lines}
+    assert figures.pop("Operations") == 3
+    assert figures.keys() >= {"Average", "Min", "Max", "95thPercentile", "99thPercentile"}
+    assert min(figures.values()) >= 49_000
+
+
+@pytest.mark.parametrize(
+    ("name", "more", "numbers", "warns"),
+    [
+        ("ycsb", "", range(10, 40), False),
+        ("go-ycsb", "", range(10, 40), False),
+        ("ycsb.sh", "-p insertstart=60", range(60, 90), False),
+        ("ycsb", "-p insertcount=5", range(10, 15), False),
+        ("ycsbpy", "", range(10, 30), True),
+        ("ycsbpy", "-p insertcount=20", range(10, 30), False),
+    ],
+)
+def test_a_load_from_insertstart_has_recordcount_records_through_a_link(name, more, numbers, warns):
+    line = f"load sqlite -p sqlite.db=db -p insertorder=ordered -p recordcount=30 -p insertstart=10 {more}"
+    assert ("without insertcount" in ran(line, name=name).stderr) == warns
+    with closing(sqlite3.connect("db")) as file:
+        keys = [key for (key,) in file.execute("SELECT YCSB_KEY FROM usertable ORDER BY 1")]
+    assert keys == [f"user{number}" for number in numbers]
+    assert "the load is complete" in ran(f"{line} --resume", name=name).stdout
 
 
 def test_a_batched_load_counts_records_only_through_the_link():

@@ -579,7 +579,9 @@ def _check_operation_mix(config: Config) -> None:
 
 def _reject_batched_scans(config: Config) -> None:
     if config.integer("batch.size") > 1 and config.number("scanproportion") > 0:
-        raise conflicting_properties_error(config, "scans do not support batches", "batch.size", "scanproportion")
+        raise conflicting_properties_error(
+            config, "scans do not support batches, so write batch.size=1 for the run", "batch.size", "scanproportion"
+        )
 
 
 def database_may_evict_records(config: Config) -> bool:

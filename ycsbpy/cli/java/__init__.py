@@ -1,7 +1,7 @@
 """Takes the command lines of Java YCSB, by translating them before any other code reads them.
 
 - ``flags`` rewrites Java's flags, such as ``-threads``.
-- ``arguments`` reads Java's properties, which ``jdbc`` and ``bindings`` translate into a ``translation``.
+- ``arguments`` reads Java's properties, which ``jdbc``, ``mongodb`` and ``redis`` put into a ``translation``.
 - ``printer``, ``results`` and ``basic`` give Java's output to a program that was started through a link named ``ycsb``.
 
 Each command imports this module, so it only decides whether the others are needed.
@@ -9,6 +9,7 @@ Each command imports this module, so it only decides whether the others are need
 
 from __future__ import annotations
 
+import re
 from functools import wraps
 from typing import TYPE_CHECKING, Any
 
@@ -37,6 +38,11 @@ WRITTEN_WORDS_KEY = "ycsbpy.java.words"
 """The key in click's ``meta`` for a command line as it was written. It is set if Java's flags or the link are used."""
 _FLAGS = frozenset({*JVM_FLAGS, "-threads", "-target", "-s", "-l", "-db", "-table", "-load", "-t"})
 _BINDINGS_WITH_OUR_NAME = ("redis", "mongodb")
+_JAVA_OPTION_OF_MONGODB_URL = (
+    r"(?i)[?&;]((j|wtimeout|slaveOk|safe|maxLifeTimeMS|streamType|compression|sslInvalidHostnameAllowed)="
+    r"|w=0(?![^&;])|(ssl|tls|journal|fsync)=(yes|no|1|0))"
+)
+"""Matches options that Java's driver takes, and ycsbpy's own refuses."""
 
 
 def has_java_flag(words: Iterable[str]) -> bool:
@@ -75,7 +81,9 @@ def _is_java_command_line(arguments: BenchArguments) -> bool:
         return True
     if arguments.database in _BINDINGS_WITH_OUR_NAME:
         try:
-            arguments.config()
+            config = arguments.config()
         except PropertyError:
             return True
+        if "mongodb.url" in config.properties:
+            return re.search(_JAVA_OPTION_OF_MONGODB_URL, str(config.value("mongodb.url"))) is not None
     return False

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import click
 
 from ycsbpy.cli.flags.options import BenchArguments
-from ycsbpy.cli.java import bindings, is_java_link, jdbc
+from ycsbpy.cli.java import is_java_link, jdbc, mongodb, redis
 from ycsbpy.cli.java.flags import DATABASE_KEY
 from ycsbpy.cli.java.translation import Translation
 from ycsbpy.config import Placed, written_value
@@ -44,8 +44,8 @@ class _Binding(NamedTuple):
 _NO_BINDING = _Binding((), lambda _: None)
 _BINDINGS = {
     "jdbc": _Binding(jdbc.JDBC_PROPERTIES, jdbc.translate_jdbc),
-    "mongodb": _Binding(bindings.MONGODB_PROPERTIES, bindings.translate_mongodb),
-    "redis": _Binding(bindings.REDIS_PROPERTIES, bindings.translate_redis),
+    "mongodb": _Binding(mongodb.MONGODB_PROPERTIES, mongodb.translate_mongodb),
+    "redis": _Binding(redis.REDIS_PROPERTIES, redis.translate_redis),
 }
 
 

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["BasicDriver"]
 
+_NO_DELAYS = "basic has no delays; leave it out, and limit the rate with -target"
 _OK = Result(Outcome.OK, row={}, rows=({},))
 
 
@@ -30,7 +31,7 @@ class BasicDriver(Driver):
     keeps_data: ClassVar[bool] = False
     properties: ClassVar[Sequence[Property]] = (
         Property("basicdb.verbose", Kind.BOOL, "true", "Print each operation."),
-        Property("basicdb.simulatedelay", Kind.INT, "0", "A delay.", refused=(Refusal("basic has no delays"),)),
+        Property("basicdb.simulatedelay", Kind.INT, "0", "A delay.", refused=(Refusal(_NO_DELAYS),)),
     )
     is_verbose = True
     has_random_values = True

@@ -13,8 +13,8 @@ from ycsbpy.errors import NotSupportedError, UsageError
 
 __all__ = ["COMMANDS", "DATABASE_KEY", "move_jvm_flags_to_end", "rewrite_flags"]
 
-COMMANDS = ("load", "run", "shell", "drop")
-"""The commands that take Java's flags."""
+COMMANDS = ("load", "run", "shell", "drop", "verify")
+"""The commands that take Java's flags. Of ``verify``, only ``verify data`` does."""
 DATABASE_KEY = "ycsbpy.java.database"
 """The key in click's ``meta`` for the binding that ``-db`` names. As in Java, it overrides the argument."""
 _PROPERTY_BY_FLAG = {"-threads": "threadcount", "-target": "target", "-l": "label", "-table": "table"}
@@ -32,6 +32,8 @@ def move_jvm_flags_to_end(words: list[str]) -> list[str]:
 
 def rewrite_flags(context: click.Context, command: click.Command, words: list[str]) -> list[str]:
     """Return a command's words with each of Java's flags replaced. Raises ``UsageError``."""
+    if command.name == "verify" and isinstance(command, click.Group):
+        return ["data", *rewrite_flags(context, command.commands["data"], words[1:])] if words[0] == "data" else words
     options = [option for option in command.params if isinstance(option, click.Option)]
     takes_value = {flag for option in options if not option.is_flag for flag in option.opts}
     rewritten: list[str] = []
@@ -46,13 +48,22 @@ def rewrite_flags(context: click.Context, command: click.Command, words: list[st
         elif flag == "-s":
             rewritten += ["-p", Placed(f"status={value or 'true'}", flag)]
         elif flag in _COMMAND_BY_FLAG:
-            if command.name != _COMMAND_BY_FLAG[flag]:
-                raise UsageError(f"{flag} means {_COMMAND_BY_FLAG[flag]}, but the command is {command.name}")
+            _check_flag_for_command(context, flag, command.name)
         elif not equals and not rest:
             raise UsageError(f"{flag}: needs a value")
         else:
             rewritten += _rewrite_flag_with_value(context, flag, value if equals else rest.pop(0), rest, takes_value)
     return rewritten
+
+
+def _check_flag_for_command(context: click.Context, flag: str, command: str | None) -> None:
+    """Handle ``-load`` or ``-t``. The last one wins in Java, and only ``ycsb.sh`` puts its command's flag first."""
+    meant = _COMMAND_BY_FLAG[flag]
+    if command == meant:
+        return
+    if context.find_root().info_name == "ycsb.sh" and command in _COMMAND_BY_FLAG.values():
+        raise UsageError(f"{flag} makes Java's ycsb.sh {meant} instead of {command}; leave it out, or write {meant}")
+    warn_of_command_line(no_effect_warning(flag, "the command decides"))
 
 
 def _is_flag_of_other_tool(word: str, following: list[str]) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from ycsbpy.cli.java.jdbc_url import read_jdbc_url
+from ycsbpy.cli.java.jdbc_url import jdbc_driver_of, read_jdbc_url
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.errors import PropertyError, UsageError
 
@@ -26,8 +26,8 @@ JDBC_PROPERTIES = (
     "jdbc.fetchsize",
 )
 _DATABASE_BY_SCHEME = {"mysql": "mysql", "mariadb": "mysql", "tidb": "mysql", "postgresql": "pg"}
-_SCHEMES_THAT_PREFER_URL = ("jdbc:mariadb", "jdbc:postgresql")
-"""Their drivers prefer the URL's login to ``db.user`` and ``db.passwd``."""
+_DRIVERS_THAT_PREFER_URL = ("mariadb", "postgresql")
+"""These JDBC drivers prefer the URL's login to ``db.user`` and ``db.passwd``."""
 _URL_FORM = "jdbc:mysql://HOST:PORT/DATABASE, or the same with mariadb, tidb or postgresql"
 
 
@@ -48,12 +48,12 @@ def translate_jdbc(translation: Translation) -> None:
     database = database_of_jdbc_url(translation.given["db.url"])
     first, *shards = filter(None, translation.text("db.url").split(";"))
     if shards:
-        translation.refuse("shards in db.url", "a semicolon separates them")
+        translation.refuse("shards in db.url", "a semicolon separates them", "name one database")
     settings = read_jdbc_url(translation, database, first)
     for name, source in (("user", "db.user"), ("password", "db.passwd")):
         if not translation.given.get(source):
             continue
-        if name in settings and first.startswith(_SCHEMES_THAT_PREFER_URL):
+        if name in settings and jdbc_driver_of(first) in _DRIVERS_THAT_PREFER_URL:
             translation.ignore(source, f"db.url has a {name}")
         else:
             settings.pop(name, None)
@@ -71,9 +71,9 @@ def _translate_transactions(translation: Translation) -> None:
     uses_batch_api = translation.boolean("jdbc.batchupdateapi", default=False)
     size = translation.integer("db.batchsize", 0)
     if translation.command == "run" and not commits_itself:
-        translation.refuse("jdbc.autocommit=false", "a run cannot keep transactions open")
-    if uses_batch_api and size <= 0 and (translation.command == "load" or translation.runs_inserts):
-        translation.refuse("jdbc.batchupdateapi=true without db.batchsize", "a batch needs a size")
+        translation.refuse("jdbc.autocommit=false", "a run cannot keep transactions open", "write true")
+    if uses_batch_api and size <= 0:
+        translation.ignore("jdbc.batchupdateapi", "a batch needs a size, such as db.batchsize=1000")
     if uses_batch_api or not commits_itself:
         translation.batch_inserts("db.batchsize")
     elif size > 1:

@@ -14,6 +14,7 @@ from ycsbpy.cli.java import WRITTEN_WORDS_KEY
 from ycsbpy.cli.java.arguments import BASIC_DRIVER, JavaArguments
 from ycsbpy.cli.java.results import (
     Counted,
+    cleanup_entries,
     final_entries,
     format_decimal,
     format_remaining_time,
@@ -25,6 +26,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import mask_command_line, sanitize_for_output
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.ops import TOTAL
+from ycsbpy.report.document import job_facts_of
 from ycsbpy.report.export.go_ycsb_output import format_properties
 from ycsbpy.report.export.java_ycsb import format_entries
 from ycsbpy.report.files import write_file
@@ -136,14 +138,16 @@ class JavaPrinter(ResultPrinter):
             counted = Counted.of(with_inner(phase.series, phase.inner), phase.batch, phase.short_batch)
             if self._job.settings.interval_seconds and (rest := counted.since(self._reported)).series:
                 self._print_interval(phase.elapsed_ns, phase.records, rest, "")
-            self._print_final_block(phase, counted)
+            self._print_final_block(phase, counted, job_facts_of(document).closing_ns)
             self._print_details(document, phase)
 
-    def _print_final_block(self, phase: Summary, counted: Counted) -> None:
+    def _print_final_block(self, phase: Summary, counted: Counted, closing_ns: int) -> None:
         job, outputs = self._job, self._job.outputs
         verifies = not job.config.is_default("dataintegrity")
         entries = final_entries(phase, counted, self._binding, job.settings.shown_latency, outputs, verifies=verifies)
-        text = format_entries(outputs.exporter, list(entries))
+        text = format_entries(
+            outputs.exporter, [*entries, *cleanup_entries(closing_ns, phase.clients, outputs.percentiles)]
+        )
         if not outputs.tables_file:
             click.echo(text, nl=False)
         elif Path(outputs.tables_file).is_file() and not outputs.tables_file.startswith(("/dev/", "/proc/")):

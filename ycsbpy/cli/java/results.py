@@ -14,7 +14,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.histogram import to_hdr
 from ycsbpy.measure.series_names import split_series_name
-from ycsbpy.measure.summary import INTENDED, Series
+from ycsbpy.measure.summary import INTENDED, LatencyStats, Series
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import KIND_NAMES, TOTAL
 from ycsbpy.report.export.go_ycsb_styles import build_stats_rows, to_java_ycsb_series_name, to_microseconds
@@ -24,10 +24,17 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ycsbpy.config import OutputSettings
-    from ycsbpy.measure.summary import LatencyStats, Summary
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.export.java_ycsb import ExportEntry
 
-__all__ = ["Counted", "final_entries", "format_decimal", "format_remaining_time", "format_status_latencies"]
+__all__ = [
+    "Counted",
+    "cleanup_entries",
+    "final_entries",
+    "format_decimal",
+    "format_remaining_time",
+    "format_status_latencies",
+]
 
 _STATUS_PERCENTILES = (90.0, 99.0, 99.9, 99.99)
 """Those of release 0.17.0. Parsers find them by their position."""
@@ -122,6 +129,12 @@ def final_entries(
         verified = Counter(OK=returns["READ"]["OK"], UNEXPECTED_STATE=summary.integrity_violations)
         yield "VERIFY", "Operations", verified.total()
         yield from (("VERIFY", f"Return={status}", count) for status, count in verified.items() if count)
+
+
+def cleanup_entries(closing_ns: int, threads: int, percentiles: Sequence[float]) -> Iterator[ExportEntry]:
+    """Yield the series ``CLEANUP``. All connections are closed together, so each thread has the time for all."""
+    stats = LatencyStats(threads, closing_ns, closing_ns, closing_ns, dict.fromkeys(percentiles, closing_ns))
+    return latency_entries("CLEANUP", stats)
 
 
 def _count_statuses(counted: Counted, binding: str) -> dict[str, Counter[str]]:

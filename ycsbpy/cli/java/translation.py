@@ -8,8 +8,11 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Placed
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import ConfigFileLocation
+from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.config.values import Kind, parse_value
+from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.errors import PropertyError
+from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -18,6 +21,8 @@ if TYPE_CHECKING:
     from ycsbpy.config.values import Value
 
 __all__ = ["Translation"]
+
+_SECONDS_PER_DAY = 24 * 3600
 
 
 @dataclass
@@ -77,9 +82,17 @@ class Translation:
         if name in self.given:
             self.warnings.append(no_effect_warning(name, reason, where=self.given[name].place))
 
-    def refuse(self, setting: str, reason: str) -> None:
-        """Refuse a setting that would change the work."""
-        self.refusals.append(f"{setting} ({reason})")
+    def refuse(self, setting: str, reason: str, advice: str) -> None:
+        """Refuse a setting that would change the work of this command. ``advice`` says how to go on."""
+        self.refusals.append(f"{setting} ({reason}; {advice})")
+
+    def timeout(self, milliseconds: int, setting: str) -> str:
+        """Return one of Java's timeouts as a duration. Scripts write a huge one to turn it off."""
+        if milliseconds <= 1000 * UNMEASURED_S:
+            return f"{milliseconds}ms"
+        days = f"{UNMEASURED_S / _SECONDS_PER_DAY:g}"
+        self.warnings.append(f"{setting}: is lowered to {days} days, the longest timeout")
+        return f"{days}d"
 
     def batch_inserts(self, name: str) -> None:
         """Translate the size of a batch. Java batches only inserts, but ``batch.size`` applies to all operations."""
@@ -88,11 +101,23 @@ class Translation:
             return
         if self.command == "load":
             self.assign("batch.size", str(size), name)
-        elif self.runs_inserts:
-            self.refuse(f"{name}={size}", "a run cannot batch only its inserts")
+        elif self.command == "run" and self.config.number("insertproportion") > 0:
+            self.ignore(name, "a run sends each insert by itself, whereas Java YCSB batches them")
         else:
             self.ignore(name, "it batches only inserts")
 
     @property
-    def runs_inserts(self) -> bool:
-        return self.command == "run" and self.config.number("insertproportion") > 0
+    def is_measured(self) -> bool:
+        """Whether the command has results to compare with Java's."""
+        return self.command in ("load", "run")
+
+    @property
+    def may_write_records(self) -> bool:
+        """False only if the command is known to insert, update and delete no single record."""
+        config = self.config
+        if self.command != "run":
+            return self.command in ("load", "shell")
+        if isinstance(config, ConfigWithWorkload) or config.text("workload") != "core":
+            return True
+        writes = set(PROPORTION_PROPERTIES) - {"readproportion", "scanproportion"}
+        return any(map(config.number, writes)) or config.boolean("check.writes")
