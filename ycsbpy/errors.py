@@ -73,8 +73,13 @@ class PropertyError(UsageError):
         """The names of the properties involved in the error. There are several if their values conflict."""
         super().__init__(f"{where}: {name}: {reason}" if where else f"{name}: {reason}")
 
-    def __reduce__(self) -> tuple[type[Self], tuple[str, str, str]]:
-        return type(self), (self.name, self.reason, self.where)
+    def __reduce__(self) -> tuple[type[Self], tuple[str, str, str], dict[str, object]]:
+        return type(self), (self.name, self.reason, self.where), {"args": self.args}
+
+    def _headed_by(self, settings: str) -> Self:
+        """Begin the message with the settings as the user wrote them, instead of the place and the name."""
+        self.args = (f"{settings}: {self.reason}",)
+        return self
 
 
 class NotSupportedError(UsageError):

@@ -143,7 +143,7 @@ def test_a_refused_run_leaves_the_log_of_an_earlier_one(tmp_path: Path) -> None:
     log.write_text("acknowledged")
     result = invoke("run", "memory", "-P", "workloada", "-p", "dataintegrity=strict", "--log", str(log))
     assert result.exit_code == 2
-    assert "dataintegrity: strict needs the driver native, but the driver is memory" in result.stderr
+    assert "-p dataintegrity=strict: these checks work only on TiKV, not on memory" in result.stderr
     assert log.read_text() == "acknowledged"
 
 

@@ -253,7 +253,7 @@ def test_bad_values(written: str, kind: type[UsageError], message: str) -> None:
 def test_errors_say_where() -> None:
     Path("file").write_text("table=t\nseed=-1\n")
     assert str(refused(["file"])) == "file:2: seed: -1 is too small; the minimum is 0"
-    assert str(refused(flags={"target": "x"})) == '--target: target: "x" is not a number'
+    assert str(refused(flags={"target": "x"})) == '--target: "x" is not a number'
     assert str(refused(flags={"keyprefx": "x"})) == '--keyprefx: keyprefx: unknown property; did you mean "keyprefix"?'
     Path("file").write_text("\n\\u00e\n")
     assert str(refused(["file"])).startswith("file:2: malformed")

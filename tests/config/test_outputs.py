@@ -85,25 +85,19 @@ def test_files_of_spectra_and_logs() -> None:
         ({"hdrhistogram__percentiles": ","}, "hdrhistogram.percentiles: is empty"),
         (
             {"measurementtype": "raw", "measurement__output_file": "a", "measurement__raw__output_file": "b"},
-            (
-                "measurement.raw.output_file: they name different files: "
-                "measurement.raw.output_file=b (argument), measurement.output_file=a (argument)"
-            ),
+            "measurement.raw.output_file=b and measurement.output_file=a: they name different files; leave one of them out",
         ),
         (
             {"exportfile": "a", "measurement__output_file": "b"},
-            "exportfile: they name different files: exportfile=a (argument), measurement.output_file=b (argument)",
+            "exportfile=a and measurement.output_file=b: they name different files; leave one of them out",
         ),
         (
             {"measurementtype": "raw", "measurement__output_file": "a", "exportfile": "a"},
-            (
-                "exportfile: raw lines and final results cannot go to the same file: "
-                "exportfile=a (argument), measurement.output_file=a (argument)"
-            ),
+            "exportfile=a and measurement.output_file=a: raw lines and final results cannot share a file; name two files",
         ),
         (
             {"exporter": "text", "outputstyle": "json"},
-            "exporter: both set the output format; use only one: exporter=text (argument), outputstyle=json (argument)",
+            "exporter=text and outputstyle=json: both set the output format; leave one of them out",
         ),
     ],
 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import pickle
 import re
 from pathlib import Path
 
@@ -39,52 +40,17 @@ def refused_by_load(config: Config) -> PropertyError:
 
 BAD = [
     # what was written, the property that is blamed, the rest of the line
-    ("insertstart=600 insertcount=500", "insertcount",
-     ("insertstart and insertcount together are more than recordcount: "
-     "insertcount=500 (-p), insertstart=600 (-p), recordcount=1000 (-p)")),
-    ("insertcount=1001", "insertcount",
-     ("insertstart and insertcount together are more than recordcount: "
-     "insertcount=1001 (-p), insertstart=0 (default), recordcount=1000 (-p)")),
-    ("insertstart=1001", "insertstart",
-     "the first record is after the last: insertstart=1001 (-p), recordcount=1000 (-p)"),
-    ("insertstart=1000", "insertstart",
-     "there are no records to read: insertcount=unset (default), insertstart=1000 (-p), recordcount=1000 (-p)"),
-    ("insertcount=0", "insertcount",
-     "there are no records to read: insertcount=0 (-p), insertstart=0 (default), recordcount=1000 (-p)"),
     ("recordcount=0", "recordcount",
      ("is 0; a run needs the number of loaded records (YCSB and go-ycsb would assume 2147483647); "
      "write recordcount=N")),
-    ("recordcount=0 insertstart=100", "recordcount", "is 0, and insertstart=100 (-p) needs it; write recordcount=N"),
+    ("recordcount=0 insertstart=100", "recordcount", "is 0, and -p insertstart=100 needs it; write recordcount=N"),
     ("operationcount=0", "operationcount",
      "is 0 and no duration is set; write operationcount=N or maxexecutiontime=SECONDS"),
     ("target=0.0001", "target", "0.0001 is too small; the minimum is 0.001 per second"),
-    ("minscanlength=11 maxscanlength=10", "minscanlength",
-     "minscanlength is greater than maxscanlength: minscanlength=11 (-p), maxscanlength=10 (-p)"),
-    ("minscanlength=1001", "minscanlength",
-     "minscanlength is greater than maxscanlength: minscanlength=1001 (-p), maxscanlength=1000 (default)"),
-    ("fieldlengthdistribution=uniform minfieldlength=101", "minfieldlength",
-     "minfieldlength is greater than fieldlength: minfieldlength=101 (-p), fieldlength=100 (default)"),
-    ("fieldlengthdistribution=zipfian fieldlength=0", "fieldlength",
-     "minfieldlength is greater than fieldlength: minfieldlength=1 (default), fieldlength=0 (-p)"),
-    ("dataintegrity=true fieldlengthdistribution=uniform", "dataintegrity",
-     ("values can be checked only if all are of the same length: "
-     "dataintegrity=true (-p), fieldlengthdistribution=uniform (-p)")),
-    ("dataintegrity=true tikv.ttl=60", "dataintegrity",
-     "records that expire would count as lost: dataintegrity=true (-p), tikv.ttl=60 (-p)"),
-    ("dataintegrity=strict tikv.ttl=60", "dataintegrity",
-     "records that expire would count as lost: dataintegrity=strict (-p), tikv.ttl=60 (-p)"),
-    ("dataintegrity=true keyprefix=schlüssel", "dataintegrity",
-     "values can be checked only if keys and names are ASCII: dataintegrity=true (-p), keyprefix=schlüssel (-p)"),
-    ("dataintegrity=true fieldnameprefix=ü", "dataintegrity",
-     "values can be checked only if keys and names are ASCII: dataintegrity=true (-p), fieldnameprefix=ü (-p)"),
     ("requestdistribution=exponential exponential.percentile=100", "exponential.percentile",
      "100 is not from 0.001 to less than 100"),
     ("requestdistribution=exponential exponential.frac=0", "exponential.frac",
      "0 is too small; the minimum is 0.000001"),
-    ("readproportion=0 updateproportion=0", "readproportion",
-     ("all proportions are 0, so there is nothing to do: readproportion=0 (-p), updateproportion=0 (-p), "
-     "insertproportion=0 (default), scanproportion=0 (default), readmodifywriteproportion=0 (default), "
-     "deleteproportion=0 (default)")),
     (f"table={'t' * 9000}", "table",
      "keys would have 9024 bytes, but the limit is 8192: the table's name, keyprefix and zeropadding together"),
     (f"table={'t' * 4000} zeropadding=4096 keyprefix={'k' * 100}", "zeropadding",
@@ -93,17 +59,12 @@ BAD = [
      "keys would have 10029 bytes, but the limit is 8192: the table's name, keyprefix and zeropadding together"),
     ("tikv.type=txn maxkeylength=7270", "maxkeylength", "with the table's name, keys would exceed 7279 bytes"),
     ("tikv.apiversion=V2 maxkeylength=8179", "maxkeylength", "with the table's name, keys would exceed 8188 bytes"),
-    ("fieldcount=10 fieldlength=1000000000", "fieldlength",
-     ("records would have up to 10000000000 bytes; the limit is 67108864: "
-     "fieldlength=1000000000 (-p), fieldcount=10 (-p)")),
     ("fieldlengthdistribution=histogram", "fieldlengthhistogram",
      "hist.txt: cannot be read: No such file or directory"),
     ("fieldlengthdistribution=histogram fieldlengthhistogram=.", "fieldlengthhistogram",
      ".: cannot be read: Is a directory"),
     ("fieldlengthdistribution=histogram fieldlengthhistogram=~nobody-here/x", "fieldlengthhistogram",
      "Could not determine home directory."),
-    ("measurement.interval=5 status.interval=6", "measurement.interval",
-     "they set different intervals: measurement.interval=5 (-p), status.interval=6 (-p)"),
     ("tikv.pd=localhost", "tikv.pd", '"localhost" is not HOST:PORT; write localhost:2379'),
     ("tikv.pd=a:1,b:99999", "tikv.pd", '"b:99999" is not HOST:PORT'),
     ("tikv.pd=a:0", "tikv.pd", '"a:0" is not HOST:PORT'),
@@ -112,12 +73,6 @@ BAD = [
     ("tikv.pd=https://a:2379", "tikv.pd", '"https://a:2379" is not HOST:PORT; for TLS, also set tikv.ca'),
     ("tikv.ca=no-such.pem", "tikv.ca", "no-such.pem: No such file or directory"),
     ("tikv.ca=.", "tikv.ca", ".: Is a directory"),
-    ("tikv.cert=some.pem", "tikv.cert",
-     "set both the certificate and its key, or neither: tikv.cert=some.pem (-p), tikv.key=unset (default)"),
-    ("tikv.key=some.pem", "tikv.key",
-     "set both the certificate and its key, or neither: tikv.cert=unset (default), tikv.key=some.pem (-p)"),
-    ("tikv.cert=some.pem tikv.key=some.pem", "tikv.cert",
-     "a client certificate needs TLS; set tikv.ca too: tikv.cert=some.pem (-p), tikv.ca=unset (default)"),
     ("tikv.ca=some.pem", "tikv.ca", "some.pem: does not contain a certificate in PEM"),
     ("tikv.ca=line\nbreak", "tikv.ca", "line�break: does not contain a certificate in PEM"),
 ]  # fmt: skip
@@ -144,15 +99,64 @@ def test_contradictions(written: str, name: str, reason: str) -> None:
     assert str(error).isprintable()
 
 
+@pytest.mark.parametrize(
+    ("written", "blamed", "defaults"),
+    [
+        ("insertcount=500 insertstart=600 recordcount=999", "insertcount", ""),
+        ("insertcount=1001 recordcount=999", "insertcount", ""),
+        ("insertstart=1001 recordcount=999", "insertstart", ""),
+        ("insertstart=999 recordcount=999", "insertstart", ""),
+        ("insertcount=0 recordcount=999", "insertcount", ""),
+        ("minscanlength=11 maxscanlength=10", "minscanlength", ""),
+        ("minscanlength=1001", "minscanlength", "maxscanlength=1000"),
+        ("fieldlengthdistribution=uniform | minfieldlength=101", "minfieldlength", "fieldlength=100"),
+        ("fieldlengthdistribution=zipfian | fieldlength=0", "fieldlength", "minfieldlength=1"),
+        ("minkeylength=30", "minkeylength", ""),
+        ("dataintegrity=true fieldlengthdistribution=uniform", "dataintegrity", ""),
+        ("dataintegrity=true tikv.ttl=1m", "dataintegrity", ""),
+        ("dataintegrity=strict tikv.ttl=60", "dataintegrity", ""),
+        ("dataintegrity=true keyprefix=schlüssel", "dataintegrity", ""),
+        ("dataintegrity=true fieldnameprefix=ü", "dataintegrity", ""),
+        ("readproportion=0 updateproportion=0", "readproportion", ""),
+        ("fieldlength=1000000000 fieldcount=10", "fieldlength", ""),
+        ("measurement.interval=5 status.interval=6", "measurement.interval", ""),
+        ("stages=1s:200 target=300", "stages", ""),
+        ("batch.size=5 scanproportion=0.5", "batch.size", ""),
+        ("seed=1 | shard=0/2 deleteproportion=0.5", "shard", ""),
+        ("tikv.cert=some.pem", "tikv.cert", ""),
+        ("tikv.key=some.pem", "tikv.key", ""),
+        ("tikv.key=some.pem | tikv.cert=some.pem", "tikv.cert", ""),
+    ],
+)
+def test_a_conflict_names_each_setting_once_as_it_was_written(written: str, blamed: str, defaults: str) -> None:
+    """The settings before the bar only bring the conflict about."""
+    with pytest.raises(PropertyError) as caught:
+        make_all(config_of(*written.replace("|", "").split()))
+    settings, _, reason = str(caught.value).partition(": ")
+    named = written.rpartition("|")[2].split()
+    expected = [f"-p {one}" for one in named] + [f"{one} (default)" for one in defaults.split()]
+    assert (caught.value.name, sorted(re.split(", | and ", settings))) == (blamed, sorted(expected))
+    problem, advice = reason.split("; ")
+    assert not {one.partition("=")[0] for one in named} - {"target", "shard"} & {*problem.split(), *advice.split()}
+    assert str(pickle.loads(pickle.dumps(caught.value))) == str(caught.value)
+
+
+def test_a_load_ignores_the_deletes_that_its_shards_could_not_run() -> None:
+    config = config_of("shard=0/2", "seed=1", "deleteproportion=0.5")
+    assert WorkloadSettings.from_config(config).shards == RunSettings.from_config(config, "load").shard.count == 2
+
+
 def test_places_are_those_of_files_and_flags() -> None:
     Path("mine").write_text("recordcount=1000\n\ninsertstart=600\n")
     config = load_config(["mine"], flags={"insertcount": "500"})
     with pytest.raises(PropertyError) as caught:
         WorkloadSettings.from_config(config)
     assert str(caught.value) == (
-        "--insertcount: insertcount: insertstart and insertcount together are more than recordcount: "
-        "insertcount=500 (--insertcount), insertstart=600 (mine:3), recordcount=1000 (mine:1)"
+        "insertcount=500 (--insertcount), insertstart=600 (mine:3) and recordcount=1000 (mine:1): "
+        "the range ends after the last record; shorten it, or raise the total to 1100"
     )
+    with pytest.raises(PropertyError, match=r"^--stages 1s:200 and --target 300: both set the target rate; leave"):
+        RunSettings.from_config(load_config(["mine"], flags={"stages": "1s:200", "target": "300"}), "run")
 
 
 # Load and run
@@ -167,7 +171,7 @@ def test_a_load_needs_records() -> None:
         "-p: recordcount: is 0, so there is nothing to load; write recordcount=N"
     )
     assert str(refused_by_load(config_of("insertcount=0"))) == (
-        "-p: insertcount: no record is left to load: insertcount=0 (-p), insertstart=0 (default), recordcount=1000 (-p)"
+        "-p insertcount=0 and -p recordcount=1000: no record is left to load; choose a range with at least one"
     )
 
 
@@ -294,9 +298,9 @@ def test_which_latency_is_shown(interval: str, target: float, shown: Latency, wa
 def test_options_without_effect() -> None:
     options = ("arrivals=poisson", "catchup=none", "slo.abort=5s")
     assert RunSettings.from_config(config_of(*options), "run").warnings == (
-        "arrivals=poisson (-p) has no effect without a target rate (--target or --stages)",
-        "catchup=none (-p) has no effect without a target rate (--target or --stages)",
-        "slo.abort=5 (-p) has no effect without an SLO (--slo)",
+        "-p arrivals=poisson has no effect without a target rate (--target or --stages)",
+        "-p catchup=none has no effect without a target rate (--target or --stages)",
+        "-p slo.abort=5s has no effect without an SLO (--slo)",
     )
     for rate in ("target=5", "stages=1m:5"):
         settings = RunSettings.from_config(config_of(*options, rate, "slo=p99<5ms"), "run")

@@ -186,7 +186,7 @@ def test_a_dry_run_fails_as_the_command_would(tmp_path: Path) -> None:
         (["-P", "workloada", "-p", "tikv.driver=native", "-p", "tikv.ca=/none"], "tikv.ca"),
         (
             ["-P", "workloada", "-p", "dataintegrity=strict", "-p", "tikv.driver=python"],
-            "strict needs the driver native",
+            "dataintegrity=strict: these checks",
         ),
         (["-p", "recordcount=10"], "operationcount"),
         (["-P", "workloada", "--json", str(tmp_path / "no" / "x")], "cannot be written"),

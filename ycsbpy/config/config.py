@@ -233,7 +233,8 @@ class Config:
 
     def error(self, name: str, reason: str) -> PropertyError:
         """Create an error about the property `name` that includes where it was set."""
-        return PropertyError(name, sanitize_for_output(reason), self.origin(name) if self.was_set(name) else "")
+        where = self.origin(name) if self.was_set(name) else ""
+        return _property_error(self.properties[name], name, sanitize_for_output(reason), where)
 
     def non_default(self) -> dict[str, str]:
         """Return the properties that differ from their defaults, as display text. Ignored properties are excluded."""
@@ -263,6 +264,11 @@ class Config:
         value = self.value(name)
         text = self.settings[name]._template or ("" if value is None else format_value(value))  # noqa: SLF001  this module
         return MASK if text and self.properties[name].secret else masked(name, text)
+
+    def _text_as_written(self, name: str) -> str:
+        """Return a property's value in the user's spelling, such as ``1m`` for 60 seconds. Secrets are masked."""
+        is_users = self.was_set(name) and not self.settings[name]._is_derived  # noqa: SLF001  this module
+        return (is_users and self._as_written().get(name)) or self._display_value(name)
 
     def _templates(self) -> dict[str, str]:
         """Return the written text of each property that refers to a deferred variable. Secrets are not masked."""
@@ -770,12 +776,18 @@ def _parse_and_validate(entry: Property, raw: _RawSetting) -> Setting:
     except ValueError as error:
         hidden = entry.secret or is_secret(raw.name)
         reason = f"its value is not valid ({entry.kind.value})" if hidden else sanitize_for_output(str(error))
-        raise PropertyError(raw.name, reason, raw.origin) from None
+        raise _property_error(entry, raw.name, reason, raw.origin) from None
     if refusal := entry.refusal(value):
         raise NotSupportedError(
             f"{raw.origin}: {raw.name}={printable(masked(raw.name, format_value(value)))}: {refusal}"
         )
     return Setting(value, raw.origin, raw.precedence)
+
+
+def _property_error(entry: Property, name: str, reason: str, where: str) -> PropertyError:
+    """Create an error about one property. A user who wrote its flag may not know the property's name."""
+    error = PropertyError(name, reason, where)
+    return error._headed_by(where) if where and where == entry.flag else error  # noqa: SLF001  ours
 
 
 def _ignored_property_warnings(entry: Property, raw: _RawSetting) -> list[str]:

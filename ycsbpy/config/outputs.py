@@ -76,7 +76,7 @@ class OutputSettings:
             exporter, chosen_by = "text", "measurementtype"
         if exporter != "none" and config.was_set("outputstyle") and style != "plain":
             raise conflicting_properties_error(
-                config, "both set the output format; use only one", chosen_by, "outputstyle"
+                config, "both set the output format; leave one of them out", chosen_by, "outputstyle"
             )
         if config.text("writelog") and config.text("dataintegrity") != "strict":
             reason = "only tables that were loaded with dataintegrity=strict have such a log"
@@ -155,13 +155,20 @@ def _latency_log_and_summary_paths(config: Config, *, raw: bool) -> tuple[str, s
     )
     if raw and raw_file and output and raw_file != output:
         raise conflicting_properties_error(
-            config, "they name different files", "measurement.raw.output_file", "measurement.output_file"
+            config,
+            "they name different files; leave one of them out",
+            "measurement.raw.output_file",
+            "measurement.output_file",
         )
     if not raw and export and output and export != output:
-        raise conflicting_properties_error(config, "they name different files", "exportfile", "measurement.output_file")
+        raise conflicting_properties_error(
+            config, "they name different files; leave one of them out", "exportfile", "measurement.output_file"
+        )
     if raw and export and export == (raw_file or output):
         names = ("exportfile", "measurement.raw.output_file" if raw_file else "measurement.output_file")
-        raise conflicting_properties_error(config, "raw lines and final results cannot go to the same file", *names)
+        raise conflicting_properties_error(
+            config, "raw lines and final results cannot share a file; name two files", *names
+        )
     return (raw_file or output, export) if raw else ("", export or output)
 
 

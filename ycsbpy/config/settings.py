@@ -17,10 +17,11 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
 from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
 from ycsbpy.config.no_effect_warnings import no_effect_warning
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.shard import UNSHARDED, Shard, parse_start_time_ns
 from ycsbpy.config.stages import RateRamp, parse_stages
 from ycsbpy.config.tls import TlsFiles, find_tls_file_error
-from ycsbpy.config.values import AllowedErrors, Latency, format_value, printable
+from ycsbpy.config.values import AllowedErrors, Kind, Latency, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
 
 if TYPE_CHECKING:
@@ -35,6 +36,7 @@ __all__ = [
     "add_property_names_to_error",
     "conflicting_properties_error",
     "database_may_evict_records",
+    "format_setting",
 ]
 
 Command = Literal["load", "run"]
@@ -58,6 +60,7 @@ MAX_BATCH_BYTES = 256 * 2**20
 _MAX_KEY_DIGITS = 19  # of 2^63, the largest hash; record numbers are smaller
 _MAX_START_DELAY_DAYS = 30
 _MIN_TARGET_RATE = 0.001  # operations per second
+_MINIMUM_ABOVE_MAXIMUM = "the minimum is above the maximum; lower the first, or raise the second"
 _HOST_PORT_PATTERN = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(?P<port>[0-9]{1,5})")
 
 
@@ -254,6 +257,7 @@ class RunSettings:
             _check_operation_mix(config)
             warnings += [*_proportion_sum_warnings(config), *_zero_duration_warnings(config, operations)]
             _reject_batched_scans(config)
+            _reject_sharded_deletes(config)
             _check_allowmisses(config)
         return cls(
             command=command,
@@ -333,8 +337,9 @@ class TikvSettings:
         certificate files."""
         ca, cert, key = (_require_readable_file(config, name) for name in ("tikv.ca", "tikv.cert", "tikv.key"))
         if (cert is None) != (key is None):
+            missing = "tikv.cert" if cert is None else "tikv.key"
             raise conflicting_properties_error(
-                config, "set both the certificate and its key, or neither", "tikv.cert", "tikv.key"
+                config, f"a client certificate and its key go together; set {missing} too", "tikv.cert", "tikv.key"
             )
         if cert is not None and ca is None:
             raise conflicting_properties_error(
@@ -373,17 +378,23 @@ def _check_txn_settings(config: Config) -> None:
     if config.text("tikv.type") != "txn":
         for name in ("tikv.pessimistic", "txn.retries"):
             if config.value(name):
-                raise conflicting_properties_error(
-                    config, "only transactions have this; write tikv.type=txn", name, "tikv.type"
-                )
+                error = conflicting_properties_error(config, "only transactions have this; write tikv.type=txn", name)
+                raise add_property_names_to_error(("tikv.type",), error)
         return
     if config.text("tikv.cf") != "default":
-        raise conflicting_properties_error(config, "transactions cannot select a column family", "tikv.cf", "tikv.type")
+        raise conflicting_properties_error(
+            config, "transactions cannot select a column family; leave one of them out", "tikv.cf", "tikv.type"
+        )
     if config.integer("tikv.ttl"):
-        raise conflicting_properties_error(config, "transactional data cannot expire", "tikv.ttl", "tikv.type")
+        raise conflicting_properties_error(
+            config, "transactional data cannot expire; leave one of them out", "tikv.ttl", "tikv.type"
+        )
     if config.text("tikv.apiversion") == "V1TTL":
         raise conflicting_properties_error(
-            config, "clusters with V1TTL refuse transactions", "tikv.apiversion", "tikv.type"
+            config,
+            "such a cluster refuses transactions; use raw data, or another cluster",
+            "tikv.apiversion",
+            "tikv.type",
         )
 
 
@@ -411,20 +422,23 @@ def _zipfian_exponent_warnings(config: Config) -> list[str]:
     uses_exponent = _request_distribution(config) in ("zipfian-exact", "latest")
     if uses_exponent or config.number("zipfian.exponent") == YCSB_ZIPFIAN_EXPONENT:
         return []
-    exponent = _format_value_and_origin(config, "zipfian.exponent")
-    text = f"{exponent} has no effect with {_format_value_and_origin(config, 'requestdistribution')}"
+    exponent = format_setting(config, "zipfian.exponent")
+    text = f"{exponent} has no effect with {format_setting(config, 'requestdistribution')}"
     return [no_effect_warning("zipfian.exponent", "it needs another requestdistribution", text)]
 
 
-def conflicting_properties_error(config: Config, reason: str, *names: str) -> PropertyError:
-    """Create the error for properties whose values contradict each other.
+def conflicting_properties_error(config: Config, reason: str, *names: str, flag: str = "") -> PropertyError:
+    """Create the error for settings that contradict each other, or the database.
 
-    The message shows the value and origin of each property in ``names``. It is headed by the property that was set with
-    the highest precedence; for example, a command-line flag outranks a file.
+    The message begins with ``flag``, which is no property, and with each of ``names`` that has a value, as the user
+    wrote it. So ``reason`` should not name them again, but say what to do. The error's ``name`` is the property that
+    was set with the highest precedence; for example, a command-line flag outranks a file.
     """
     blamed = max(names, key=config.rank)
-    details = ", ".join(_format_value_and_origin(config, name) for name in names)
-    return add_property_names_to_error(names, config.error(blamed, f"{reason}: {details}"))
+    shown = [format_setting(config, name) for name in names if config.was_set(name) or config.value(name)]
+    *others, last = [flag, *shown] if flag else shown or names
+    settings = f"{', '.join(others)} and {last}" if others else last
+    return add_property_names_to_error(names, config.error(blamed, reason)._headed_by(settings))  # noqa: SLF001  ours
 
 
 def add_property_names_to_error(names: tuple[str, ...], error: PropertyError) -> PropertyError:
@@ -437,10 +451,15 @@ def add_property_names_to_error(names: tuple[str, ...], error: PropertyError) ->
     return error
 
 
-def _format_value_and_origin(config: Config, name: str) -> str:
-    value = config.value(name)
-    written = "unset" if value is None or value == "" else printable(format_value(value))
-    return f"{name}={written} ({config.origin(name)})"
+def format_setting(config: Config, name: str) -> str:
+    """Return a setting as the user wrote it: ``--threads 8``, ``-p threadcount=8`` or ``threadcount=8 (file:3)``."""
+    entry, where = config.properties[name], config.origin(name)
+    text = printable(config._text_as_written(name))  # noqa: SLF001  ours
+    if where == entry.flag:
+        return where if entry.kind is Kind.BOOL else f"{where} {text}"
+    if where is Origin.PROPERTY_FLAG:
+        return f"-p {name}={text}"
+    return f"{name}={text}" if where is Origin.PYTHON_ARGUMENT else f"{name}={text} ({where})"
 
 
 def _record_count_and_insert_range(config: Config) -> tuple[int, int, int]:
@@ -451,15 +470,20 @@ def _record_count_and_insert_range(config: Config) -> tuple[int, int, int]:
     recordcount, insertstart = config._total_records_to_load(), config.integer("insertstart")  # noqa: SLF001  ours
     insertcount = config.optional_integer("insertcount")
     if recordcount == 0 and insertstart:
-        start = _format_value_and_origin(config, "insertstart")
+        start = format_setting(config, "insertstart")
         reason = f"{_explain_why_property_is_zero(config, 'recordcount')}, and {start} needs it; write recordcount=N"
         raise config.error("recordcount", reason)
     if insertstart > recordcount:
-        raise conflicting_properties_error(config, "the first record is after the last", "insertstart", "recordcount")
+        raise conflicting_properties_error(
+            config,
+            "the first record is after the last; start earlier, or raise the number of records",
+            "insertstart",
+            "recordcount",
+        )
     if insertcount is None:
         insertcount = recordcount - insertstart
     if insertstart + insertcount > recordcount:
-        reason = "insertstart and insertcount together are more than recordcount"
+        reason = f"the range ends after the last record; shorten it, or raise the total to {insertstart + insertcount}"
         raise conflicting_properties_error(config, reason, "insertcount", "insertstart", "recordcount")
     return recordcount, insertstart, insertcount
 
@@ -471,7 +495,11 @@ def _record_count_to_load(config: Config) -> int:
         raise _missing_count_error(config, "recordcount", reason, "write recordcount=N")
     if insertcount == 0:
         raise conflicting_properties_error(
-            config, "no record is left to load", "insertcount", "insertstart", "recordcount"
+            config,
+            "no record is left to load; choose a range with at least one",
+            "insertcount",
+            "insertstart",
+            "recordcount",
         )
     return insertcount
 
@@ -484,7 +512,9 @@ def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[RateRamp,
     if command == "load":
         return (), ["stages are only for runs: this load uses target"]
     if config.number("target"):
-        raise conflicting_properties_error(config, "both set the target rate; use only one", "stages", "target")
+        raise conflicting_properties_error(
+            config, "both set the target rate; leave one of them out", "stages", "target"
+        )
     try:
         stages = parse_stages(texts)
     except ValueError as error:
@@ -506,7 +536,11 @@ def _operation_count_to_run(config: Config, *, staged: bool) -> int | None:
         raise _missing_count_error(config, "recordcount", reason, "write recordcount=N")
     if needs_records and insertcount == 0:
         raise conflicting_properties_error(
-            config, "there are no records to read", "insertcount", "insertstart", "recordcount"
+            config,
+            "there are no records to read; choose a range with at least one",
+            "insertcount",
+            "insertstart",
+            "recordcount",
         )
     is_timed = config.number("maxexecutiontime") > 0
     by_flag = config.rank("maxexecutiontime") is Rank.FLAG and config.rank("operationcount") <= Rank.FILE
@@ -542,10 +576,13 @@ def _parse_shard_property(config: Config) -> Shard:
     if not shard.is_unsharded and config.value("seed") is None:
         reason = "all shards must use the same seed; give each of them the same --seed N"
         raise add_property_names_to_error(("seed",), config.error("shard", reason))
-    if not shard.is_unsharded and config.number("deleteproportion") > 0:
-        reason = "shards cannot delete records, because the others would still read them"
-        raise conflicting_properties_error(config, reason, "shard", "deleteproportion")
     return shard
+
+
+def _reject_sharded_deletes(config: Config) -> None:
+    if not _parse_shard_property(config).is_unsharded and config.number("deleteproportion") > 0:
+        reason = "one shard would read the records that another has deleted; leave one of them out"
+        raise conflicting_properties_error(config, reason, "shard", "deleteproportion")
 
 
 def _start_at_ns(config: Config) -> int | None:
@@ -573,14 +610,14 @@ def _operation_weights(config: Config) -> tuple[float, ...]:
 def _check_operation_mix(config: Config) -> None:
     if not any(config.number(name) > 0 for name in PROPORTION_PROPERTIES):
         raise conflicting_properties_error(
-            config, "all proportions are 0, so there is nothing to do", *PROPORTION_PROPERTIES
+            config, "all proportions are 0, so there is nothing to do; raise one of them", *PROPORTION_PROPERTIES
         )
 
 
 def _reject_batched_scans(config: Config) -> None:
     if config.integer("batch.size") > 1 and config.number("scanproportion") > 0:
         raise conflicting_properties_error(
-            config, "scans do not support batches, so write batch.size=1 for the run", "batch.size", "scanproportion"
+            config, "scans cannot be sent in batches; use batches only for the load", "batch.size", "scanproportion"
         )
 
 
@@ -595,15 +632,16 @@ def database_may_evict_records(config: Config) -> bool:
 def _check_allowmisses(config: Config) -> None:
     if database_may_evict_records(config) and config.text("dataintegrity") != "false":
         raise conflicting_properties_error(
-            config, "a run that checks values counts each missing record as wrong data", "allowmisses", "dataintegrity"
+            config,
+            "a run that checks values counts each missing record as wrong data; leave one of them out",
+            "allowmisses",
+            "dataintegrity",
         )
 
 
 def _check_scan_lengths(config: Config) -> None:
     if config.integer("minscanlength") > config.integer("maxscanlength"):
-        raise conflicting_properties_error(
-            config, "minscanlength is greater than maxscanlength", "minscanlength", "maxscanlength"
-        )
+        raise conflicting_properties_error(config, _MINIMUM_ABOVE_MAXIMUM, "minscanlength", "maxscanlength")
 
 
 def _check_exponential_distribution(config: Config) -> None:
@@ -621,38 +659,50 @@ def _check_dataintegrity_settings(config: Config) -> None:
     if kind == "false":
         return
     if config.text("fieldlengthdistribution") != "constant":
-        reason = "values can be checked only if all are of the same length"
+        reason = "values can be checked only if all have the same length; leave one of them out"
         raise conflicting_properties_error(config, reason, "dataintegrity", "fieldlengthdistribution")
     if config.integer("tikv.ttl"):
         raise conflicting_properties_error(
-            config, "records that expire would count as lost", "dataintegrity", "tikv.ttl"
+            config, "records that expire would count as lost; leave one of them out", "dataintegrity", "tikv.ttl"
         )
     if kind == "strict":
         _validate_strict_mode_settings(config)
         return
     if config.number("value.compressibility"):
         raise conflicting_properties_error(
-            config, "checked values cannot be compressible", "dataintegrity", "value.compressibility"
+            config,
+            "checked values cannot be compressible; leave one of them out",
+            "dataintegrity",
+            "value.compressibility",
         )
     for name in ("keyprefix", "fieldnameprefix"):
         if not config.text(name).isascii():
             raise conflicting_properties_error(
-                config, "values can be checked only if keys and names are ASCII", "dataintegrity", name
+                config,
+                "values can be checked only if keys and names are ASCII; choose another prefix",
+                "dataintegrity",
+                name,
             )
 
 
 def _validate_strict_mode_settings(config: Config) -> None:
     if config.integer("fieldlength") < INTEGRITY_HEADER_BYTES:
         raise conflicting_properties_error(
-            config, f"stamps need values of {INTEGRITY_HEADER_BYTES} bytes or more", "dataintegrity", "fieldlength"
+            config,
+            f"each value must hold the ID of its write; raise the length to {INTEGRITY_HEADER_BYTES}",
+            "dataintegrity",
+            "fieldlength",
         )
     if config.was_set("writeallfields") and not config.boolean("writeallfields"):
         raise conflicting_properties_error(
-            config, "strict checks need writes of whole records", "dataintegrity", "writeallfields"
+            config,
+            "these checks need writes of whole records; leave one of them out",
+            "dataintegrity",
+            "writeallfields",
         )
     if config.number("deleteproportion") > 0:
         raise conflicting_properties_error(
-            config, "strict checks do not support deletes", "dataintegrity", "deleteproportion"
+            config, "these checks cannot follow deletes; leave one of them out", "dataintegrity", "deleteproportion"
         )
 
 
@@ -682,10 +732,11 @@ def _min_key_length(config: Config) -> int:
     """Check ``minkeylength`` and ``maxkeylength``, and return the length of the shortest keys; 0 if neither is set."""
     name = "minkeylength" if config.integer("minkeylength") else "maxkeylength"
     min_length, max_length = config.integer(name), config.integer("maxkeylength")
+    if min_length and not max_length:
+        error = conflicting_properties_error(config, "keys need a maximum length too; set maxkeylength", name)
+        raise add_property_names_to_error(("maxkeylength",), error)
     if min_length > max_length:
-        raise conflicting_properties_error(
-            config, "minkeylength is greater than maxkeylength", "minkeylength", "maxkeylength"
-        )
+        raise conflicting_properties_error(config, _MINIMUM_ABOVE_MAXIMUM, "minkeylength", "maxkeylength")
     if len(config.text("table").encode()) + 1 + max_length > _max_key_bytes(config):
         raise config.error("maxkeylength", f"with the table's name, keys would exceed {_max_key_bytes(config)} bytes")
     last = max(0, config.integer("recordcount") - 1)
@@ -701,9 +752,7 @@ def _min_key_length(config: Config) -> int:
 def _read_field_length_histogram(config: Config) -> LengthHistogram | None:
     distribution = config.text("fieldlengthdistribution")
     if distribution in ("uniform", "zipfian") and config.integer("minfieldlength") > config.integer("fieldlength"):
-        raise conflicting_properties_error(
-            config, "minfieldlength is greater than fieldlength", "minfieldlength", "fieldlength"
-        )
+        raise conflicting_properties_error(config, _MINIMUM_ABOVE_MAXIMUM, "minfieldlength", "fieldlength")
     if distribution != "histogram":
         return None
     try:
@@ -716,13 +765,13 @@ def _check_row_size(config: Config, max_field_length: int) -> None:
     """Raise ``PropertyError`` if a record could exceed ``MAX_ROW_BYTES``, or a batch ``MAX_BATCH_BYTES``."""
     row = config.integer("fieldcount") * max_field_length
     if row > MAX_ROW_BYTES:
-        size = f"records would have up to {row} bytes; the limit is {MAX_ROW_BYTES}"
+        size = f"records would have up to {row} bytes, but the limit is {MAX_ROW_BYTES}; lower one of them"
         histogram = config.text("fieldlengthdistribution") == "histogram"
         raise conflicting_properties_error(
             config, size, "fieldlengthhistogram" if histogram else "fieldlength", "fieldcount"
         )
     if (batch := row * config.integer("batch.size")) > MAX_BATCH_BYTES:
-        size = f"a batch would have up to {batch} bytes; the limit is {MAX_BATCH_BYTES}"
+        size = f"a batch would have up to {batch} bytes, but the limit is {MAX_BATCH_BYTES}; lower one of them"
         raise conflicting_properties_error(config, size, "batch.size", "fieldlength", "fieldcount")
 
 
@@ -735,7 +784,7 @@ def _proportion_sum_warnings(config: Config) -> list[str]:
         f"{name.removesuffix('proportion')} {fraction / total:.1%}" for name, fraction in fractions.items() if fraction
     )
     by_default = [name for name in fractions if fractions[name] and not config.was_set(name)]
-    hint = f" ({', '.join(_format_value_and_origin(config, name) for name in by_default)})" if by_default else ""
+    hint = f" ({', '.join(format_setting(config, name) for name in by_default)})" if by_default else ""
     return [f"proportions sum to {total:.6g}{hint} and are scaled to 1: {mix}"]
 
 
@@ -754,9 +803,7 @@ def _ineffective_setting_warnings(config: Config, *, paced: bool) -> list[str]:
     if not config.items("slo"):
         needs["slo.abort"] = "an SLO (--slo)"
     return [
-        no_effect_warning(
-            name, f"it needs {needed}", f"{_format_value_and_origin(config, name)} has no effect without {needed}"
-        )
+        no_effect_warning(name, f"it needs {needed}", f"{format_setting(config, name)} has no effect without {needed}")
         for name, needed in needs.items()
         if not config.is_default(name)
     ]
@@ -785,7 +832,7 @@ def _status_interval_seconds(config: Config) -> float:
     if other is not None and config.rank("measurement.interval") >= config.rank("status.interval"):
         if config.rank("measurement.interval") == config.rank("status.interval") and other != seconds:
             raise conflicting_properties_error(
-                config, "they set different intervals", "measurement.interval", "status.interval"
+                config, "they set different intervals; leave one of them out", "measurement.interval", "status.interval"
             )
         seconds = other
     return seconds if config.boolean("status") else 0.0

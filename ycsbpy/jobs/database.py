@@ -13,6 +13,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.config import Setting
+from ycsbpy.config.settings import format_setting
 from ycsbpy.config.user_code import call_from_config
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
@@ -120,7 +121,8 @@ class DatabaseUnderTest:
     def check_job_is_supported(self, job: Job, warn: Notify) -> None:
         """Raise ``UsageError`` if this kind of database does not support the job."""
         if job.should_pre_split_table:
-            raise NotSupportedError(f"presplit: needs TiKV or TiDB, not {self.choice.name}")
+            setting = format_setting(job.config, "presplit")
+            raise NotSupportedError(f"{setting}: needs TiKV or TiDB, not {self.choice.name}; leave it out")
 
     @property
     def has_address(self) -> bool:

@@ -48,7 +48,7 @@ def read_baseline(
         return Baseline.read(reports, fail_on, fail_inconclusive=fail_inconclusive)
     if fail_on or fail_inconclusive:
         raise UsageError(
-            f"--fail-{'on' if fail_on else 'inconclusive'} needs a report to compare with: --baseline FILE"
+            f"--fail-{'on' if fail_on else 'inconclusive'} needs a report to compare with; add --baseline FILE"
         )
     return None
 

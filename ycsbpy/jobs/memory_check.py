@@ -46,7 +46,9 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
         settings.operations or math.inf,
     )
     if lack := memory_shortage_message("the records in flight", int(in_flight) * record * IN_MEMORY_COPIES_PER_WRITE):
-        raise conflicting_properties_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
+        raise conflicting_properties_error(
+            config, f"{lack}; lower one of them", "threadcount", "batch.size", "fieldlength", "fieldcount"
+        )
     _check_dataset_fits_in_memory(job, kept, record)
 
 

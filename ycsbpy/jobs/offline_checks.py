@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Rank
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import is_setting_from_resumed_load
+from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import JobToValidate, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
@@ -108,7 +109,11 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
     plan = phase_plans(job, load_first=False)[-1]
     if reason := why_native_engine_cannot_run(driver, workload, plan):
         if workload.strict_data is not None:
-            raise job.config.error("dataintegrity", f"strict needs the driver native, but {reason}")
+            if capabilities.needs_tikv:
+                problem = f"these checks need the native engine, but {reason}"
+            else:
+                problem = f"these checks work only on TiKV, not on {job.database}"
+            raise conflicting_properties_error(job.config, f"{problem}; write true for simpler checks", "dataintegrity")
         check_python_fallback_allowed(reason, workload, plan)
     if capabilities.validate_job_before_connect is not None:
         capabilities.validate_job_before_connect(driver, intent)
@@ -161,7 +166,9 @@ def check_auto_clients_have_rate(job: Job) -> None:
 def _check_dropdata_option(job: Job, database: DatabaseUnderTest, warn: Notify) -> None:
     if job.drops_table and (not job.settings.shard.is_unsharded or job.config.integer("insertstart")):
         advice = "use ycsbpy drop" if database.capabilities.can_manage_tables else "delete the old data yourself"
-        raise job.config.error("dropdata", f"a part of a load would drop the other parts; {advice} before them")
+        reason = f"a part of a load would drop the other parts; leave out the first, and {advice} before all parts"
+        part = "insertstart" if job.settings.shard.is_unsharded else "shard"
+        raise conflicting_properties_error(job.config, reason, "dropdata", part)
     if job.command != "load" and replace(job, command="load").drops_table:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
 
@@ -205,7 +212,10 @@ def _check_data_limits(job: Job, limits: DataLimits) -> None:
     workload, database = job.workload, job.database
     names = workload.operation_names(Phase.RUN)
     if job.command == "run" and not limits.scans and OpKind.SCAN.name in names and names != workload.kind_names:
-        raise NotSupportedError(f"{database} cannot read records in key order, and this workload has scans")
+        raise NotSupportedError(
+            f"{database} cannot read records in key order, and this workload has scans; choose one without them, "
+            "such as -P workloadb"
+        )
     if (settings := settings_of(workload)) is None:
         return
     if limits.key_bytes is not None and (longest := _max_key_length(settings)) > limits.key_bytes:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.errors import NotSupportedError, UsageError
 
 if TYPE_CHECKING:
@@ -19,13 +20,18 @@ def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:  # noqa: PLR
     if job.declared_capabilities.needs_isolated_worker:
         return NotSupportedError(f"--workers: {job.database} is opened once, and uses all cores from one process")
     if not job.settings.shard.is_unsharded:
-        return job.config.error("shard", "--workers divides the work itself; use only one of the two")
+        return _conflict(job, "shard", "both divide the work; leave one of them out")
     if job.outputs.history:
-        return NotSupportedError("--workers: --history must record all writes in one process; leave one of the two out")
+        return NotSupportedError("--workers and --history: one process must record all writes; leave one of them out")
     if job.outputs.raw or job.outputs.write_log:
         return NotSupportedError("--workers: single operations are not recorded; use --shard on each machine for that")
     if job.outputs.measurement_window_s < 1:
-        return job.config.error("timeseries.granularity", "workers report once a second; write a multiple of 1000")
-    if job.config.number("deleteproportion") > 0:
-        return job.config.error("deleteproportion", "--workers: they would still read the deleted records; write 0")
+        return _conflict(job, "timeseries.granularity", "workers report once a second; write a multiple of 1000")
+    if job.command == "run" and job.config.number("deleteproportion") > 0:
+        reason = "one worker would read the records that another has deleted; leave one of them out"
+        return _conflict(job, "deleteproportion", reason)
     return None
+
+
+def _conflict(job: Job, name: str, reason: str) -> UsageError:
+    return conflicting_properties_error(job.config, reason, name, flag="--workers")

@@ -43,7 +43,8 @@ def ensure_consistency_checks_can_run(job: Job, *, is_worker: bool) -> None:
         return
     if not job.workload.checks_table:
         raise job.config.error(
-            _POST_RUN_CHECK_PROPERTY, "this workload has no checks of its own; ycsbpy verify data reads its records"
+            _POST_RUN_CHECK_PROPERTY,
+            "this workload has no checks of its own; leave it out, and check the records with ycsbpy verify data",
         )
     if not job.settings.shard.is_unsharded and not is_worker:
         raise job.config.error(
@@ -57,14 +58,11 @@ def ensure_writes_can_be_checked(job: Job, warn: Notify, *, keeps_data: bool) ->
     if not job.config.boolean(name):
         return
     if job.command == "load":
-        error = job.config.error(name, "is for runs; a load looks for its own records after a failover")
-        if job.config.rank(name) > Rank.FILE:  # a load may share its file with a run
-            raise error
-        warn(str(error))
+        warn(str(job.config.error(name, "is for runs; a load looks for its own records after a failover")))
     elif job.capacity_search is not None:
         raise job.config.error(name, "is for runs, not for a capacity search")
     elif not keeps_data:
-        raise job.config.error(name, f"needs a database that keeps data, not {job.database}")
+        raise job.config.error(name, f"{job.database} keeps no data; leave it out, or name another database")
     elif getattr(getattr(job.driver, "settings", None), "ttl", 0):
         raise job.config.error(name, "the probes would expire with this driver's tikv.ttl; pass database= instead")
     elif job.settings.shard.index:

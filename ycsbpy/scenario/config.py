@@ -369,7 +369,7 @@ def _decide_which_ops_use_transactions(scenario: Scenario, config: Config) -> Sc
 def _validate_config(config: Config, scenario: Scenario) -> None:
     for name, reason in _UNSUPPORTED_PROPERTIES.items():
         if not config.is_default(name) and not (name == "batch.size" and scenario.loads_in_blocks):
-            raise config.error(name, reason)
+            raise config.error(name, f"{reason}; leave it out")
     if (
         workers := workers_setting(config) or "1"
     ) != AUTO_WORKERS_KEYWORD and not workers.isdecimal():  # a file must not name a scheduler

@@ -156,7 +156,7 @@ def test_what_cannot_be_verified_is_refused(table: Table, tmp_path: Path) -> Non
     for more in (["-p", "tikv.driver=python"], ["-p", "core_workload_insertion_retry_limit=1"]):
         result = table.ycsbpy("load", *strict, *more)
         assert result.exit_code == 2, result.output
-        assert "strict needs the driver native" in result.stderr
+        assert "dataintegrity=strict: these checks" in result.stderr
     table.load()
     (tmp_path / "empty").touch()
     (tmp_path / "text").write_text("text" * 100)

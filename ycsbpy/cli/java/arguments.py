@@ -75,7 +75,7 @@ class JavaArguments(BenchArguments):
         if self.is_link:
             self._add_link_defaults(translation)
         if translation.refusals:
-            raise NotSupportedError(f"not supported: {'; '.join(translation.refusals)}")
+            raise NotSupportedError("; ".join(translation.refusals))
         config = BenchArguments.config(replace(self, flags=self.flags | translation.values), is_tolerated)
         return replace(config, warnings=(*config.warnings, *dict.fromkeys(translation.warnings)))
 

@@ -48,7 +48,7 @@ def translate_jdbc(translation: Translation) -> None:
     database = database_of_jdbc_url(translation.given["db.url"])
     first, *shards = filter(None, translation.text("db.url").split(";"))
     if shards:
-        translation.refuse("shards in db.url", "a semicolon separates them", "name one database")
+        translation.refuse("shards in db.url", "ycsbpy uses one database", "leave out the URLs after the semicolon")
     settings = read_jdbc_url(translation, database, first)
     for name, source in (("user", "db.user"), ("password", "db.passwd")):
         if not translation.given.get(source):

@@ -153,8 +153,8 @@ def _expand_shorthand(translation: Translation, name: str, options: _UrlOptions)
 
 def _report_unacknowledged_writes(translation: Translation, setting: str) -> None:
     if translation.may_write_records:
-        advice = "write w=1 in mongodb.url"
-        translation.refuse(setting, "without acknowledgements, a write has no latency and no outcome", advice)
+        advice = "write acknowledged" if setting.startswith("mongodb.writeConcern") else "write w=1"
+        translation.refuse(setting, "an unacknowledged write has no latency and no outcome", advice)
     else:
         reason = "this command writes no records"
         translation.warnings.append(no_effect_warning("w", reason, f"{setting}: has no effect: {reason}"))

@@ -84,7 +84,7 @@ class Translation:
 
     def refuse(self, setting: str, reason: str, advice: str) -> None:
         """Refuse a setting that would change the work of this command. ``advice`` says how to go on."""
-        self.refusals.append(f"{setting} ({reason}; {advice})")
+        self.refusals.append(f"{setting}: {reason}, so {advice}")
 
     def timeout(self, milliseconds: int, setting: str) -> str:
         """Return one of Java's timeouts as a duration. Scripts write a huge one to turn it off."""

@@ -13,6 +13,7 @@ import click
 from ycsbpy.cli.terminal.echo import command_line_warnings, wrap_for_terminal
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.config.settings import format_setting
 from ycsbpy.config.values import Latency
 from ycsbpy.drivers.registry import prints_operations
 from ycsbpy.errors import UsageError
@@ -45,6 +46,7 @@ if TYPE_CHECKING:
 __all__ = ["HumanReadablePrinter", "MachineReadablePrinter", "ResultPrinter", "make_result_printer"]
 
 _ASSUMED_SCREEN_LINES = 20
+_FORMAT_PROPERTIES = ("outputstyle", "exporter", "measurementtype")
 
 
 def make_result_printer(job: Job, line: LiveProgress | None, *, verbose: bool, summary: bool = False) -> ResultPrinter:
@@ -57,9 +59,15 @@ def make_result_printer(job: Job, line: LiveProgress | None, *, verbose: bool, s
     """
     form_given = _has_explicit_output_format(job)
     if summary and form_given:
-        raise UsageError("--summary: another format is set for standard output; leave one of them out")
+        chosen = [format_setting(job.config, name) for name in _FORMAT_PROPERTIES if _sets_format(job, name)]
+        settings = " and ".join(["--summary", *chosen[:1]])
+        raise UsageError(f"{settings}: standard output can have only one format; leave one of them out")
     kind = HumanReadablePrinter if summary or (sys.stdout.isatty() and not form_given) else MachineReadablePrinter
     return kind(job, line, verbose=verbose)
+
+
+def _sets_format(job: Job, name: str) -> bool:
+    return job.config.was_set(name) and (name == "outputstyle" or not job.config.is_default(name))
 
 
 def _has_explicit_output_format(job: Job) -> bool:

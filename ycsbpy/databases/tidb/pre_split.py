@@ -71,7 +71,8 @@ def check_job_supports_pre_split(job: Job) -> None:
 
 def check_server_can_split_regions(driver: MysqlDriver) -> None:
     if not driver.is_tidb:
-        raise NotSupportedError(f"presplit: needs TiKV or TiDB, and the server is {driver.describe()['server']}")
+        server = driver.describe()["server"]
+        raise NotSupportedError(f"a pre-split needs TiKV or TiDB, and the server is {server}; leave it out")
 
 
 async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:

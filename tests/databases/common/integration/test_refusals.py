@@ -52,7 +52,7 @@ OTHERS = ALL - {"tikv"}
 MYSQL = {"mysql", "mariadb"}
 SQL = {*MYSQL, "pg", "postgresql"}
 WITHOUT_SERVER = [
-    (OTHERS - MYSQL, f"{LOAD} --pre-split 4", "presplit: needs TiKV or TiDB"),
+    (OTHERS - MYSQL, f"{LOAD} --pre-split 4", "--pre-split 4: needs TiKV or TiDB"),
     (MYSQL, f"{LOAD} --pre-split 4 -P scenario.py", "presplit: needs a scenario that loads its tables"),
     ({"tikv", *MYSQL}, f"{LOAD} --pre-split 4 -p workload=own:Plain", "which keys it loads"),
     ({"redis", "mongodb"}, f"{LOAD} -P scenario.py", "no key-value API"),
@@ -79,7 +79,7 @@ BY_SERVER = [
     (ALL, "load --resume -p fieldcount=2", "was loaded with 1"),
     (SQL, "load -p fieldcount=2", "has no column field1"),
     (MYSQL, f"{LOAD} --pre-split 4", "the server is MariaDB"),
-    (OTHERS, "sweep --vary threadcount=1,2 --pre-split 4", "presplit"),
+    (OTHERS, "sweep --vary threadcount=1,2 --pre-split 4", "needs TiKV or TiDB"),
 ]
 
 
