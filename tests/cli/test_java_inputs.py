@@ -100,7 +100,6 @@ def without_effect(result):
         ("run redis -p redis.timeout=1800000000", "redis.read_timeout=7d"),
         (f"run {POSTGRESQL}?socketTimeout=999999999", "pg.timeout=604800"),
         (f"run {POSTGRESQL}?options=-c+jit%3Don", "'pg.options=-c jit=on'"),
-        (f"run {POSTGRESQL}?gssEncMode=require", "pg.gssencmode=require"),
         (f"run {MYSQL}?user=a+b%21", "'mysql.user=a b!'"),
         (f"run {MARIADB}?user=a+b%21", "mysql.user=a+b%21"),
         (f"run {MYSQL}?permitMysqlScheme&user=bob -p db.user=ann", "mysql.user=bob mysql.sslmode=disable"),
@@ -137,6 +136,7 @@ def test_translations(read, line, settings):
         (f"{POSTGRESQL}?ssl=yes", "verify-full", 0),
         (f"{POSTGRESQL}?ssl=on", "verify-full", 1),
         (f"{POSTGRESQL}?ssl=false", "prefer", 0),
+        (f"{POSTGRESQL}?gssEncMode=require", "require", 1),
         (f"{POSTGRESQL}?ssl=true&sslmode=Require", "require", 0),
     ],
 )

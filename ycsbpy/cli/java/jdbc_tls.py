@@ -16,7 +16,7 @@ _MODE_BY_MARIADB_NAME = {
     "1": "verify-full",
     "true": "verify-full",
 }
-_MODES_WITH_PLAINTEXT = ("", "disable", "prefer")
+_MODES_WITH_PLAINTEXT = ("", "disable", "allow", "prefer")
 
 
 def mysql_sslmode(written: str, options: JdbcOptions) -> str:
@@ -48,6 +48,8 @@ def postgresql_sslmode(written: str, options: JdbcOptions) -> str:
     """Return the mode of pgJDBC. ``written`` is the option ``sslmode``, which overrides ``ssl``."""
     uses = options.pop_tls_switch("ssl")
     mode = written.lower() or ("verify-full" if uses else "")
+    if options.get("gssEncMode").lower() == "require" and mode in _MODES_WITH_PLAINTEXT:
+        mode = "require"  # only TLS can encrypt here; the option itself is named as having no effect
     if options.get("sslfactory").endswith(".NonValidatingFactory"):
         options.pop("sslfactory")
         return "require" if uses or mode.startswith("verify") else mode

@@ -30,7 +30,6 @@ _PROPERTY_BY_OPTION = {
 }
 """The options, in lower case, whose values ycsbpy's properties take unchanged."""
 _PG_SETTING_BY_OPTION = {
-    "gssencmode=require": ("gssencmode", "require"),
     "preparethreshold=0": ("prepare", "never"),
     "loadbalancehosts=true": ("load_balance_hosts", "random"),
     "targetservertype=any": ("target_session_attrs", "any"),
