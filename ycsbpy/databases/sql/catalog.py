@@ -363,6 +363,8 @@ class SqlTableAdmin(ColumnCatalog):
             advice = "choose another with --table"
             if KEY_COLUMN.lower() in layout.columns:
                 advice += ", or load it again with -p dropdata=true"
+                if self._workload_columns is not None and self._workload_columns.may_grow:
+                    advice += " in one process"  # workers learn the columns when it is too late to replace the table
             raise UsageError(f"the table {printable(table)} {problem}; {advice}")
 
     def why_inserts_would_fail(self, layout: TableLayout, max_key_bytes: int) -> str:
