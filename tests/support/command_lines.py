@@ -81,7 +81,7 @@ JAVA_PROPERTIES = {
 }
 JAVA_FLAGS = {"threadcount": "-threads", "target": "-target", "label": "-l"}
 NEVER_DRAWN = re.compile(
-    r"\.(port|db|network|mode|tls|apiversion|target_session_attrs)$|\.ssl|gssenc|channel_binding"  # parts of an address
+    r"\.(port|db|network|mode|apiversion|target_session_attrs)$|\.(ssl|tls)|gssenc|channel_binding"  # the address
     r"|^(--dry-run|--resume|--yes|--help)$"  # they make another command of it
 )
 SCRIPTS_FAVOURITES = ("threadcount", "batch.size", "target", "dropdata", "dataintegrity", *JAVA_VALUES)

@@ -1,7 +1,7 @@
 """Scripts with random settings load, run, verify and drop a table. The server counts the records after each command.
 
 ``YCSBPY_SOAK_SECONDS=200`` draws scripts for that long on each database. With ``RELEASED_YCSBPY=PROGRAM``, that release
-is given each refused command, and must not be able to run it either.
+is given each refused command, and must not be able to run it either. ``SCRIPTS=12,34`` repeats those two scripts.
 """
 
 import contextlib
@@ -51,6 +51,8 @@ def server(request, shared_servers, tmp_path, monkeypatch):
     elif request.param in ("raw", "txn"):
         with MiniCluster(stores=1) as cluster:
             properties = {"tikv.pd": cluster.pd_address, "tikv.type": request.param}
+            if request.param == "txn":
+                properties["txn.retries"] = 50  # otherwise, a conflict between two clients rightly fails a run
             yield SimpleNamespace(name=request.param, database="tikv", properties=properties)
     else:
         yield shared_servers.of(request.param)
@@ -84,14 +86,17 @@ def count_rows(server, query):
 def count_keys_in_tikv(server, start, end):
     codec, count = KeyCodec(0, is_txn=server.name == "txn"), 0
     with RawClient(server.properties["tikv.pd"]) as client:
-        while start and start < end:
+        while start < end:
             context, (region, _) = client.context(codec.to_pd_key(start)), client.region(codec.to_pd_key(start))
-            keys = {"start_key": start, "end_key": end, "key_only": True, "limit": 1_000_000}
+            stop = min(end, codec.from_pd_key(region.end_key)) if region.end_key else end
+            keys = {"start_key": start, "end_key": stop, "key_only": True, "limit": 1_000_000}
             if codec.is_txn:
-                count += len(client.store("KvScan", context, version=2**64 - 1, **keys).pairs)
+                response = client.store("KvScan", context, version=2**64 - 1, **keys)
             else:
-                count += len(client.store("RawScan", context, **keys).kvs)
-            start = region.end_key and codec.from_pd_key(region.end_key)
+                response = client.store("RawScan", context, **keys)
+            assert not response.HasField("region_error"), response
+            count += len(response.pairs if codec.is_txn else response.kvs)
+            start = stop
     return count
 
 
@@ -152,7 +157,7 @@ def run_script(server, script, table):
         outcomes[command] = result.exit_code == 0
         if result.exit_code == REFUSED:
             print(f"refused: {told}")
-            assert result.stderr.splitlines()[-1].startswith("ycsbpy: "), told
+            assert len(result.stderr[result.stderr.index("ycsbpy: ") :].splitlines()) == 1, told
             assert after == before, told
             assert not (RELEASE and release_runs(script.program, words)), f"the release runs {told}"
         elif command == "run":
@@ -164,6 +169,8 @@ def run_script(server, script, table):
 
 
 def script_numbers():
+    if chosen := os.environ.get("SCRIPTS"):
+        return map(int, chosen.split(","))
     if not SOAK_SECONDS:
         return range(SCRIPTS_PER_DATABASE)
     end = time.monotonic() + SOAK_SECONDS
@@ -172,13 +179,16 @@ def script_numbers():
 
 @pytest.mark.long
 def test_each_command_succeeds_or_is_refused_before_it_writes(server, table):
-    outcomes, faults = Counter(), []
+    outcomes, faults, scripts = Counter(), [], 0
     for number in script_numbers():
+        scripts += 1
         script = draw_script(server, number)
         try:
             found = run_script(server, script, f"{table}_{number}")
             refused = {command for command, has_succeeded in found.items() if not has_succeeded}
-            assert SOAK_SECONDS or refused <= REFUSED_BY_RELEASE.get((server.name, number), set()), refused
+            assert number >= SCRIPTS_PER_DATABASE or refused <= REFUSED_BY_RELEASE.get((server.name, number), set()), (
+                refused
+            )
             outcomes.update(found.values())
         except Exception as error:  # noqa: BLE001  the other scripts may show other faults
             error.add_note(f"script {number}: {script}")
@@ -186,7 +196,7 @@ def test_each_command_succeeds_or_is_refused_before_it_writes(server, table):
             print(f"FAULT on {server.name}, script {number}: {script}\n{type(error).__name__}: {error}")
             if script.workload in SQL_SCENARIOS:  # their tables have fixed names
                 invoke(server, f"drop --yes -P {script.workload}", table=f"{table}_{number}")
-    print(f"{server.name}: {number + 1} scripts, {outcomes[True]} commands succeeded, {outcomes[False]} refused")
+    print(f"{server.name}: {scripts} scripts, {outcomes[True]} commands succeeded, {outcomes[False]} refused")
     if faults:
         raise ExceptionGroup(f"{len(faults)} scripts failed", faults)
-    assert outcomes[True] > len(COMMANDS) * (number + 1) / 2
+    assert outcomes[True] > len(COMMANDS) * scripts / 2
