@@ -11,11 +11,12 @@ import random
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError, PropertyError, UsageError
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.plugin_members import overrides_method
-from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.core import CoreWorkload, initial_record_range
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -43,8 +44,10 @@ class BankTransferWorkload(CoreWorkload):
 
     def __init__(self, settings: WorkloadSettings, seed: int, *, _source: OperationSource | None = None) -> None:
         others = (OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE)
-        if any(settings.proportions[kind] for kind in others) or settings.dataintegrity:
-            raise UsageError("closedeconomy: only reads, scans and transfers are possible; write -P closedeconomy")
+        if name := next((PROPORTION_PROPERTIES[kind] for kind in others if settings.proportions[kind]), ""):
+            raise UsageError(f"{name}: only reads, scans and transfers are possible; write 0, as -P closedeconomy does")
+        if settings.dataintegrity:
+            raise UsageError("dataintegrity: closedeconomy has a check of its own, which verify data runs; write false")
         if settings.recordcount < 2:
             raise PropertyError("recordcount", "there must be at least 2 accounts", "closedeconomy")
         super().__init__(settings, seed, _source=_source)
@@ -65,7 +68,9 @@ class BankTransferWorkload(CoreWorkload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         """Return a handler that executes each read-modify-write as a transfer between two accounts."""
         if not isinstance(driver, Driver):
-            raise NotSupportedError(f"closedeconomy: {driver.name} cannot change two records together")
+            raise NotSupportedError(
+                f"closedeconomy: {driver.name} cannot change two records together; choose another workload or database"
+            )
         change = driver.change if overrides_method(driver, Driver, "change") else partial(Driver.change, driver)
         return {OpKind.READ_MODIFY_WRITE: lambda operation: change(self.table, *self.plan_transfer(operation))}
 
@@ -78,7 +83,8 @@ class BankTransferWorkload(CoreWorkload):
         The first account pays, up to its balance.
         """
         rng = random.Random(self.seed + operation.number)  # noqa: S311  not for secrets
-        other = rng.randrange(self.settings.recordcount - 1)
+        accounts = initial_record_range(self) if self.settings.insertcount > 1 else range(self.settings.recordcount)
+        other = rng.choice(accounts[:-1])
         amount = rng.randint(1, _MAX_TRANSFER_AMOUNT)
         field = self.settings.fieldnames[0]
 
