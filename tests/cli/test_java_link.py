@@ -102,6 +102,12 @@ def test_a_load_from_insertstart_has_recordcount_records_through_a_link(name, mo
     assert "the load is complete" in ran(f"{line} --resume", name=name).stdout
 
 
+def test_a_link_resumes_a_load_that_ends_before_recordcount():
+    line = "load sqlite -p sqlite.db=db -p recordcount=30 -p insertstart=10"
+    ran(line, name="ycsbpy")
+    assert "the load is complete" in ran(f"{line} --resume").stdout
+
+
 def test_a_batched_load_counts_records_only_through_the_link():
     line, expected = f"load memory {SMALL} -p batch.size=10", {"INSERT Operations": 25, "INSERT Return=OK": 25}
     assert counts(ran(line).stdout) == expected

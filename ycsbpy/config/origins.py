@@ -41,6 +41,8 @@ class Origin(StrEnum):
     commands."""
     TABLES_LOADED_BY_USER = "your tables"
     """The setting was read from tables that the user had loaded before starting ``ycsbpy sweep``."""
+    RANGE_THROUGH_LINK = "insertstart + recordcount"
+    """The total of a load through a link, which writes ``recordcount`` records from ``insertstart`` on."""
     RESUME = "--resume"
     """A value that a resumed load restored from its checkpoint."""
     RESUME_WITH_REPEATED_INSERTS = "--resume, which repeats records"

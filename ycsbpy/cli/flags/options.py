@@ -129,13 +129,14 @@ class BenchArguments:
 
 def _with_record_range_of_other_tools(config: Config) -> Config:
     """Let a load without ``insertcount`` write ``recordcount`` records from ``insertstart`` on, as both YCSBs do."""
+    from ycsbpy.config.origins import Origin
     from ycsbpy.workload.registry import ConfigWithWorkload
 
     first, count = config.integer("insertstart"), config.integer("recordcount")
     if not first or not count or config.value("insertcount") is not None or isinstance(config, ConfigWithWorkload):
         return config
     config = config.with_value("insertcount", str(count), config.origin("recordcount"))
-    return config.with_value("recordcount", str(first + count), "insertstart + recordcount")
+    return config.with_value("recordcount", str(first + count), Origin.RANGE_THROUGH_LINK)
 
 
 def database_options(command: Callable[..., None]) -> Callable[..., None]:

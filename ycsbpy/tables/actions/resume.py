@@ -66,6 +66,7 @@ async def build_config_to_resume_load(
         )
     stored = read_checkpoints(table, config)
     parts = [part for part in stored.values() if part is not None]
+    config = _with_shorter_range_if_loaded_so(config, parts)
     await make_data_lifecycle(config).check_load_can_resume(table, config)
     matching_parts = [part for part in parts if part.recordcount == config._total_records_to_load()]  # noqa: SLF001  ours
     if manifest and not matching_parts:  # machines that share a load may each have their own recordcount
@@ -86,6 +87,16 @@ async def build_config_to_resume_load(
             return config.with_warning(_LOAD_RESTART_WARNING)
         start = await _resume_position_after_data_loss(driver, table, config, start)
     return None if start == this_part.end else _with_record_range(config, start, this_part.end)
+
+
+def _with_shorter_range_if_loaded_so(config: Config, parts: list[ShardLoadRange]) -> Config:
+    """Let a link continue a load that ends before record ``recordcount``, as the link's loads did up to 0.12.0."""
+    if config.origin("recordcount") is not Origin.RANGE_THROUGH_LINK:
+        return config
+    first, count = config.integer("insertstart"), config.integer("insertcount")
+    if any((part.first, part.end, part.recordcount) == (first, count, count) for part in parts):
+        return config.with_value("recordcount", str(count), Origin.RESUME).without("insertcount")
+    return config
 
 
 def _warn_that_no_load_was_found(config: Config) -> Config:
