@@ -85,7 +85,10 @@ def test_files_of_spectra_and_logs() -> None:
         ({"hdrhistogram__percentiles": ","}, "hdrhistogram.percentiles: is empty"),
         (
             {"measurementtype": "raw", "measurement__output_file": "a", "measurement__raw__output_file": "b"},
-            "measurement.raw.output_file=b and measurement.output_file=a: they name different files; leave one of them out",
+            (
+                "measurement.raw.output_file=b and measurement.output_file=a: "
+                "they name different files; leave one of them out"
+            ),
         ),
         (
             {"exportfile": "a", "measurement__output_file": "b"},
@@ -93,7 +96,10 @@ def test_files_of_spectra_and_logs() -> None:
         ),
         (
             {"measurementtype": "raw", "measurement__output_file": "a", "exportfile": "a"},
-            "exportfile=a and measurement.output_file=a: raw lines and final results cannot share a file; name two files",
+            (
+                "exportfile=a and measurement.output_file=a: "
+                "raw lines and final results cannot share a file; name two files"
+            ),
         ),
         (
             {"exporter": "text", "outputstyle": "json"},
