@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.html_report import read_sweep, write_sweep_reports
+from ycsbpy.commands.html_report import read_sweep, write_functions_csv, write_sweep_reports
 from ycsbpy.errors import Interrupted
 from ycsbpy.experiment.builds import SweepBuilds
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
@@ -15,7 +15,7 @@ from ycsbpy.experiment.runner import SweepRunner
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.export.junit import sweep_junit
 from ycsbpy.report.files import check_writable, write_file
-from ycsbpy.report.sweep.state import CSV_FILE, HTML_REPORT_FILE
+from ycsbpy.report.sweep.state import CSV_FILE, FUNCTIONS_FILE, HTML_REPORT_FILE
 from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
@@ -52,12 +52,13 @@ async def run_sweep(
     """
     with lock_folder(path):
         folder = SweepFolder(path, plan, junit_file)
+        plan = folder.plan
         if junit_file:
             check_writable(junit_file)
-        builds = SweepBuilds(plan, path, notify)
+        builds = SweepBuilds(folder, notify)
         async with AsyncExitStack() as stack:
             stack.push_async_callback(builds.close)
-            if builds.has_saved_runs():
+            if folder.state.earlier_reports:
                 await stop.unless_requested(builds.check_saved_runs())
                 if stop.reason:
                     raise Interrupted("interrupted before the build of the saved runs was checked")
@@ -75,6 +76,8 @@ async def run_sweep(
             notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
         result = replace(read_sweep(path, folder.state), _gate=plan.options.gate)
         write_sweep_reports(result, str(path / HTML_REPORT_FILE), str(path / CSV_FILE))
+        if plan.options.functions:
+            write_functions_csv(result, str(path / FUNCTIONS_FILE))
         if junit_file:
             _write_junit(result, junit_file)
     return result
@@ -82,4 +85,5 @@ async def run_sweep(
 
 def _write_junit(result: SweepResult, path: str) -> None:
     of_runs = (one for one in result.problems if one.kind not in (ProblemKind.GOT_SLOWER, ProblemKind.INCONCLUSIVE))
-    write_file(path, sweep_junit(of_runs, result.comparisons), private=any(one.is_private for one in result.points))
+    text = sweep_junit(of_runs, result.comparisons, result._describe_builds())  # noqa: SLF001  ours
+    write_file(path, text, private=any(one.is_private for one in result.points))

@@ -25,7 +25,10 @@ from ycsbpy.drivers.database_names import database_as_text, parse_database_name_
 from ycsbpy.drivers.go_bindings import has_checkout
 from ycsbpy.drivers.registry import declared_capabilities, driver_properties, with_checkout
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
+from ycsbpy.drivers.user_drivers import IsolatedPlugin
 from ycsbpy.errors import UsageError
+from ycsbpy.experiment.plugins import check_isolated_jobs, describe_shared_process, isolate_plugins
+from ycsbpy.experiment.sides import can_give_sides, check_can_compare, choose_sides
 from ycsbpy.experiment.store_rules import check_can_interleave, config_for_turns, has_own_store, store_variables
 from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.database import make_database
@@ -33,13 +36,13 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import measurement_output_files
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.plugin_process import CannotIsolateError
 from ycsbpy.ops import Phase
 from ycsbpy.report.comparison.work import Work
 from ycsbpy.report.named_document import NamedReport, differing_settings
 from ycsbpy.report.sweep.comparability import (
     ADDRESS_PROPERTY_SUFFIXES,
-    find_side_setting,
-    find_varied_server_setting,
+    describe_sides,
     pair_values,
 )
 from ycsbpy.report.sweep.gate import Gate
@@ -66,6 +69,7 @@ __all__ = [
     "SweepOptions",
     "SweepPlan",
     "SweepRun",
+    "declared_property_names",
     "parse_vary_option",
     "short_hash",
 ]
@@ -98,6 +102,13 @@ _SETTING_NAME_ALIASES = {
     "cluster": "tikv.pd",
     "duration": "maxexecutiontime",
 }
+_SETTINGS_THAT_ADD_PROPERTIES = (
+    _DATABASE_SETTING_NAME,
+    _FILE_SETTING_NAME,
+    WORKLOAD_SETTING_NAME,
+    CHECKOUT_SETTING_NAME,
+    "tikv.driver",
+)
 _MAX_SETTING_COMBINATIONS, _MAX_RUNS = 1000, 10_000
 _DEFAULT_PAIRS = 20
 _DEFAULT_RUNS_FOR_GATE = 3
@@ -115,6 +126,7 @@ class SweepOptions:
     - ``workers``: the unparsed value of ``--workers``, such as a process count.
     - ``server``: the shell command that starts a new server for each run.
     - ``needs_comparisons``: whether the user wants the rows' comparisons, as Markdown or JUnit XML.
+    - ``functions``: whether the stores' functions are sampled and compared.
     """
 
     database: str
@@ -132,6 +144,7 @@ class SweepOptions:
     interleave: bool = False
     gate: Gate = field(default_factory=Gate)
     needs_comparisons: bool = False
+    functions: bool = False
 
     @staticmethod
     def default_repeat(gate: Gate, *, interleave: bool) -> int:
@@ -151,6 +164,8 @@ class SweepOptions:
             raise UsageError("--server: write the shell command that runs the server")
         if self.server and "://" in (self.workers or ""):
             raise UsageError("--server: starts the server on this machine, so it needs local workers")
+        if self.functions and not self.interleave:
+            raise UsageError("--functions: compares two sides in turns, so add --interleave")
         if self.interleave and self.repeat < MIN_PAIRS:
             raise UsageError(f"--interleave: needs at least --repeat {MIN_PAIRS}, because each pair is one sample")
         if self.interleave and (self.capacity or self.workers not in (None, "1")):
@@ -344,6 +359,11 @@ class SweepRun(NamedTuple):
         safe = re.sub(r"[^a-z0-9=,._-]+", "_", name.lower())[:120]
         return f"{safe}{f'-{short_hash(name)}' * (safe != name)}.{self.repetition}.json"
 
+    @property
+    def recording_file_name(self) -> str:
+        """The file name of the recording that ``--functions`` keeps. All runs of a variant share it."""
+        return f"{self.report_file_name.removesuffix(f'.{self.repetition}.json')}.perf.data"
+
 
 @dataclass(frozen=True)
 class SweepPlan:
@@ -353,6 +373,9 @@ class SweepPlan:
     options: SweepOptions
     store_variables: tuple[str, ...] = ()
     """Which of ``SWEEP_DATA`` and ``SWEEP_PORT`` the sweep sets."""
+    side_setting: str = ""
+    """The varied setting whose values are compared; empty if there is none."""
+    warnings: tuple[str, ...] = ()
 
     @classmethod
     def build(
@@ -373,17 +396,15 @@ class SweepPlan:
         )
         if WORKLOAD_SETTING_NAME in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
-        combinations = [dict(zip(variables, values, strict=True)) for values in product(*variables.values())]
-        declared: set[str] = set()  # a property is unknown only if the driver and the workload of no variant have it
         stand_ins = store_variables(variables, has_server=bool(options.server))
         with defer_variables(stand_ins):
-            for values in combinations:
-                config = _configure_variant(values, files, configure, options, lambda _: True)[1]
-                declared.update(name.lower() for name in config.properties)
-            cases = _make_redacted_labels_unique(
-                [_build_sweep_case(values, files, configure, options, declared) for values in combinations]
-            )
-        _check_can_compare(cases, options)
+            try:
+                cases = _build_cases(_with_isolated_plugins(variables, options), files, configure, options)
+                check_isolated_jobs(case.job for case in cases)
+            except CannotIsolateError:
+                cases = _build_cases(variables, files, configure, options)
+        side, warnings = choose_sides(cases, options)
+        check_can_compare(cases, options, side)
         by_settings: dict[str, SweepCase] = {}
         for case in cases:
             if (same := by_settings.setdefault(_serialize_settings_with_secrets(case), case)) is not case:
@@ -391,7 +412,19 @@ class SweepPlan:
         if len({_secret_data_generation_params(case.config) for case in cases} - {()}) > 1:
             # A table's metadata omits secret values, so loads that differ only in a secret would look alike.
             options = replace(options, reload="always")
-        return cls(tuple(cases), options, tuple(stand_ins))
+        return cls(tuple(cases), options, tuple(stand_ins), side, tuple(warnings))
+
+    def with_saved_sides(self, setting: str) -> SweepPlan:
+        """Return the plan that continues a folder whose runs compare the values of ``setting``."""
+        if setting == self.side_setting or not can_give_sides(setting, self.cases, self.options):
+            return self
+        warning = f"this folder keeps the sides of {setting}; another --out compares those of {self.side_setting}"
+        return replace(self, side_setting=setting, warnings=(*self.warnings, warning))
+
+    @cached_property
+    def shared_process_warning(self) -> str:
+        """The warning for plugins that share a process, if any do. With turns, each side has a worker of its own."""
+        return "" if self.options.interleave else describe_shared_process(case.database for case in self.cases)
 
     @cached_property
     def runs(self) -> list[SweepRun]:
@@ -409,12 +442,10 @@ class SweepPlan:
         """Group the variants that differ only in the server. With one server, group those that do the same work."""
         settings: list[Mapping[str, str]] = [case.redacted_settings for case in self.cases]
         if self.options.interleave:
-            return [
-                [self.cases[old], self.cases[new]] for old, new in pair_values(settings, find_side_setting(settings))
-            ]
-        if not (server := find_varied_server_setting(settings)):
+            return [[self.cases[old], self.cases[new]] for old, new in pair_values(settings, self.side_setting)]
+        if not self.side_setting:
             settings = [Work.from_report(NamedReport("", case.job.build_report(()))).settings for case in self.cases]
-        names = [name for name in differing_settings(settings) if name != server]
+        names = [name for name in differing_settings(settings) if name != self.side_setting]
         groups: dict[object, list[SweepCase]] = {}
         for case, each in zip(self.cases, settings, strict=True):
             groups.setdefault((case.varied_settings.get(WORKLOAD_SETTING_NAME), *map(each.get, names)), []).append(case)
@@ -442,6 +473,8 @@ class SweepPlan:
             optional += [secret_fingerprint(self.options.server or ""), str(self.options.interleave)]
         if self.options.interleave:  # so that these pairs are never pooled with those of 0.12.0
             optional.append("turns wait for responses")
+        if self.options.functions:
+            optional.append("functions")
         return short_hash(settings, scenario_checksum, case.redacted_settings, case.database, search, *optional)
 
     def describe(self, remaining: Sequence[SweepRun]) -> Iterator[str]:
@@ -449,10 +482,13 @@ class SweepPlan:
         total, kind = len(self.runs), " of capacity" * self.options.capacity
         yield (
             f"{format_count(len(self.cases), 'variant')}, "
-            f"{format_count(self.options.repeat, 'run')}{kind} for each, in {'short ' * self.options.interleave}turns"
+            f"{format_count(self.options.repeat, 'run')}{kind} for each{', in turns' * self.options.interleave}"
         )
         for name in self.cases[0].redacted_settings:
             yield f"  {name}: {', '.join(dict.fromkeys(case.redacted_settings[name] for case in self.cases))}"
+        if self.side_setting:
+            yield describe_sides(self.side_setting, [case.redacted_settings for case in self.cases])
+        yield from map(WarningLine, filter(None, (*self.warnings, self.shared_process_warning)))
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(
             file.file_description for file, count in writers.items() if count * self.options.repeat > 1
@@ -460,6 +496,8 @@ class SweepPlan:
             yield WarningLine(f"each run replaces {' and '.join(shared)} of the one before; see each run's JSON report")
         if any(case.has_own_store for case in self.cases):
             yield "each run loads a new store, which is deleted afterwards"
+        if self.options.functions:
+            yield "each pair then takes as many turns again, in which perf samples the functions"
         if len(remaining) < total:
             yield (
                 f"{total - len(remaining)} of {format_count(total, 'run')} are in the folder already; "
@@ -474,7 +512,7 @@ class SweepPlan:
         elif remaining:
             yield (
                 f"{format_count(len(remaining), 'run')} to do: "
-                f"about {format_seconds(sum(filter(None, times)))}, without loads"
+                f"about {format_seconds(sum(filter(None, times)) * (1 + self.options.functions))}, without loads"
             )
 
 
@@ -496,16 +534,16 @@ def short_hash(*parts: object) -> str:
     return hashlib.sha256(ascii(parts).encode()).hexdigest()[:8]
 
 
+def _setting_name(written: str) -> str:
+    return WORKLOAD_SETTING_NAME if written == "script" else _SETTING_NAME_ALIASES.get(written.lower(), written.lower())
+
+
 def _validate_varied_settings(
     vary: Iterable[tuple[str, Sequence[Any]]], options: SweepOptions
 ) -> dict[str, Sequence[Any]]:
     variables: dict[str, Sequence[Any]] = {}
     for written, values in vary:
-        name = (
-            WORKLOAD_SETTING_NAME
-            if written == "script"
-            else _SETTING_NAME_ALIASES.get(written.lower(), written.lower())
-        )
+        name = _setting_name(written)
         if name in variables or not values:
             raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
         if name.startswith(_ENV_PREFIX) and not (options.before or options.server):
@@ -523,19 +561,6 @@ def _validate_varied_settings(
         limits = f"{_MAX_SETTING_COMBINATIONS:,} variants and {_MAX_RUNS:,} runs"
         raise UsageError(f"a sweep has at most {limits}, not {count:,} and {count * options.repeat:,}")
     return variables
-
-
-def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions) -> None:
-    """Raise ``UsageError`` if the variants have no old and new side for turns or a gate, or lack a gated metric."""
-    settings = [case.redacted_settings for case in cases]
-    if options.interleave:
-        variable = find_side_setting(settings)
-        if len({each.get(variable) for each in settings}) != 2:
-            raise UsageError("--interleave: needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
-    elif (options.gate.conditions or options.needs_comparisons) and not find_varied_server_setting(settings):
-        raise UsageError("--fail-on, --markdown and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
-    operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
-    options.gate.check_is_possible(operations, is_interleaved=options.interleave, is_capacity=options.capacity)
 
 
 def _reject_workload_object(source: object) -> None:
@@ -572,6 +597,47 @@ def _configure_variant(
     else:
         database = with_checkout(database, options.go_ycsb)
     return database, configure(database, files, {**in_url, **flags}, tolerates)
+
+
+def declared_property_names(
+    files: Sequence[Any], vary: Iterable[tuple[str, Sequence[Any]]], configure: ConfigFactory, options: SweepOptions
+) -> set[str]:
+    """Return the properties that the driver or the workload of any variant has. Raises ``YcsbpyError``."""
+    choices = {
+        _setting_name(name): values for name, values in vary if _setting_name(name) in _SETTINGS_THAT_ADD_PROPERTIES
+    }
+    with defer_variables(store_variables((), has_server=False)):
+        return _declared_properties(_with_isolated_plugins(choices, options), files, configure, options)
+
+
+def _with_isolated_plugins(
+    variables: Mapping[str, Sequence[Any]], options: SweepOptions
+) -> Mapping[str, Sequence[Any]]:
+    if _DATABASE_SETTING_NAME not in variables or "://" in (options.workers or ""):  # Dask's processes are not ours
+        return variables
+    return {**variables, _DATABASE_SETTING_NAME: isolate_plugins(variables[_DATABASE_SETTING_NAME])}
+
+
+def _combinations(variables: Mapping[str, Sequence[Any]]) -> Iterator[dict[str, Any]]:
+    return (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
+
+
+def _declared_properties(
+    variables: Mapping[str, Sequence[Any]], files: Sequence[Any], configure: ConfigFactory, options: SweepOptions
+) -> set[str]:
+    variants = (
+        _configure_variant(each, files, configure, options, lambda _: True) for each in _combinations(variables)
+    )
+    return {name.lower() for _, config in variants for name in config.properties}
+
+
+def _build_cases(
+    variables: Mapping[str, Sequence[Any]], files: Sequence[Any], configure: ConfigFactory, options: SweepOptions
+) -> list[SweepCase]:
+    declared = _declared_properties(variables, files, configure, options)
+    return _make_redacted_labels_unique(
+        [_build_sweep_case(values, files, configure, options, declared) for values in _combinations(variables)]
+    )
 
 
 def _build_sweep_case(
@@ -679,6 +745,8 @@ def _resolve_workload_name(value: object) -> Scenario | type[Workload] | str | N
 
 
 def _format_setting_value(value: object) -> str:
+    if isinstance(value, IsolatedPlugin):
+        return value
     if isinstance(value, list | tuple):
         return ",".join(map(str, value))
     if isinstance(value, type):
