@@ -102,6 +102,11 @@ def test_a_load_from_insertstart_has_recordcount_records_through_a_link(name, mo
     assert "the load is complete" in ran(f"{line} --resume", name=name).stdout
 
 
+@pytest.mark.parametrize("more", ["-p check.writes=true", "-p deleteproportion=0.5 --shard 0/2 --seed 1"])
+def test_a_setting_of_the_run_does_not_stop_the_load(more):
+    assert "[INSERT], Return=OK" in ran(f"load sqlite -p sqlite.db=db -p recordcount=30 {more}").stdout
+
+
 def test_a_link_resumes_a_load_that_ends_before_recordcount():
     line = "load sqlite -p sqlite.db=db -p recordcount=30 -p insertstart=10"
     ran(line, name="ycsbpy")

@@ -141,11 +141,6 @@ def test_a_conflict_names_each_setting_once_as_it_was_written(written: str, blam
     assert str(pickle.loads(pickle.dumps(caught.value))) == str(caught.value)
 
 
-def test_a_load_ignores_the_deletes_that_its_shards_could_not_run() -> None:
-    config = config_of("shard=0/2", "seed=1", "deleteproportion=0.5")
-    assert WorkloadSettings.from_config(config).shards == RunSettings.from_config(config, "load").shard.count == 2
-
-
 def test_places_are_those_of_files_and_flags() -> None:
     Path("mine").write_text("recordcount=1000\n\ninsertstart=600\n")
     config = load_config(["mine"], flags={"insertcount": "500"})

@@ -227,10 +227,9 @@ def test_the_command_does_not_start_if_no_probe_can_be_written():
     assert not started
 
 
-@pytest.mark.parametrize("command", [ycsbpy.load, ycsbpy.run])
-def test_a_load_and_a_database_that_keeps_nothing_are_refused(command):
+def test_a_database_that_keeps_nothing_is_refused():
     with pytest.raises(UsageError, match=r"check\.writes"):
-        command("workloada", database="memory", check_writes=True)
+        ycsbpy.run("workloada", database="memory", check_writes=True)
 
 
 def test_a_long_run_is_read_in_batches_and_has_few_spans(monkeypatch):

@@ -49,7 +49,7 @@ def test_shards_divide_all_numbers(total: int, count: int) -> None:
         ({"shard": "8/8"}, "the last one is 7/8"),
         ({"shard": "0/0"}, "1 to 1000 shards"),
         ({"shard": "0/2", "seed": None}, "the same --seed"),
-        ({"shard": "0/2", "deleteproportion": 0.5}, "cannot delete"),
+        ({"shard": "0/2", "deleteproportion": 0.5}, "another has deleted"),
         ({"startat": "14:00"}, "is not a time"),
         ({"startat": "2027-01-31T14:00:00"}, "write 2027-01-31T14:00:00Z"),
         ({"startat": "1800000000000"}, "more than 30 days ahead"),

@@ -135,14 +135,15 @@ def test_each_threads_instance_gets_the_results_of_its_own_operations():
     assert (stored(), len(instances)) == ((KEYS, ["owner"]), 4)
 
 
-def test_a_bug_in_the_first_draw_is_located_and_leaves_a_table_that_can_be_dropped():
+def test_a_bug_in_the_first_draw_is_located_and_leaves_no_table():
     class Broken(Writes):
         values = property(lambda _: 1 / 0)
 
     ycsbpy.load(Writes, recordcount=20, **SQLITE)
     with pytest.raises(RunError, match=r"test_own_fields.py:\d+: ZeroDivisionError"):
         ycsbpy.load(Broken, recordcount=20, dropdata=True, **SQLITE)
-    assert stored()[0] == []
+    with pytest.raises(sqlite3.OperationalError, match="no such table"):
+        stored()
     assert ycsbpy.drop(**SQLITE).is_whole
 
 

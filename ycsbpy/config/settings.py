@@ -257,7 +257,6 @@ class RunSettings:
             _check_operation_mix(config)
             warnings += [*_proportion_sum_warnings(config), *_zero_duration_warnings(config, operations)]
             _reject_batched_scans(config)
-            _reject_sharded_deletes(config)
             _check_allowmisses(config)
         return cls(
             command=command,
@@ -576,13 +575,10 @@ def _parse_shard_property(config: Config) -> Shard:
     if not shard.is_unsharded and config.value("seed") is None:
         reason = "all shards must use the same seed; give each of them the same --seed N"
         raise add_property_names_to_error(("seed",), config.error("shard", reason))
-    return shard
-
-
-def _reject_sharded_deletes(config: Config) -> None:
-    if not _parse_shard_property(config).is_unsharded and config.number("deleteproportion") > 0:
+    if not shard.is_unsharded and config.number("deleteproportion") > 0:
         reason = "one shard would read the records that another has deleted; leave one of them out"
         raise conflicting_properties_error(config, reason, "shard", "deleteproportion")
+    return shard
 
 
 def _start_at_ns(config: Config) -> int | None:

@@ -146,6 +146,8 @@ class Job:
             config = config_for_linearizability_check(config)
         if isinstance(config, ConfigWithWorkload):
             config = config.with_load_or_run_defaults(command)
+        if command == "load" and config.value("shard") is not None:
+            config = config.without("deleteproportion")  # shards refuse it, but it is meant for the run
         slos = parse_slos(config)
         if command == "run" and not config.was_set("allowerrors") and any(one.name == "errors" for one in slos):
             config = config.with_value("allowerrors", "100%", "the SLO for errors")  # the SLO is the limit
