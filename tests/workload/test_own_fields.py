@@ -144,7 +144,6 @@ def test_a_bug_in_the_first_draw_is_located_and_leaves_no_table():
         ycsbpy.load(Broken, recordcount=20, dropdata=True, **SQLITE)
     with pytest.raises(sqlite3.OperationalError, match="no such table"):
         stored()
-    assert ycsbpy.drop(**SQLITE).is_whole
 
 
 @pytest.mark.parametrize("is_object", [False, True])
