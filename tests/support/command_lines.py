@@ -171,6 +171,10 @@ def draw_script(server, number):
     declared = declared_settings(server.database, program)
     names = sorted(declared.keys() - server.properties.keys(), key=rank)[:count]
     settings = {name: random.Random(f"{seed} value of {name}").choice(declared[name]) for name in names}
+    workload, left_out = min(workloads, key=rank), set()
     if "deleteproportion" in settings:  # a run or a warm-up with a time limit could delete all records
-        settings = {name: text for name, text in settings.items() if name not in ("warmuptime", "maxexecutiontime")}
-    return Script(program, min(workloads, key=rank), SIZES | settings, prefers_flags)
+        left_out |= {"warmuptime", "maxexecutiontime"}
+    if workload in SQL_SCENARIOS:  # their runs need all parts of a load
+        left_out |= {"insertstart", "insertcount"}
+    settings = {name: text for name, text in settings.items() if name not in left_out}
+    return Script(program, workload, SIZES | settings, prefers_flags)
