@@ -1,12 +1,12 @@
 """Through a link named ``ycsb``, loads and runs print what scripts for Java YCSB parse."""
 
-import asyncio
 import json
 import re
 import shlex
 import sqlite3
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
@@ -71,15 +71,18 @@ def test_status_lines_add_up_to_the_result():
 
 @pytest.mark.parametrize("command", ["load", "run"])
 def test_cleanup_has_the_time_for_closing_once_for_each_thread(command, monkeypatch):
-    async def close(_):
-        await asyncio.sleep(0.05)
+    clock = SimpleNamespace(ns=0, perf_counter_ns=lambda: clock.ns)
 
+    async def close(_):
+        clock.ns += 50_000_000
+
+    monkeypatch.setattr("ycsbpy.jobs.server_checks.time", clock)
     monkeypatch.setattr(MemoryDriver, "close", close)
     lines = re.findall(r"^\[CLEANUP\], (\S+), (\S+)$", ran(f"{command} memory {SMALL} -threads 3").stdout, re.MULTILINE)
     figures = {name.removesuffix("Latency(us)"): float(value) for name, value in lines}
     assert figures.pop("Operations") == 3
     assert figures.keys() >= {"Average", "Min", "Max", "95thPercentile", "99thPercentile"}
-    assert min(figures.values()) >= 49_000
+    assert set(figures.values()) == {50_000}
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ import click
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.env_vars import OptionWithGlobalEnvVar, RepeatableOption, tag_with_source_env_var
-from ycsbpy.cli.java import is_java_link
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_config_file
 from ycsbpy.deprecated import hide_flag_if_deprecated
@@ -225,8 +224,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         )
         context = click.get_current_context()
         as_go_ycsb = context.find_root().info_name == "go-ycsb"
-        if context.command.name == "load" and (as_go_ycsb or is_java_link()):
-            arguments = replace(arguments, _is_load_through_link=True)
+        arguments = replace(arguments, _is_load_through_link=as_go_ycsb and context.command.name == "load")
         command(replace(arguments, go_ycsb_compatibility_mode=as_go_ycsb, go_ycsb_checkout=checkout), **rest)
 
     return wrapped

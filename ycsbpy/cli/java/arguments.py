@@ -117,6 +117,7 @@ def to_java_arguments(arguments: BenchArguments) -> JavaArguments:
     name = context.meta.get(DATABASE_KEY, arguments.database)
     values = {field.name: getattr(arguments, field.name) for field in fields(arguments)}
     values |= {"database": name, "allow_unknown_properties": arguments.allow_unknown_properties or is_link}
+    values["_is_load_through_link"] |= is_link and context.command.name == "load"
     binding = "" if _is_plugin(name) else name
     java = JavaArguments(**values, command=context.command.name or "", binding=binding, is_link=is_link)
     if binding == "jdbc":

@@ -84,7 +84,7 @@ def translate_mongodb(translation: Translation) -> None:
     address, _, query = url.partition("?")
     options = _UrlOptions(query)
     if is_url(url):  # otherwise the driver says what is wrong
-        _translate_url(translation, DatabaseUrl(address), options)
+        _translate_url(translation, address, options)
     translation.batch_inserts("batchsize")
     translation.ignore("mongodb.batchsize", "Java YCSB ignores it too; write batchsize")
     if not translation.boolean("mongodb.upsert", default=True):
@@ -92,8 +92,8 @@ def translate_mongodb(translation: Translation) -> None:
     _compare_pool_with_threads(translation, has_size_in_url=bool(options.find("maxPoolSize")))
 
 
-def _translate_url(translation: Translation, url: DatabaseUrl, options: _UrlOptions) -> None:
-    original = list(options.written)
+def _translate_url(translation: Translation, address: str, options: _UrlOptions) -> None:
+    url, original = DatabaseUrl(address), list(options.written)
     for old_name, name in _CURRENT_NAMES.items():
         if (option := options.pop(old_name)) and not options.find(name):
             options.written.append(f"{name}={option.partition('=')[2]}")
@@ -115,8 +115,8 @@ def _translate_url(translation: Translation, url: DatabaseUrl, options: _UrlOpti
     if translation.is_link and url.scheme == "mongodb" and "," not in url.address and not names_topology:
         options.written.append("directConnection=true")  # PyMongo would look for the host's replica set
     if options.written != original:
-        separator = "?" if "/" in url.text.partition("://")[2] else "/?"
-        text = (url.text + separator + "&".join(options.written)).removesuffix("?")
+        separator = "?" if "/" in address.partition("://")[2] else "/?"
+        text = (address + separator + "&".join(options.written)).removesuffix("?")
         translation.values["mongodb.url"] = Placed(text, translation.config.origin("mongodb.url"))
     _choose_database(translation, url.db)
 

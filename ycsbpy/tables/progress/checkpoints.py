@@ -11,7 +11,7 @@ import json
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.config.origins import Origin, is_setting_from_resumed_load
 from ycsbpy.config.values import printable
@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.table import BenchmarkTable
@@ -261,7 +262,8 @@ class Checkpointer(NullObserver):
         with suppress(ClusterError):
             fraction = None
             if isinstance(self._workload, CoreWorkload):  # a user's class may have no keys beyond its own records
-                fraction = await estimate_missing_fraction(self._table.driver, self._workload, records)
+                driver = cast("Driver | SyncDriver", self._table.driver)
+                fraction = await estimate_missing_fraction(driver, self._workload, records)
             return float(await self._table.is_empty()) if fraction is None else fraction
         return None
 
