@@ -107,12 +107,13 @@ class BenchArguments:
     """Whether the program was started through a link named ``go-ycsb``."""
     force_human_readable: bool = False
     go_ycsb_checkout: str | None = None
+    _is_load_through_link: bool = field(default=False, kw_only=True)
 
     def config(self, tolerates: Callable[[str], bool] | None = None) -> Config:
         """Read the property files, apply ``-p`` and the flags, and return the configuration. Raises ``UsageError``."""
         from ycsbpy.jobs.command_config import read_command_config
 
-        return read_command_config(
+        config = read_command_config(
             self.database,
             self.property_files,
             self.properties,
@@ -122,6 +123,19 @@ class BenchArguments:
             lenient=self.allow_unknown_properties,
             as_go_ycsb=self.go_ycsb_compatibility_mode,
         )
+        return _with_record_range_of_other_tools(config) if self._is_load_through_link else config
+
+
+def _with_record_range_of_other_tools(config: Config) -> Config:
+    """Let a load without ``insertcount`` write ``recordcount`` records from ``insertstart`` on, as both YCSBs do."""
+    from ycsbpy.config.origins import Origin
+    from ycsbpy.workload.registry import ConfigWithWorkload
+
+    first, count = config.integer("insertstart"), config.integer("recordcount")
+    if not first or not count or config.value("insertcount") is not None or isinstance(config, ConfigWithWorkload):
+        return config
+    config = config.with_value("insertcount", str(count), config.origin("recordcount"))
+    return config.with_value("recordcount", str(first + count), Origin.RANGE_THROUGH_LINK)
 
 
 def database_options(command: Callable[..., None]) -> Callable[..., None]:
@@ -208,7 +222,9 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         arguments = BenchArguments(
             database, property_files, properties, flags, lenient, user_defaults_file=find_user_config_file()
         )
-        as_go_ycsb = click.get_current_context().find_root().info_name == "go-ycsb"
+        context = click.get_current_context()
+        as_go_ycsb = context.find_root().info_name == "go-ycsb"
+        arguments = replace(arguments, _is_load_through_link=as_go_ycsb and context.command.name == "load")
         command(replace(arguments, go_ycsb_compatibility_mode=as_go_ycsb, go_ycsb_checkout=checkout), **rest)
 
     return wrapped

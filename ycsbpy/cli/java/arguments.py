@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import click
 
 from ycsbpy.cli.flags.options import BenchArguments
-from ycsbpy.cli.java import bindings, is_java_link, jdbc
+from ycsbpy.cli.java import is_java_link, jdbc, mongodb, redis
 from ycsbpy.cli.java.flags import DATABASE_KEY
 from ycsbpy.cli.java.translation import Translation
 from ycsbpy.config import Placed, written_value
@@ -44,8 +44,8 @@ class _Binding(NamedTuple):
 _NO_BINDING = _Binding((), lambda _: None)
 _BINDINGS = {
     "jdbc": _Binding(jdbc.JDBC_PROPERTIES, jdbc.translate_jdbc),
-    "mongodb": _Binding(bindings.MONGODB_PROPERTIES, bindings.translate_mongodb),
-    "redis": _Binding(bindings.REDIS_PROPERTIES, bindings.translate_redis),
+    "mongodb": _Binding(mongodb.MONGODB_PROPERTIES, mongodb.translate_mongodb),
+    "redis": _Binding(redis.REDIS_PROPERTIES, redis.translate_redis),
 }
 
 
@@ -75,7 +75,7 @@ class JavaArguments(BenchArguments):
         if self.is_link:
             self._add_link_defaults(translation)
         if translation.refusals:
-            raise NotSupportedError(f"not supported: {'; '.join(translation.refusals)}")
+            raise NotSupportedError("; ".join(translation.refusals))
         config = BenchArguments.config(replace(self, flags=self.flags | translation.values), is_tolerated)
         return replace(config, warnings=(*config.warnings, *dict.fromkeys(translation.warnings)))
 
@@ -117,6 +117,7 @@ def to_java_arguments(arguments: BenchArguments) -> JavaArguments:
     name = context.meta.get(DATABASE_KEY, arguments.database)
     values = {field.name: getattr(arguments, field.name) for field in fields(arguments)}
     values |= {"database": name, "allow_unknown_properties": arguments.allow_unknown_properties or is_link}
+    values["_is_load_through_link"] |= is_link and context.command.name == "load"
     binding = "" if _is_plugin(name) else name
     java = JavaArguments(**values, command=context.command.name or "", binding=binding, is_link=is_link)
     if binding == "jdbc":
