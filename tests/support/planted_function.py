@@ -6,6 +6,7 @@ The function ``planted_work`` then adds that share to the CPU time of each threa
 """
 
 import subprocess
+from pathlib import Path
 
 NAME = "planted_work"
 _SOURCE = """
@@ -44,7 +45,7 @@ ssize_t read(int descriptor, void *buffer, size_t size) {
 """
 
 
-def build_prefix(folder):
+def build_prefix(folder: Path) -> str:
     """Compile the library, and return the words to put before a server. The sweep varies ``env.share``."""
     library = folder / "planted.so"
     command = ["cc", "-O2", "-shared", "-fPIC", "-x", "c", "-", "-o", library, "-ldl"]

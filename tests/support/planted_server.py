@@ -28,7 +28,9 @@ READ = b"*3\r\n$5\r\nHMGET"
 FIELD = b"*1\r\n$100\r\n%s\r\n" % (b"x" * 100)
 
 
-def true_rate(clients, wait=0.0, cpu=0.0, stall=0.0, slow=0.0, every=1):
+def true_rate(
+    clients: int, wait: float = 0, cpu: float = 0, stall: float = 0, slow: float = 0, every: float = 1
+) -> float:
     """Return the reads per second that the planted costs allow, if nothing else takes time."""
     return 1000 / (cpu + (wait + slow / every) / clients + stall / every)
 
