@@ -118,6 +118,14 @@ def test_a_rare_operation_is_down_from_its_first_vain_attempt(effect, writes, cl
     assert exit_code(summary) == 5
 
 
+@pytest.mark.parametrize("writes", [0.04, 0.5])
+def test_an_outage_that_begins_with_its_second_gives_the_steady_period_no_downtime(writes):
+    mix = {"readproportion": 1 - writes, "updateproportion": writes}
+    store = Store(latency=0.003, outages=(Outage(11.001, 17, "read-only"),))
+    impact = with_command(store, threadcount=16, target=180, **mix).impacts[0]
+    assert (impact.before.downtime_s, impact.during.downtime_s) == (0, pytest.approx(6, abs=0.3))
+
+
 @pytest.mark.parametrize("writes", [0.05, 0.004, 0.0001])
 @pytest.mark.parametrize("latencies", UNEVEN)
 def test_a_rare_operation_without_a_vain_attempt_has_no_downtime(latencies, writes):

@@ -87,7 +87,8 @@ class DowntimeMeter:
         """Return the downtime in consecutive windows. One operation is named only if it was clearly down for longer."""
         found = []
         for name in self._index.success_gaps:
-            gaps = self._gaps(name, span)
+            # A stretch of the next period can seem to begin a moment before it.
+            gaps = [gap for gap in self._gaps(name, span) if gap[1] - gap[0] >= MIN_GAP_NS]
             doubt_s = 0.0 if name == TOTAL else len(gaps) * self._doubt_s(name) + _SAME_DOWNTIME_S
             found.append((bool(gaps), _total_s(gaps) - doubt_s, Downtime(_total_s(gaps), name)))
         return max(found)[-1] if found else Downtime()
