@@ -1,6 +1,6 @@
 # The documentation as a site: python -m pip install -e '.[docs]' && python -m mkdocs serve
 site_name: ycsbpy
-site_description: Benchmarks for TiKV, TiDB, MySQL, PostgreSQL, Redis, etcd, MongoDB and SQLite
+site_description: A database benchmark that runs YCSB's workloads or your own, and says what is slower and why.
 copyright: Apache-2.0
 docs_dir: docs
 site_dir: build/site

@@ -265,7 +265,9 @@ def _show_version(ctx: click.Context, _parameter: click.Parameter, requested: bo
     help="Show the version and build information.",
 )
 def app(config_file: str | None) -> None:
-    """YCSB workloads for TiKV, MySQL, PostgreSQL, Redis, etcd, MongoDB and SQLite.
+    """A database benchmark that runs YCSB's workloads or your own, and says what is slower and why.
+
+    It works with TiKV, TiDB, PostgreSQL, MySQL, Redis, etcd, MongoDB and SQLite.
 
     \b
     ycsbpy load -P workloada          load 1,000 records into TiKV
