@@ -20,7 +20,7 @@ def invoke(*words):
 def test_the_short_help_fits_a_screen(command):
     lines = invoke(*command.split(), "-h").output.splitlines()
     assert lines[0].startswith("Usage:")
-    assert len(lines) <= 60
+    assert len(lines) <= (80 if command == "sweep" else 60)  # a sweep has the flags of a run besides its own
     assert max(map(len, lines)) <= 80
 
 

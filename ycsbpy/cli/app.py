@@ -267,17 +267,18 @@ def _show_version(ctx: click.Context, _parameter: click.Parameter, requested: bo
 def app(config_file: str | None) -> None:
     """A database benchmark that runs YCSB's workloads or your own, and says what is slower and why.
 
-    It works with TiKV, TiDB, PostgreSQL, MySQL, Redis, etcd, MongoDB and SQLite.
+    It supports TiKV, TiDB, PostgreSQL, MySQL, Redis, etcd, MongoDB and SQLite.
 
     \b
     ycsbpy load -P workloada          load 1,000 records into TiKV
     ycsbpy run -P workloada           run 1,000 operations on them
     ycsbpy run redis -P workloadb --threads 64 --duration 1m
 
-    Without --pd, the cluster is a running playground, or a PD on 127.0.0.1:2379, or else an embedded cluster
-    that runs only during the command.
+    The default database is TiKV. Without --pd, a command uses a running playground, or else a PD on 127.0.0.1:2379.
+    If it finds neither, it starts an embedded cluster for itself.
 
     After a command, -h shows its common flags, and --help all of them, with their environment variables.
 
-    Exit codes: 0 success, 1 the run failed, 2 bad input, 3 wrong data, 4 cluster, 5 SLO missed, 130 interrupted.
+    Exit codes: 0 success, 1 the run failed, 2 bad input, 3 wrong data, 4 the database does not respond or failed a
+    check, 5 a missed SLO or a regression, 130 interrupted.
     """

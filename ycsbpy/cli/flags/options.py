@@ -60,8 +60,10 @@ PROPERTY_FILE_HELP = (
     "A file of properties, a built-in workload such as workloada, or a scenario (FILE.py). Can be repeated."
 )
 PROPERTY_HELP = "Set a property; overrides files. Can be repeated."
-PD_FLAG_HELP = "PD's address. [default: tikv.pd in your own file, else a running playground, else 127.0.0.1:2379]"
-BENCHMARK_PD_FLAG_HELP = "PD's address. [default: the property tikv.pd, else a cluster on this machine]"
+PD_FLAG_HELP = (
+    "PD's address. [default: tikv.pd in the file of --config, else a running playground, else 127.0.0.1:2379]"
+)
+BENCHMARK_PD_FLAG_HELP = "Address of TiKV's PD. [default: the property tikv.pd, else a cluster on this machine]"
 PATH_TYPE = click.Path(path_type=Path)
 PORT_TYPE = click.IntRange(1, 65535)
 
@@ -177,7 +179,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         "--ignore-manifest",
         cls=OptionWithGlobalEnvVar,
         is_flag=True,
-        help="Ignore the manifest, in which the load stored the table's properties.",
+        help="Ignore the properties that the load has stored with the table, such as recordcount.",
     )
     @click.option(
         "--go-ycsb",
@@ -301,7 +303,10 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
 
     @database_options
     @click.option(
-        "--threads", cls=OptionWithGlobalEnvVar, metavar="N", help="Concurrent clients, or auto. [default: 1]"
+        "--threads",
+        cls=OptionWithGlobalEnvVar,
+        metavar="N",
+        help="Number of concurrent clients. On TiKV with a target rate, auto starts as many as needed. [default: 1]",
     )
     @click.option(
         "--target",
@@ -319,7 +324,8 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--stages",
         cls=OptionWithGlobalEnvVar,
         metavar="LENGTH:RATE,…",
-        help="Ramp the target rate during the run, linearly from 0: '30s:1000, 2m:5000'. A length of 0 is a step.",
+        help="Change the target rate during the run. '30s:1000, 2m:5000' ramps from 0 to 1,000 in 30 seconds, and on "
+        "to 5,000 in 2 minutes. A length of 0 changes the rate at once.",
     )
     @click.option(
         "--arrivals",
@@ -334,7 +340,10 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         help="Send late operations at once (burst), at twice the rate (paced), or drop them (none). [default: burst]",
     )
     @click.option(
-        "--interval", cls=OptionWithGlobalEnvVar, metavar="TIME", help="Time between interval reports. [default: 10s]"
+        "--interval",
+        cls=OptionWithGlobalEnvVar,
+        metavar="TIME",
+        help="How often to print the current metrics. [default: 10s]",
     )
     @click.option(
         "--seed",
@@ -346,7 +355,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--shard",
         cls=OptionWithGlobalEnvVar,
         metavar="I/N",
-        help="Do only part I of N, counted from 0, while other machines do the other parts. [default: the whole]",
+        help="Do only part I of N, counted from 0, while other machines do the other parts. [default: all]",
     )
     @click.option(
         "--start-at",
@@ -378,8 +387,8 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--give-up-after",
         cls=OptionWithGlobalEnvVar,
         metavar="TIME",
-        help="Stop after this time without a successful operation; 0 for never. [default: 60; 10m once a load "
-        "has made progress]",
+        help="Stop after this time without a successful operation; 0 for never. [default: 1m, or 10m in a load "
+        "that has made progress]",
     )
     @click.option(
         "--no-diagnosis",
@@ -495,7 +504,8 @@ def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
         "--pre-split",
         cls=OptionWithGlobalEnvVar,
         metavar="N",
-        help="First split the table into N Regions (or auto) and distribute them. [default: 1]",
+        help="On TiKV and TiDB, first split the table into N Regions (or auto) and spread them over the stores. "
+        "[default: 1]",
     )(command)
 
 
@@ -531,7 +541,8 @@ def workers_option(command: Callable[..., None]) -> Callable[..., None]:
         "--workers",
         cls=OptionWithGlobalEnvVar,
         metavar="N|auto|ADDRESS",
-        help="Use N processes, as many as help (auto), or all workers of a Dask scheduler like tcp://10.0.0.1:8786.",
+        help="Divide the work among N processes, as many as are useful (auto), or the workers of a Dask scheduler, "
+        "such as tcp://10.0.0.1:8786.",
     )(command)
 
 
@@ -565,7 +576,8 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
             click.option("--kv", type=click.IntRange(1, 100), default=3, show_default=True, metavar="N",
                          help="Number of stores."),
             click.option("--backend", default="auto", metavar="NAME", shell_complete=completers.complete_backends,
-                         help="auto, tiup, binaries or minicluster. [default: auto]"),
+                         help="What runs the cluster: TiUP (tiup), installed programs (binaries), the embedded "
+                              "cluster (minicluster), or auto. [default: auto]"),
             click.option("--pd.port", "pd_port", type=PORT_TYPE,
                          help="PD's port. [default: 2379 or the next free port]"),
             click.option("--kv.port", "kv_port", type=PORT_TYPE,
@@ -581,9 +593,9 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
             click.option("--kv.binpath", "kv_binpath", type=PATH_TYPE, metavar="FILE", help="The tikv-server program."),
             click.option("--tiup", default="", metavar="FILE", help="The tiup program. [default: from PATH]"),
             click.option("--pd.config", "pd_config", type=PATH_TYPE, metavar="FILE",
-                         help="Configuration file for PD; overrides our defaults."),
+                         help="Configuration file for PD; overrides ycsbpy's defaults."),
             click.option("--kv.config", "kv_config", type=PATH_TYPE, metavar="FILE",
-                         help="Configuration file for TiKV; overrides our defaults."),
+                         help="Configuration file for TiKV; overrides ycsbpy's defaults."),
             click.option("--data-dir", type=PATH_TYPE, metavar="DIR", help="Keep the data in this folder for the next "
                                                                       "start."),
             click.option("--wait", "wait_s", type=DurationRange(1.0), default=120.0, show_default=True,

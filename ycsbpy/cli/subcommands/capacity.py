@@ -53,6 +53,6 @@ def capacity(
 remove_options(capacity, *_RUN_ONLY_FLAGS)
 override_flag_help(
     capacity,
-    threads="Concurrent clients at the start, if more than 64. Higher rates get more.",
+    threads="Number of clients to start with; at least 64 are used. The search adds more as the rate grows.",
     arrivals="Start operations at random (poisson) or at fixed intervals (uniform). [default: poisson]",
 )

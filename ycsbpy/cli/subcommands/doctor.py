@@ -39,9 +39,9 @@ def doctor(ctx: click.Context, pd: str | None, as_json: bool, tls: TlsFiles | No
     ycsbpy doctor
     ycsbpy doctor --pd 10.0.1.5:2379 --json
 
-    The exit code is 0 if everything necessary works: ycsbpy, a driver for TiKV, writable folders, your settings file,
-    and the cluster that load and run would use, if there is one. Otherwise it is that of the first problem, for example
-    4 if PD does not respond.
+    The exit code is 0 if everything necessary works: ycsbpy, a driver for TiKV, writable folders and your settings
+    file. If load and run would find a cluster, that must work too. Otherwise, the first problem sets the exit code, for
+    example 4 if PD does not respond.
     """
     endpoints = configured_pd_endpoints(pd) if pd is not None else ()
     checks = _run_all_checks(ctx, endpoints, tls)

@@ -23,8 +23,8 @@ __all__ = ["drop"]
 def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
     """Delete one table, with its manifest and the checkpoints of its load.
 
-    Keys that only begin like those of the table stay, such as those of a table a:b beside the table a. This command
-    never starts a cluster. If it is interrupted, run it again.
+    Other keys with the same prefix stay: dropping the table a keeps the table a:b. This command never starts a
+    cluster. If it is interrupted, run it again.
 
     \b
     ycsbpy drop --pd 10.0.1.5:2379

@@ -87,10 +87,10 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
 @warmup_option
 @click.option("--check", flag_value="true", default=None, help="Run the checks of a scenario afterwards.")
 @click.option("--check-writes", flag_value="true", default=None,
-              help="Write probes beside the workload, and report those that the database loses.")  # fmt: skip
+              help="Write numbered records beside the workload, and report those that the database loses.")  # fmt: skip
 @click.option("--during", cls=OptionWithoutEnvVar, multiple=True, metavar="COMMAND",
               help="Run this shell command under load, and show what it costs. Can be repeated.")  # fmt: skip
-@click.option("--steady", metavar="TIME", help="Time to measure before and after each command. [default: 1m]")
+@click.option("--steady", metavar="TIME", help="How long to measure before and after each --during. [default: 1m]")
 @add_acked_writes_log_option
 @workers_option
 @regression_check_options

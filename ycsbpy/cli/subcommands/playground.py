@@ -190,7 +190,7 @@ def ps(as_json: bool) -> None:
 
 @click.command()
 @click.argument("tags", metavar="[TAG]...", nargs=-1, shell_complete=completers.complete_tags)
-@click.option("--all", "everything", is_flag=True, help="All your playgrounds, including running ones.")
+@click.option("--all", "everything", is_flag=True, help="Remove all your playgrounds, also running ones.")
 def clean(tags: Sequence[str], everything: bool) -> None:
     """Stop playgrounds and remove all their files, including the data."""
     from ycsbpy.cluster.cleanup import stop_and_remove_cluster as clean_one

@@ -22,8 +22,9 @@ __all__ = ["report"]
 def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> None:
     """Make an HTML report from the JSON reports of --json. The result is a single file that works offline.
 
-    Several runs are grouped by their settings; runs of one configuration become a trend over their dates. After
-    kill -9, this recovers a run up to its last minute; after a closed terminal, its whole result.
+    Several runs are grouped by their settings. If all have the same settings, the report shows their trend over time.
+
+    This command also recovers a run: up to its last minute after kill -9, and all of it if its terminal was closed.
 
     \b
     ycsbpy run -P workloada --json run.json

@@ -88,13 +88,24 @@ class _SweepProgressPrinter(NullObserver):
     "--vary",
     multiple=True,
     metavar="NAME=A,B,…",
-    help="Values of a property, workload (files or scripts), database, file, pd, go-ycsb or env.NAME. Repeatable.",
+    help="A setting and the values to try, such as threads=8,32. NAME is a property, or one of workload, database, "
+    "file, pd, go-ycsb and env.NAME. Can be repeated.",
 )
-@click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
-@click.option("--repeat", type=click.IntRange(1), metavar="N", help="Runs each. [default: 1; gated 3; interleaved 20]")
+@click.option("--suite", is_flag=True, help="Run each of YCSB's workloads A to F.")
+@click.option(
+    "--repeat",
+    type=click.IntRange(1),
+    metavar="N",
+    help="How often to run each variant. [default: 1, or 3 with --fail-on, or 20 with --interleave]",
+)
 @click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
 @click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
-@click.option("--before", metavar="COMMAND", help="Shell command before each run; gets the values as $SWEEP_NAME.")
+@click.option(
+    "--before",
+    metavar="COMMAND",
+    help="Run this shell command before each run. It gets each varied value in a variable, such as env.cache in "
+    "$SWEEP_CACHE.",
+)
 @click.option(
     "--before-timeout",
     type=DurationRange(0.1, 86_400),
@@ -105,17 +116,25 @@ class _SweepProgressPrinter(NullObserver):
 @click.option(
     "--server",
     metavar="COMMAND",
-    help="Shell command that runs a new server for each run, in $SWEEP_DATA on $SWEEP_PORT.",
+    help="Start a new server for each run with this shell command. It must keep its data in $SWEEP_DATA, and listen "
+    "on $SWEEP_PORT.",
 )
 @click.option(
     "--server-timeout",
     type=DurationRange(0.1, 86_400),
     default=120,
     metavar="TIME",
-    help="How long that server may need until it responds. [default: 2m]",
+    help="How long to wait until the server of --server responds. [default: 2m]",
 )
-@click.option("--interleave", is_flag=True, help="Run two builds in short turns, to cancel noise.")
-@click.option("--functions", is_flag=True, help="With --interleave, name the functions that got slower. Needs perf.")
+@click.option(
+    "--interleave",
+    is_flag=True,
+    help="Run two builds in short turns, so that the machine's noise affects both alike. Needs --server, or an "
+    "embedded store with its data in ${SWEEP_DATA}.",
+)
+@click.option(
+    "--functions", is_flag=True, help="With --interleave, name the functions that got slower. Needs Linux's perf."
+)
 @regression_threshold_option
 @fail_inconclusive_option
 @markdown_option
@@ -125,7 +144,8 @@ class _SweepProgressPrinter(NullObserver):
     type=click.Choice(RELOAD_MODES),
     default=RELOAD_MODES[0],
     metavar="WHEN",
-    help="Load a new table after inserts or deletes (changed), always, or never. [default: changed]",
+    help="When to load a new table: after a run that inserts or deletes (changed), for each run (always), or only "
+    "once (never). [default: changed]",
 )
 @click.option("--capacity", is_flag=True, help="For each variant, find the highest throughput that meets --slo.")
 @click.option(
@@ -133,7 +153,7 @@ class _SweepProgressPrinter(NullObserver):
     type=DurationRange(0.5, 600, unit=60),
     default=3.0,
     metavar="N",
-    help="How long each search may take. [default: 3]",
+    help="How long each search of --capacity may take. [default: 3]",
 )
 @click.option(
     "--max-rate", type=float, metavar="OPS", help="Highest target rate that --capacity tries. [default: no limit]"
@@ -154,13 +174,20 @@ def sweep(
 ) -> None:
     """Run each combination of settings, and compare the results.
 
-    Tables are loaded when needed. The folder gets each run's JSON report, a CSV file and an HTML report.
-    After an interruption,
-    the same command continues.
+    Each combination is a variant. The sweep loads the tables that it needs, and writes each run's JSON report, a CSV
+    file and an HTML report to the folder --out. To continue after an interruption, repeat the command.
 
     \b
     ycsbpy sweep -P workloada --vary threads=8,32,128 --duration 1m --repeat 3
     ycsbpy sweep --suite --threads 32 --duration 30s
+
+    To compare two builds of Redis, which are in the folders old and new:
+
+    \b
+    ycsbpy sweep 'redis://127.0.0.1:${SWEEP_PORT}' -P workloada --threads 32 \\
+        --vary env.build=old,new --interleave \\
+        --server '$SWEEP_BUILD/redis-server --bind 127.0.0.1 \\
+                  --port $SWEEP_PORT --dir "$SWEEP_DATA"'
     """
 
     def configure(

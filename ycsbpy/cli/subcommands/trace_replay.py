@@ -62,8 +62,8 @@ _PHASE_BY_NAME = {"load": Phase.LOAD, "run": Phase.RUN}
 def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None:
     """Print operations of a workload, one JSON object per line, without a database.
 
-    A run with the same seed and properties sends the same operations, with any number of clients, and with
-    valueseed=0 the same values. With a target rate or stages, each line says when its operation is due.
+    A run with the same seed and properties sends the same operations, whatever its number of clients. With
+    valueseed=0, it also writes the same values. With --target or --stages, each line says when its operation is due.
 
     \b
     ycsbpy trace -P workloada --seed 7 --from 1000000 --count 3
@@ -132,10 +132,12 @@ def _is_trace_file(arg: str) -> bool:
     metavar="X",
     help="Multiple of the recorded speed. [default: 1, if the trace has times]",
 )
-@click.option("--preload", is_flag=True, help="First write the records that the trace uses before it inserts them.")
-@click.option("--keep-misses", is_flag=True, help="Do not preload records whose first read has the size 0.")
+@click.option("--preload", is_flag=True, help="First write the records that the trace expects to exist.")
+@click.option(
+    "--keep-misses", is_flag=True, help="Do not preload a record whose first read was a miss (size 0) in the trace."
+)
 def replay(arguments: BenchArguments, files: list[Path], **how: Any) -> None:
-    """Run the operations of FILE on the database DB (default: tikv). Those on one key keep their order.
+    """Run the operations of FILE on the database DB (default: tikv). Operations on the same key keep their order.
 
     FILE has the format of ycsbpy trace, Twitter's or CacheLib's CSV, or the output of YCSB's basic database. It may be
     compressed; - is standard input. Several files are the parts of one trace, in this order.

@@ -18,6 +18,7 @@ from ycsbpy.cli.flags.options import (
     bench_options,
     connect_to_pd,
     database_options,
+    override_flag_help,
     pd_option,
     remove_options,
     workers_option,
@@ -75,20 +76,20 @@ def _add_common_verify_options(command: Callable[..., None], default_help: str) 
     return pd_option(command)
 
 
-@verify.command("replication")
+@verify.command("replication", short_help="Check that every Region has its replicas and a leader.")
 @partial(_add_common_verify_options, default_help="check once")
 @tls_options
 def verify_replication_command(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFiles | None) -> None:
     """Check that every Region has its replicas on different stores that are Up, and a leader that responds.
 
-    PD reports where the replicas are. Because PD reports dead stores as Up for a while, a key of each Region is also
-    read through its leader, within 20 s for each 20,000 Regions. The exit code is 4 if the check fails.
+    PD reports where the replicas are, but it lists a dead store as Up for a while. So the check also reads a key from
+    each Region's leader, and allows 20 s per 20,000 Regions for that. The exit code is 4 if the check fails.
     """
     result = _verify_replication_or_balance(pd, tls, partial(verify_replication, timeout_s=timeout or 0.0))
     _report_check_result("replication", result, as_json=as_json)
 
 
-@verify.command("balance")
+@verify.command("balance", short_help="Check that PD has spread the Regions over the stores.")
 @partial(_add_common_verify_options, default_help="300, or until PD has been idle for a minute")
 @tls_options
 @click.option(
@@ -120,8 +121,9 @@ def verify_region_balance_command(
     """Check that PD has spread the Regions over the stores and has finished moving them.
 
     Region counts need not be equal, because PD balances by its own score. The check passes if all Regions are fully
-    replicated, PD may move Regions but has no running operator, no store is left empty, and nothing changes for a
-    while. The spread by count, size and score is shown. The exit code is 4 if the check fails.
+    replicated, no store is left empty, and nothing changes for a while. PD must be free to move Regions, but must not
+    be moving any. The result shows how much the stores differ in count, size and score. The exit code is 4 if the check
+    fails.
     """
     timeout_s, rest_s = (BALANCED_WITHIN_S, REST_S) if timeout is None else (timeout, math.inf)
     check = partial(
@@ -131,7 +133,7 @@ def verify_region_balance_command(
     _report_check_result("balance", result, as_json=as_json)
 
 
-@verify.command("data")
+@verify.command("data", short_help="Check that every loaded record exists.")
 @bench_options
 @accept_java_properties
 @workers_option
@@ -141,7 +143,7 @@ def verify_region_balance_command(
     multiple=True,
     metavar="FILE",
     type=FILE_NAME_TYPE,
-    help="Prove that no write in this log of load or run was lost. Can be repeated.",
+    help="Check that no write was lost that load --log or run --log has recorded in this file. Can be repeated.",
 )
 def verify_data_command(arguments: BenchArguments, workers: str | None, logs: tuple[str, ...]) -> None:
     """Read every record that a load with the same properties has written. With dataintegrity, check its values.
@@ -161,6 +163,7 @@ def verify_data_command(arguments: BenchArguments, workers: str | None, logs: tu
 remove_options(
     verify_data_command, "summary", "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter"
 )
+override_flag_help(verify_data_command, threads="Number of concurrent clients. [default: 16 on TiKV, else 1]")
 
 
 def verify_logged_writes(config: Config, arguments: BenchArguments, logs: Sequence[str]) -> str:
@@ -218,7 +221,7 @@ def _print_wrong_and_ambiguous_records(result: Verification, *, verbose: bool) -
         echo.print_result(f"  {' '.join(shown)}{more}")
 
 
-@verify.command("economy")
+@verify.command("economy", short_help="Check that closedeconomy has kept its total of money.")
 @database_options
 def verify_account_totals_command(arguments: BenchArguments) -> None:
     """Check that a run of the workload closedeconomy has neither lost nor created money.
@@ -228,8 +231,9 @@ def verify_account_totals_command(arguments: BenchArguments) -> None:
     ycsbpy run -P closedeconomy -p tikv.type=txn -p txn.retries=100 --threads 16
     ycsbpy verify economy -P closedeconomy -p tikv.type=txn
 
-    The exit code is 3 if the total has changed. With the operations of all runs in -p operationcount=N, you also get
-    YCSB+T's anomaly score: the missing or added money per operation. This command never starts a cluster.
+    The exit code is 3 if the total has changed. To get YCSB+T's anomaly score too, set -p operationcount to the
+    number of operations of all runs. The score is the missing or added money per operation. This command never starts a
+    cluster.
     """
     from ycsbpy.commands.verify_economy import verify_total_balance
     from ycsbpy.jobs.event_loop import run_blocking
@@ -241,7 +245,7 @@ def verify_account_totals_command(arguments: BenchArguments) -> None:
     echo.print_result(f"economy: {line}")
 
 
-@verify.command("history")
+@verify.command("history", short_help="Check that the recorded calls of a run are linearizable.")
 @click.argument("file", type=click.Path(path_type=Path))
 def verify_linearizability_command(file: Path) -> None:
     """Check that one order of the calls in FILE explains all responses (linearizability).

@@ -71,7 +71,7 @@ POSITIVE_INT = click.IntRange(1)
               help="Largest allowed difference of Region counts, as a share of their mean. [default: what PD "
                    "tolerates]")  # fmt: skip
 @click.option("--timeout", type=DurationRange(1), default=600.0, show_default=True,
-              help="Timeout for balancing.")  # fmt: skip
+              help="How long to wait until the Regions are balanced.")  # fmt: skip
 @click.option("--keep", is_flag=True, help="Keep the cluster running at the end.")
 @add_html_report_option
 @output_file_option("JSON", "--json", "json_file", text="Write the results of all steps to this JSON file.")
