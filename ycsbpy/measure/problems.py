@@ -6,7 +6,7 @@ determines the exit code.
 
 from __future__ import annotations
 
-from dataclasses import astuple, dataclass, replace
+from dataclasses import InitVar, astuple, dataclass, replace
 from enum import StrEnum, auto
 from typing import TYPE_CHECKING, Any, Self
 
@@ -196,12 +196,10 @@ class _WithSubject:
     As a field, that would appear in ``asdict`` and ``astuple``.
     """
 
-    __slots__ = ("_subject",)
+    __slots__ = ("_about",)
 
     def __reduce__(self: Any) -> tuple[object, ...]:
-        if hasattr(self, "_subject"):
-            return _with_subject, (replace(self), self._subject)
-        return type(self), astuple(self)
+        return type(self), (*astuple(self), _subject_of(self))
 
 
 @dataclass(frozen=True, slots=True)
@@ -223,8 +221,10 @@ class Problem(_WithSubject):
     exit_code: int = 0
     kind: str = ""
     cause: str = ""
+    _subject: InitVar[str] = ""
 
-    def __post_init__(self) -> None:
+    def __post_init__(self, _subject: str) -> None:
+        object.__setattr__(self, "_about", _subject)
         for name in ("title", "text"):  # they can quote drivers, servers and files
             object.__setattr__(self, name, sanitize_for_output(getattr(self, name)))
         object.__setattr__(self, "kind", str(self.kind) or self.title.lower().replace(" ", "_"))
@@ -244,23 +244,21 @@ def make_problem(
     kind: ProblemKind, text: str, exit_code: int = 0, *, cause: ProblemCause | None = None, subject: str = ""
 ) -> Problem:
     """Create a problem with the standard title for its kind."""
-    return _with_subject(Problem(kind.heading, text, exit_code, kind, cause or ""), subject)
+    return Problem(kind.heading, text, exit_code, kind, cause or "", subject)
 
 
-def _with_subject(problem: Problem, subject: str) -> Problem:
-    if subject:
-        object.__setattr__(problem, "_subject", subject)
-    return problem
+def _subject_of(problem: Problem) -> str:
+    return getattr(problem, "_about", "")  # a pickle of an earlier release has none
 
 
 def problem_group_key(problem: Problem) -> tuple[str, str, str]:
     """Return a key that is the same for the problems with which several load generators report one event."""
-    return problem.kind, problem.cause, getattr(problem, "_subject", "")
+    return problem.kind, problem.cause, _subject_of(problem)
 
 
 def quote_problem(problem: Problem, source: str, remark: str = "") -> Problem:
     """Return a problem of one load generator or report, for a result that merges several."""
-    return _with_subject(replace(problem, text=f"{source}: {problem.text}{remark}"), getattr(problem, "_subject", ""))
+    return replace(problem, text=f"{source}: {problem.text}{remark}", _subject=_subject_of(problem))
 
 
 def has_problem(problems: Iterable[Problem], kind: str) -> bool:
