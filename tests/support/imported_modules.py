@@ -18,6 +18,7 @@ NOT_IN_A_PLAIN_RUN = (
         "ycsbpy.report.export.junit",
         "ycsbpy.jobs.baseline",
         "ycsbpy.experiment",
+        "ycsbpy.drivers.memory",
     ),
     *(
         "ycsbpy.databases.sql.schema.scenario_tables",

@@ -6,8 +6,6 @@ import math
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflicting_properties_error
-from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.drivers.registry import prints_operations
 from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
 
 if TYPE_CHECKING:
@@ -32,9 +30,7 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
     loaded = config.optional_integer("insertcount") or max(
         1, config.integer("recordcount") - config.integer("insertstart")
     )
-    is_in_memory = choice is not None and (
-        choice.driver_class is MemoryDriver or prints_operations(choice.name, config)
-    )
+    is_in_memory = choice is not None and choice.driver_class.name == "memory"
     kept = loaded if is_in_memory else 0
     if job.command == "load":  # a timed or paced load may never write all records
         kept = 0 if settings.max_seconds or settings.target else settings.shard.operations_in_shard(kept)
