@@ -72,7 +72,7 @@ def test_the_gate_fails_for_a_slower_build_beside_another_varied_setting():
 def test_the_result_names_the_setting_as_the_user_wrote_it(tmp_path):
     vary = {"database": ["memory", "sqlite"], "env.aof": "no,yes"}
     result = ycsbpy.sweep("workloadc", vary=vary, properties={"sqlite.db": tmp_path / "db"}, **SMALL)
-    assert "the sides are those of database:" in str(result)
+    assert "comparing by database:" in str(result)
 
 
 @pytest.mark.parametrize(

@@ -137,9 +137,9 @@ def side_setting_of(variants: Sequence[SweepVariant]) -> str:
 
 
 def describe_sides(setting: str, values: Iterable[str]) -> str:
-    """Say what a sweep compares, as in ``the sides are those of env.build: new against old``."""
+    """Say what a sweep compares, as in ``comparing by env.build: new against old``."""
     baseline, *others = dict.fromkeys(values)
-    return f"the sides are those of {setting}: {format_truncated_list(others)} against {baseline}"
+    return f"comparing by {setting}: {format_truncated_list(others)} against {baseline}"
 
 
 def find_varied_server_setting(values: Sequence[Mapping[str, str]]) -> str:
