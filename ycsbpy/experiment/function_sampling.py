@@ -58,9 +58,9 @@ class FunctionSampler:
 
     async def _sample(self, jobs: Sequence[Job], stores: Sequence[OwnStore]) -> list[FunctionSamples] | None:
         recordings = [Recording(store.supervisor, is_user_only=self._is_user_only) for store in stores]
-        try:
+        try:  # the first jobs have said all that matters; these would only add that the table has changed since
             results = await run_in_turns(
-                jobs, stores, self._stop, self._notify, may_repeat=False, around_turns=partial(_recorded, recordings)
+                jobs, stores, self._stop, lambda _: None, may_repeat=False, around_turns=partial(_recorded, recordings)
             )
         except SideError as failure:
             raise failure.error from None
@@ -70,15 +70,17 @@ class FunctionSampler:
         return await finish_all(asyncio.to_thread(self._read_and_keep, *side) for side in sides)
 
     def _read_and_keep(self, recording: Recording, result: SideResult, store: OwnStore) -> FunctionSamples:
-        locations, period_ns = recording.read_samples()
+        recorded = recording.read_samples()
         counts: dict[str, Counter[str]] = defaultdict(Counter)
-        for location, count in locations.items():
+        for location, count in recorded.counts.items():
             counts[function_owner(location, is_embedded=store.server is None)][function_name(location)] += count
         samples = FunctionSamples(
             operations=count_operations(result.document),
-            period_ns=period_ns,
+            period_ns=recorded.period_ns,
             cpu_ns=result.usage.cpu_ns,
             user_ns=result.usage.user_ns,
+            context_switches=recorded.context_switches,
+            unsampled_ns=recorded.unsampled_ns,
             is_user_only=self._is_user_only,
             counts={owner: dict(by_name.most_common()) for owner, by_name in counts.items()},
         )

@@ -10,17 +10,18 @@ import signal
 import subprocess
 import textwrap
 from collections import Counter
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.errors import RunError, UsageError
+from ycsbpy.processes import reaper
 from ycsbpy.processes.child import ProcessSupervisor, log_tail
 
 if TYPE_CHECKING:
     from collections.abc import Collection
     from pathlib import Path
 
-__all__ = ["Location", "Recording", "check_kernel_can_be_sampled"]
+__all__ = ["Location", "Recording", "Samples", "check_kernel_can_be_sampled"]
 
 _EVENT = "cpu-clock"
 """A timer, because virtual machines often lack hardware counters."""
@@ -36,7 +37,9 @@ _SETTINGS = {"PERF_CONFIG": os.devnull, "DEBUGINFOD_URLS": "", "LC_ALL": "C"}
 """The user's own settings could turn on call graphs or downloads."""
 _ATTACH_ATTEMPTS = 3
 _TIMEOUT_S = 60.0
-_SAMPLE_PATTERN = re.compile(r"\s*(?P<period>\d+)\s+(?P<address>[0-9a-f]+) (?P<symbol>.*?) \((?P<file>/.*|[^ ()]*)\)")
+_SAMPLE_PATTERN = re.compile(
+    r"\s*(?P<thread>-?\d+)\s+(?P<period>\d+)\s+(?P<address>[0-9a-f]+) (?P<symbol>.*?) \((?P<file>/.*|[^ ()]*)\)"
+)
 _FIRST_KERNEL_ADDRESS = 1 << 63
 
 
@@ -48,6 +51,17 @@ class Location(NamedTuple):
     is_in_kernel: bool
 
 
+class Samples(NamedTuple):
+    """The samples of a recording, and what the kernel has counted for its threads in the same time."""
+
+    counts: Counter[Location]
+    period_ns: int
+    """The CPU time for which each sample stands."""
+    context_switches: int
+    unsampled_ns: int
+    """The CPU time of the threads that have no sample at all."""
+
+
 class Recording:
     """One file of ``perf record``. The supervisor ends every ``perf``, also if this process is killed."""
 
@@ -55,25 +69,30 @@ class Recording:
         self._supervisor, self._event = supervisor, f"{_EVENT}:u" if is_user_only else _EVENT
         self.file = supervisor.create_temp_folder() / "perf.data"
         self._running = ExitStack()
+        self._pids: Collection[int] = ()
+        self._cpu_ns_before, self._switches_before = Counter[int](), Counter[int]()
+        self._cpu_ns, self._switches = Counter[int](), Counter[int]()
 
     def attach(self, pids: Collection[int]) -> None:
         """Return once ``perf`` samples these processes, and all that they start. Raises ``RunError``.
 
         They should be suspended, because ``perf`` misses a thread that starts while it attaches.
         """
-        log = self.file.with_name("record.log")
+        log, self._pids = self.file.with_name("record.log"), pids
         for _ in range(_ATTACH_ATTEMPTS):
             if _attach(self._supervisor, self._running, self._event, pids, self.file, log):
+                self._cpu_ns_before, self._switches_before = _read_thread_usage(pids)
                 return
-            self.stop()
+            self._running.close()
         raise RunError(f"perf could not attach: {_error_in(log)}")
 
     def stop(self) -> None:
+        self._cpu_ns, self._switches = _read_thread_usage(self._pids)
         self._running.close()
 
-    def read_samples(self) -> tuple[Counter[Location], int]:
-        """Count the samples of each location. Also return the nanoseconds per sample. Raises ``RunError``."""
-        command = ["perf", "script", "--input", str(self.file), "--fields", "period,ip,sym,dso"]
+    def read_samples(self) -> Samples:
+        """Count the samples of each location, after ``stop``. Raises ``RunError``."""
+        command = ["perf", "script", "--input", str(self.file), "--fields", "tid,period,ip,sym,dso"]
         log, lines = self.file.with_name("script.log"), Counter[str]()
         with (
             log.open("wb") as errors,
@@ -90,12 +109,26 @@ class Recording:
         if process.returncode:
             raise RunError(f"perf could not read its recording: {_error_in(log)}")
         samples, period_ns = Counter[Location](), 0
+        unsampled_ns = self._cpu_ns - self._cpu_ns_before
         for line, count in lines.items():
             if found := _SAMPLE_PATTERN.fullmatch(line.rstrip()):
                 symbol = "" if found["symbol"] == "[unknown]" else found["symbol"]
                 samples[Location(symbol, found["file"], int(found["address"], 16) >= _FIRST_KERNEL_ADDRESS)] += count
                 period_ns = int(found["period"])
-        return samples, period_ns
+                del unsampled_ns[int(found["thread"])]
+        return Samples(samples, period_ns, (self._switches - self._switches_before).total(), unsampled_ns.total())
+
+
+def _read_thread_usage(pids: Collection[int]) -> tuple[Counter[int], Counter[int]]:
+    """Return each thread's CPU time in nanoseconds, and how often it has been given a core."""
+    cpu_ns, switches = Counter[int](), Counter[int]()
+    for pid in pids:
+        with suppress(OSError):  # a process or a thread may end at any time
+            for thread in (reaper.PROC / str(pid) / "task").iterdir():
+                with suppress(OSError):
+                    running, _waiting, timeslices = (thread / "schedstat").read_text().split()
+                    cpu_ns[int(thread.name)], switches[int(thread.name)] = int(running), int(timeslices)
+    return cpu_ns, switches
 
 
 def check_kernel_can_be_sampled() -> bool:

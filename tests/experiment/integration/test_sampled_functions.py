@@ -16,6 +16,7 @@ from tiny_checkout import CHECKOUT, needs_go
 import ycsbpy
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment import function_sampling, plan
+from ycsbpy.processes import perf
 from ycsbpy.processes.perf import check_kernel_can_be_sampled
 from ycsbpy.report.sweep.turn_totals import totals_of
 
@@ -84,6 +85,24 @@ def test_a_perf_that_fails_is_started_again_and_may_sample_only_user_space(monke
     replace_perf(monkeypatch, "mkdir failed && exit 1")
     for side in sample(**EQUAL, duration=0.5):
         assert (side.is_user_only, list(side.counts)) == (True, ["store"])
+
+
+def test_a_busy_process_that_perf_misses_makes_the_samples_incomplete(monkeypatch):
+    attach = perf._attach
+
+    def without_md5sum(supervisor, running, event, pids, *files):
+        others = [pid for pid in pids if Path(f"/proc/{pid}/comm").read_text() != "md5sum\n"]
+        return attach(supervisor, running, event, others, *files)
+
+    monkeypatch.setattr(perf, "_attach", without_md5sum)
+    for side in sample(**EQUAL | {"server": f"md5sum /dev/zero & {REDIS}"}, duration=0.5):
+        assert (side.total > 0, side.unsampled_ns > 0, side.is_complete) == (True, True, False)
+
+
+def test_threads_that_often_wait_for_each_other_have_complete_samples():
+    given = {"database": "sqlite", "sqlite.db": "${SWEEP_DATA}/db", "threadcount": 2}
+    for side in sample(vary={"fieldlength": [10, 20]}, **given):
+        assert (side.is_complete, side.context_switches > 0) == (True, True)
 
 
 def test_a_perf_that_always_fails_spoils_no_verdict(monkeypatch):
