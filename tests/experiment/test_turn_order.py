@@ -60,6 +60,9 @@ class ScriptedSide:
     def usage(self):
         return ResourceUsage(0, 0)
 
+    def running_descendants(self):
+        return []
+
     def has_server_ended(self):
         return False
 

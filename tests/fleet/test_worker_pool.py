@@ -59,7 +59,7 @@ def links(monkeypatch):
     made = []
 
     @asynccontextmanager
-    async def tasks(count, _isolated_name):
+    async def tasks(count, _isolated_name, _import_path):
         made.extend(TaskLink() for _ in range(count))
         yield made[-count:]
 

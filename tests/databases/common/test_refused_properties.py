@@ -27,7 +27,7 @@ from ycsbpy.errors import UsageError
         ("etcd", "table", "a:b", "colon"),
         ("mongodb", "mongodb.url", "mongodb://127.0.0.1:1/?w=0", "w=0"),
         ("mongodb", "mongodb.url", "mongodb://127.0.0.1:1/?colour=red", "colour"),
-        ("mongodb", "mongodb.url", "mongodb://127.0.0.1:port", "Port"),
+        ("mongodb", "mongodb.url", "mongodb://127.0.0.1:port", "port is no number"),
         ("mongodb", "mongodb.username", "me", "mongodb.password"),
         ("mongodb", "table", "a$b", r"\$"),
         ("mongodb", "fieldnameprefix", "a.", "dot"),

@@ -96,7 +96,7 @@ class Unsendable(ycsbpy.Workload):
         (ycsbpy.run, {"go_ycsb": CHECKOUT / "db"}, "not a checkout"),
         (ycsbpy.run, {"history": "/dev/fd/1"}, "FIFO"),
         (ycsbpy.load, {"resume": True}, "--resume"),
-        (ycsbpy.load, {"dropdata": True, "insertstart": 5}, "other parts; delete the old data yourself"),
+        (ycsbpy.load, {"dropdata": True, "insertstart": 5}, "other parts; .* delete the old data yourself"),
         (ycsbpy.drop, {}, "drop"),
     ],
 )

@@ -107,5 +107,5 @@ def test_keys_have_the_lengths_that_are_set_or_these_are_refused():
     assert lengths(minkeylength=7, maxkeylength=20, insertorder="ordered") == set(range(7, 21))
     with pytest.raises(PropertyError, match="the prefix and the number take 23 bytes"):
         lengths(minkeylength=7, maxkeylength=30)
-    with pytest.raises(PropertyError, match="greater than maxkeylength"):
+    with pytest.raises(PropertyError, match="set maxkeylength"):
         lengths(minkeylength=30)

@@ -36,6 +36,7 @@ REFUSED_BY_RELEASE = {
     ("etcd", 0): {"load"},
     ("etcd", 2): {"load"},
     ("mariadb", 1): {"load"},
+    ("mongodb", 1): {"load"},
     ("postgresql", 2): {"load"},
     ("postgresql", 3): {"run"},
     ("redis-cluster", 2): {"load"},

@@ -249,7 +249,7 @@ def test_wrong_data_are_reported() -> None:
 
 def test_scans_are_not_batched() -> None:
     with pytest.raises(ValueError, match="a scan"):
-        run({"scanproportion": 0.5, "readproportion": 0.5}, batch_size=2)
+        run({"scanproportion": 0.5, "readproportion": 0.5}, domain=PHASE_RUN, batch_size=2)
 
 
 def test_time_to_live_and_column_family_are_sent_with_everything() -> None:
