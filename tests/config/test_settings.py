@@ -290,6 +290,11 @@ def test_which_latency_is_shown(interval: str, target: float, shown: Latency, wa
 # Warnings
 
 
+def test_only_a_run_drops_late_operations() -> None:
+    load, run = (RunSettings.from_config(config_of("target=5", "catchup=none"), one) for one in ("load", "run"))
+    assert (load.catch_up, len(load.warnings), run.catch_up, run.warnings) == ("paced", 1, "none", ())
+
+
 def test_options_without_effect() -> None:
     options = ("arrivals=poisson", "catchup=none", "slo.abort=5s")
     assert RunSettings.from_config(config_of(*options), "run").warnings == (

@@ -258,6 +258,10 @@ class RunSettings:
             warnings += [*_proportion_sum_warnings(config), *_zero_duration_warnings(config, operations)]
             _reject_batched_scans(config)
             _check_allowmisses(config)
+        catch_up = config.text("catchup")
+        if command == "load" and paced and catch_up == "none":  # dropped records would be missing from the table
+            catch_up, reason = "paced", "a load drops no records, but sends late ones at twice the target rate"
+            warnings.append(no_effect_warning("catchup", reason, f"{format_setting(config, 'catchup')}: {reason}"))
         return cls(
             command=command,
             label=config.text("label"),
@@ -280,7 +284,7 @@ class RunSettings:
             give_up_seconds=config.number("giveupafter"),
             stages=stages,
             arrivals=config.text("arrivals"),
-            catch_up=config.text("catchup"),
+            catch_up=catch_up,
             abort_seconds=config.number("slo.abort"),
             warnings=tuple(warnings),
         )
