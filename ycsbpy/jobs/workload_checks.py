@@ -12,6 +12,7 @@ from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.config.masking import MASK
 from ycsbpy.config.origins import ConfigFileLocation, Origin
 from ycsbpy.config.property_class import Section
+from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
@@ -42,10 +43,8 @@ def ensure_consistency_checks_can_run(job: Job, *, is_worker: bool) -> None:
     if not job.config.boolean(_POST_RUN_CHECK_PROPERTY):
         return
     if not job.workload.checks_table:
-        raise job.config.error(
-            _POST_RUN_CHECK_PROPERTY,
-            "this workload has no checks of its own; leave it out, and check the records with ycsbpy verify data",
-        )
+        reason = "this workload has no checks of its own; leave it out, and check the records with ycsbpy verify data"
+        raise conflicting_properties_error(job.config, reason, _POST_RUN_CHECK_PROPERTY)
     if not job.settings.shard.is_unsharded and not is_worker:
         raise job.config.error(
             _POST_RUN_CHECK_PROPERTY, "other shards may still write; run ycsbpy verify data when all have ended"
