@@ -185,4 +185,5 @@ def max_value_length(config: Config) -> int:
     """Return the maximum length of a field value, which determines the column size."""
     if config.text("fieldlengthdistribution") == "histogram":
         return read_length_histogram(Path(config.text("fieldlengthhistogram")).expanduser()).max_length
-    return max(1, config.integer("fieldlength"))
+    shortest = 4 if config.text("workload") == "closedeconomy" else 1  # its first balances have four digits
+    return max(shortest, config.integer("fieldlength"))
