@@ -37,6 +37,8 @@ _SETTINGS = {"PERF_CONFIG": os.devnull, "DEBUGINFOD_URLS": "", "LC_ALL": "C"}
 """The user's own settings could turn on call graphs or downloads."""
 _ATTACH_ATTEMPTS = 3
 _TIMEOUT_S = 60.0
+_BUSY_THREAD_NS = 10_000_000
+"""A thread with less CPU time can be without samples by chance."""
 _SAMPLE_PATTERN = re.compile(
     r"\s*(?P<thread>-?\d+)\s+(?P<period>\d+)\s+(?P<address>[0-9a-f]+) (?P<symbol>.*?) \((?P<file>/.*|[^ ()]*)\)"
 )
@@ -59,7 +61,7 @@ class Samples(NamedTuple):
     """The CPU time for which each sample stands."""
     context_switches: int
     unsampled_ns: int
-    """The CPU time of the threads that have no sample at all."""
+    """The CPU time of the busy threads that have no sample at all."""
 
 
 class Recording:
@@ -116,7 +118,8 @@ class Recording:
                 samples[Location(symbol, found["file"], int(found["address"], 16) >= _FIRST_KERNEL_ADDRESS)] += count
                 period_ns = int(found["period"])
                 del unsampled_ns[int(found["thread"])]
-        return Samples(samples, period_ns, (self._switches - self._switches_before).total(), unsampled_ns.total())
+        missed_ns = sum(ns for ns in unsampled_ns.values() if ns >= _BUSY_THREAD_NS)
+        return Samples(samples, period_ns, (self._switches - self._switches_before).total(), missed_ns)
 
 
 def _read_thread_usage(pids: Collection[int]) -> tuple[Counter[int], Counter[int]]:

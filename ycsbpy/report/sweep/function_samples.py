@@ -23,7 +23,7 @@ class FunctionSamples:
     - ``counts``: the number of samples, by owner and function. Each stands for ``period_ns`` of CPU time.
     - ``cpu_ns``, ``user_ns``: the kernel's count of the store's CPU time, and its part in user space.
     - ``context_switches``: those of the store's threads.
-    - ``unsampled_ns``: the CPU time of the threads without any sample, which ``perf`` may have missed.
+    - ``unsampled_ns``: the CPU time of the busy threads without any sample, which ``perf`` has missed.
     - ``failure``: why there are no samples, if so.
     """
 
