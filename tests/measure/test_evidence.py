@@ -217,3 +217,9 @@ def test_a_baseline_without_its_warning_is_judged_by_its_share(tmp_path):
         old = ycsbpy.read_document(file)
         write_document(replace(old, phases=(replace(old.phases[0], problems=()),), warnings=()), file)
         assert exit_code(simulate(Store(70), baseline=file, fail_on="rate -10%", **run)) == code
+
+
+def test_the_burst_after_a_stall_is_not_the_normal_latency_of_an_overloaded_store():
+    store = Store(60, latency=0.01, outages=(Outage(1.5, 6.5),))
+    summary = simulate(store, threadcount=4000, target=150, duration=16, slo="rate>=97%")
+    assert (summary.target_share < 0.45, exit_code(summary)) == (True, 5)

@@ -25,6 +25,7 @@ __all__ = ["Cohort", "find_calm_cohorts", "slice_latencies"]
 _FIRST_WINDOWS = 60
 _MAX_COHORTS = 10
 _MIN_COHORT_SIZE = 100
+_MIN_SIZE_FOR_MEAN = 20
 _STANDARD_ERRORS = 4
 _SLICE_RATIO = 1.25
 _MIN_QUEUED_RESPONSES = 10
@@ -73,8 +74,9 @@ def find_calm_cohorts(windows: Sequence[Window], end_ns: float, rate: float) -> 
                 overlap_ns = min(last_ns, (number + 1) * length_ns) - max(first_ns, number * length_ns)
                 if overlap_ns > 0:
                     cohort.latencies.append((ns, responses * overlap_ns / (last_ns - first_ns)))
-    largest = max(cohort.size for cohort in cohorts)
-    cohorts = [cohort for cohort in cohorts if cohort.size > largest / 2]  # the mean of a few says little
+    # The mean of a few says little. But the burst after a stall must not push out the calm seconds before it.
+    too_few = min(_MIN_SIZE_FOR_MEAN, max(cohort.size for cohort in cohorts) / 2)
+    cohorts = [cohort for cohort in cohorts if cohort.size > too_few]
     lowest_ns = min((cohort.mean_ns for cohort in cohorts), default=0)
     return [one for one in cohorts if one.mean_ns <= lowest_ns + _STANDARD_ERRORS * one.standard_error_ns]
 
