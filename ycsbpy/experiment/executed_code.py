@@ -54,7 +54,9 @@ class ExecutedCode:
     """The files of a folder's runs. Each check raises ``UsageError`` if a variant's code is proven to have changed."""
 
     def __init__(self, folder: SweepFolder, notify: Notify) -> None:
-        self._folder, self._options, self._notify = folder, folder.plan.options, notify
+        self._folder = folder
+        self._options = folder.plan.options
+        self._notify = notify
         self._saved: defaultdict[SweepCase, Counter[ExecutedFile]] = defaultdict(Counter)
         """For each variant, how many of its runs have executed each file."""
         self._plugin_files = {case: self._read_plugin_files(case) for case in folder.plan.cases}

@@ -36,7 +36,10 @@ class FunctionSampler:
     """Samples each pair of a sweep, and keeps the latest recording of each side in ``folder``."""
 
     def __init__(self, folder: Path, stop: StopSignal, notify: Notify, *, is_user_only: bool) -> None:
-        self._folder, self._stop, self._notify, self._is_user_only = folder, stop, notify, is_user_only
+        self._folder = folder
+        self._stop = stop
+        self._notify = notify
+        self._is_user_only = is_user_only
 
     @classmethod
     async def create(cls, folder: Path, stop: StopSignal, notify: Notify) -> Self:

@@ -186,7 +186,9 @@ class _Turns:
     """The turns of one pair. The next one always goes to the side that has had less time."""
 
     def __init__(self, sides: Sequence[_Side], stop: StopSignal, *, may_repeat: bool) -> None:
-        self._sides, self._stop, self._may_repeat = sides, stop, may_repeat
+        self._sides = sides
+        self._stop = stop
+        self._may_repeat = may_repeat
         self.was_late = False
 
     async def take_all(self, duration_ns: int, around_turns: _AroundTurns = nullcontext) -> bool:

@@ -124,7 +124,10 @@ def _translate_url(translation: Translation, address: str, options: _UrlOptions)
 def _with_plain_boolean(option: str) -> str:
     """Write ``yes`` and ``1`` as ``true``. The driver refuses any other value, which Java would ignore."""
     parts = _BOOLEAN_OPTION_PATTERN.fullmatch(option)
-    return option if parts is None else f"{parts[1]}={'true' if parts[2] else 'false'}"
+    if parts is None:
+        return option
+    value = "true" if parts[2] else "false"
+    return f"{parts[1]}={value}"
 
 
 def _add_option_of_property(translation: Translation, name: str, options: _UrlOptions) -> None:
