@@ -1,5 +1,6 @@
 """Interleaved sweeps against planted costs. The server ends if it is ever suspended while a read waits."""
 
+import math
 import os
 import shlex
 import shutil
@@ -7,7 +8,7 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
-from statistics import geometric_mean
+from statistics import fmean, stdev
 
 import planted_server
 import pytest
@@ -170,8 +171,11 @@ def test_a_suspension_does_not_cut_the_commit_delay_of_postgresql(one_pair):
         assert (side.metrics["rate"] <= 12.5, side.latencies["UPDATE"].p50_ns >= 80e6) == (True, True)
 
 
-def test_the_advantage_of_many_clients_on_a_saturated_redis_proves_nothing():
-    """Each command keeps Redis busy for 2 ms, so it serves at most 500 a second to any number of clients."""
+def test_with_unequal_clients_on_a_saturated_redis_the_turns_whole_length_must_agree():
+    """Each command keeps Redis busy for 2 ms, so it serves at most 500 a second to any number of clients.
+
+    Which of the two measures is higher depends on how Redis happens to group its responses.
+    """
     Path("busy.py").write_text(
         SCENARIO[: SCENARIO.index("    await")] + '    await db.command("DEBUG", "SLEEP", 0.002)'
     )
@@ -179,12 +183,20 @@ def test_the_advantage_of_many_clients_on_a_saturated_redis_proves_nothing():
     result = sweep("busy.py", vary={"threadcount": [4, 64]}, **given)
     sides = totals(result)
     assert max(side.whole_rate for side in sides) <= 500
-    whole_change = geometric_mean(
-        new.whole_rate / old.whole_rate for old, new in zip(sides[:5], sides[5:], strict=True)
-    )
+    ends = [
+        *interval_of_change([side.operations / side.seconds for side in sides]),
+        *interval_of_change([side.operations / side.whole_seconds for side in sides]),
+    ]
     [comparison] = result.comparisons
     rate = comparison.rows[0].change
-    assert rate.low <= whole_change - 1 < rate.change <= rate.high
+    assert (rate.low, rate.high) == pytest.approx((min(ends), max(ends)), rel=0.001, abs=0.0001)
+
+
+def interval_of_change(rates):
+    """Return the paired t-interval of five old and five new rates. 3.9608 is Student's t for a third of 5 %."""
+    changes = [math.log(new / old) for old, new in zip(rates[:5], rates[5:], strict=True)]
+    half_width = 3.9608 * stdev(changes) / math.sqrt(5)
+    return [math.expm1(fmean(changes) + sign * half_width) for sign in (-1, 1)]
 
 
 def test_a_stall_of_seconds_is_measured(one_pair):
