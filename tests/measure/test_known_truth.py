@@ -80,12 +80,23 @@ class Truth:
         self.failures = [one for one in self.log if not one.is_ok]
 
     def share_of_target(self):
-        """The store has caught up with a request when only the request's own work is left."""
+        """The store has caught up with a request when only the request's own work is left.
+
+        If it hangs at the end, the requests that would still have been under way anyway are not missing yet.
+        """
         due = self.count or self.target * self.last_sent
         caught_up = sorted(one.ended - one.work for one in self.log if one.is_ok)
         end = max(due / self.target, self.last_sent)
         moments = [end, *(at for at in caught_up if at > end)]
-        return max(bisect_right(caught_up, at + 1e-6) / (self.target * at) for at in moments)
+        shares = [bisect_right(caught_up, at + 1e-6) / (self.target * at) for at in moments]
+        if self.hang_at(end):
+            under_way = min(self.target * self.example.store.latency, self.most_in_flight())
+            shares.append(bisect_right(self.successes, end) / (self.target * end - under_way))
+        return max(shares)
+
+    def hang_at(self, second):
+        outages = self.example.store.outages
+        return next((one for one in outages if one.effect == "hang" and one.start < second < one.end), None)
 
     def gaps(self, shortest):
         """Return the stretches without a success that began before the last request, of reads or else of writes."""
@@ -135,6 +146,9 @@ def check_share_of_target(truth, summary):
     doubt = 0.02 + (3.5 / math.sqrt(due) if settings["arrivals"] == "poisson" else 0)
     if share < 0.9:  # ycsbpy knows only the second in which the responses of a backlog came
         doubt += share * (0.5 + truth.example.store.latency) * truth.target / due
+    end = due / truth.target
+    if (hang := truth.hang_at(end)) and hang.start > math.floor(end):  # that second's responses seem spread over it
+        doubt += (math.ceil(end) - end) * truth.target / due
     assert summary.target_share == pytest.approx(share, abs=doubt), "share of the target"
     if "rate>=97%" in settings.get("slo", "") and abs(share - 0.97) > doubt:
         assert verdict_of(summary, "rate").met == (share > 0.97), "rate SLO"

@@ -16,11 +16,11 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ycsbpy.measure.windows import Window
 
-__all__ = ["Cohort", "find_calm_cohorts", "slice_latencies"]
+__all__ = ["Cohort", "find_calm_cohorts", "find_final_queue_ns", "slice_latencies"]
 
 _FIRST_WINDOWS = 60
 _MAX_COHORTS = 10
@@ -81,18 +81,38 @@ def find_calm_cohorts(windows: Sequence[Window], end_ns: float, rate: float) -> 
     return [one for one in cohorts if one.mean_ns <= lowest_ns + _STANDARD_ERRORS * one.standard_error_ns]
 
 
+def find_final_queue_ns(windows: Sequence[Window], end_ns: float) -> int:
+    """Return how long even the fastest responses took in the last second before ``end_ns``, if they queued; else 0."""
+    last = (one for one in windows if one.start_ns < end_ns < one.end_ns + NS_PER_SECOND)
+    return _queue_ns(_service_times(last), _first_median_ns(windows))
+
+
 def _first_windows(windows: Sequence[Window], end_ns: float) -> Iterator[tuple[Window, CoarseCounts, int]]:
     """Yield the first windows with their service times, and up to which of these a queue is the main cause."""
-    median_ns = 0
+    median_ns = _first_median_ns(windows)
     for window in windows[:_FIRST_WINDOWS]:
-        parts = (part for name, part in window.series.items() if not name.endswith(FAILED_SERIES_SUFFIXES))
-        latencies = sum((part.service for part in parts), CoarseCounts())
-        if not latencies.total:
-            continue
-        median_ns = median_ns or latencies.value_at_percentile(50)
-        fastest_ns = latencies.value_at_percentile(1)
-        has_queue = fastest_ns > _QUEUED_RATIO * median_ns and latencies.total >= _MIN_QUEUED_RESPONSES
-        yield window, latencies, 2 * fastest_ns if has_queue and window.start_ns < end_ns else -1
+        if (latencies := _service_times([window])).total:
+            queue_ns = _queue_ns(latencies, median_ns) if window.start_ns < end_ns else 0
+            yield window, latencies, 2 * queue_ns or -1
+
+
+def _service_times(windows: Iterable[Window]) -> CoarseCounts:
+    """Return the service times of the successful operations."""
+    parts = (part for one in windows for name, part in one.series.items() if not name.endswith(FAILED_SERIES_SUFFIXES))
+    return sum((part.service for part in parts), CoarseCounts())
+
+
+def _first_median_ns(windows: Sequence[Window]) -> int:
+    seconds = (_service_times([window]) for window in windows[:_FIRST_WINDOWS])
+    return next((latencies.value_at_percentile(50) for latencies in seconds if latencies.total), 0)
+
+
+def _queue_ns(latencies: CoarseCounts, first_median_ns: int) -> int:
+    """Return how long the fastest responses took, if that shows a backlog; else 0."""
+    if latencies.total < _MIN_QUEUED_RESPONSES:
+        return 0
+    fastest_ns = latencies.value_at_percentile(1)
+    return fastest_ns if fastest_ns > _QUEUED_RATIO * first_median_ns else 0
 
 
 def slice_latencies(latencies: CoarseCounts) -> list[tuple[float, float]]:

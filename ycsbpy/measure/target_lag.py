@@ -12,7 +12,7 @@ from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.normal_latency import find_calm_cohorts, slice_latencies
+from ycsbpy.measure.normal_latency import find_calm_cohorts, find_final_queue_ns, slice_latencies
 from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES
 
@@ -136,4 +136,7 @@ def _normally_under_way(phase: PhaseCounts, end_ns: float, fastest_ns: int, wait
         earlier_backlog = max(0, waiting - usual) * sent_ns / (end_ns - sent_ns)
     variance = usual if phase.scheduled_ns else max(0, usual - least)  # even arrivals and latencies have none
     most = usual + _CHANCE_DEVIATIONS * math.sqrt(variance)
-    return min(phase.clients, max(least, usual - earlier_backlog)), most
+    usual -= earlier_backlog
+    if queue_ns := find_final_queue_ns(phase.windows, end_ns):  # a stall in the first seconds must not excuse it
+        most = min(most, waiting + least - due_in_last(queue_ns))
+    return min(phase.clients, max(least, min(usual, most))), most
