@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from simulated_store import Outage, Slowdown, Store, exit_code, simulate
+from simulated_store import Outage, Slowdown, Store, exit_code, share_in_log, simulate
 
 import ycsbpy
 from ycsbpy.report.document import write_document
@@ -36,6 +36,16 @@ def test_a_backlog_does_not_hide_a_long_tail_that_was_there_before():
     shares = [simulate(Store(capacity, tail=(0.1, 5)), **RUN).target_share for capacity in (190, 1e6)]
     # The first second has 20 slow operations, give or take 5. That varies the allowance by 25 of 2,000.
     assert shares == [pytest.approx(0.95, abs=0.02), 1]
+
+
+@pytest.mark.parametrize(("capacity", "code"), [(150, 5), (1e6, 0)])
+def test_a_stall_in_the_first_second_excuses_neither_a_backlog_nor_a_downtime(capacity, code):
+    """At 150 a second, the store is still catching up at the end, so no second of the run is calm."""
+    store = Store(capacity, latency=0.04, outages=(Outage(0.35, 1.95), Outage(4.4, 6)))
+    summary = simulate(store, threadcount=1000, target=100, duration=9.5, slo="rate>=99%")
+    assert summary.target_share == pytest.approx(share_in_log(store.log, 100, 9.5), abs=0.005)
+    assert sum(one.during.downtime_s for one in summary.impacts) == pytest.approx(3.2, abs=0.3)
+    assert exit_code(summary) == code
 
 
 def test_operations_that_hang_from_start_to_end_are_not_normally_under_way():
@@ -143,11 +153,13 @@ def test_a_rare_operation_in_a_queue_is_down_only_if_it_is_blocked_too(is_locked
     assert during.downtime_s == pytest.approx(10 * is_locked, abs=1.5)
 
 
+@pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("target", [3, 12])
 @pytest.mark.parametrize("outages", [(), (Outage(20, 26, "locked"),), (Outage(20, 26, "read-only"),)])
-def test_at_a_low_rate_a_slow_tail_is_no_outage(target, outages):
-    summary = simulate(Store(tail=(0.05, 0.7), outages=outages), threadcount=100, target=target, duration=40)
-    assert len(summary.impacts) == len(outages)
+def test_at_a_low_rate_a_slow_tail_is_no_outage(target, outages, seed):
+    summary = simulate(Store(tail=(0.05, 0.7), outages=outages, seed=seed), threadcount=100, target=target, duration=40)
+    # An outage is given in whole seconds.
+    assert [one.during.start_s for one in summary.impacts] == [pytest.approx(one.start, abs=1) for one in outages]
 
 
 def test_a_rare_operation_that_often_fails_by_itself_is_not_down():

@@ -166,7 +166,7 @@ class NormalLevel:
         sending = range(span.start, min(span.stop, index.whole_window_count))
         found = {one for one in errors if one in sending and self._has_many_errors(one)}
         if found or self.downtime.proves_outage(sending):
-            found |= self.downtime.down_windows(sending)
+            found |= self.downtime.outage_windows(sending, found)
         for dip in self._find_dips(span):  # a partial outage, if operations hung and did not just queue up
             ended = range(dip.start, span.stop if dip.stop == sending.stop else dip.stop + 1)
             hung = [one for one in ended if index.max_service_ns[one] > max(NS_PER_SECOND, self._slow_ns)]

@@ -26,6 +26,7 @@ _MIN_FREQUENT_RATE = 10
 """An operation is frequent if it succeeded this often per second in the steady period."""
 _MISSED_SUCCESSES = 15
 """A gap counts if so many successes were due in it. Random arrivals leave one such gap in three million."""
+_MIN_RATE_WITHOUT_CHANCE_GAPS = _MISSED_SUCCESSES * NS_PER_SECOND / MIN_DELAY_NS
 _UNCERTAIN_SUCCESSES = 5
 """The usual wait for the next success lengthens a stretch, and rarely by more than the time for so many."""
 _SAME_DOWNTIME_S = 0.1
@@ -64,6 +65,8 @@ class DowntimeMeter:
 
     def __init__(self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True) -> None:
         self._index, self._steady = index, steady
+        self._lacks_calm = has_one_rate and not steady
+        """Whether the run was disturbed throughout, so that not even its median second is usual."""
         self._rates: dict[str, float] = {}
         """The successes per second of the frequent operations."""
         for name, gaps in index.success_gaps.items() if steady and has_one_rate else ():
@@ -105,6 +108,18 @@ class DowntimeMeter:
         """Return the numbers of the windows that have any downtime."""
         gaps = (gap for name in self._index.success_gaps for gap in self._gaps(name, span))
         return {number for gap in gaps for number in self._index.windows_between(*gap) if number in span}
+
+    def outage_windows(self, span: range, with_errors: set[int]) -> set[int]:
+        """Return those of the ``down_windows`` that a few slow attempts of a rare operation cannot explain."""
+        index, found = self._index, set[int]()
+        for name, gaps in index.success_gaps.items() if span else ():
+            rate = max(1, sum(gaps.counts[span.start : span.stop])) / index.seconds(span)
+            shortest_ns = min(_RARE_OUTAGE_S * NS_PER_SECOND, _shortest_gap_ns(self._rates.get(name, rate)))
+            for first_ns, last_ns in self._gaps(name, span):
+                windows = {number for number in index.windows_between(first_ns, last_ns) if number in span}
+                if last_ns - first_ns >= shortest_ns or windows & with_errors:
+                    found |= windows
+        return found
 
     def start_ns(self, span: range) -> int:
         """Return when the downtime in a span's first window began, or else the start of that window."""
@@ -173,10 +188,14 @@ class DowntimeMeter:
             sent_ns.append(index.starts_ns[failed[0]] - gaps.max_service_ns[failed[0]])
         blocked = self._blocked_windows(name, windows, last_ns - first_ns)
         sent_ns += [min(last_ns, index.ends_ns[one]) - gaps.max_service_ns[one] for one in blocked]
+        if blocked and windows.stop < len(gaps.max_service_ns):  # the first to be blocked may be the last to end
+            sent_ns.append(index.starts_ns[windows.stop] - gaps.max_service_ns[windows.stop])
         return max(first_ns, round(min(sent_ns))) if sent_ns else None
 
     def _blocked_windows(self, name: str, windows: range, gap_ns: int) -> list[int]:
         """Return those windows of a gap whose slowest attempt was blocked in it."""
+        if gap_ns < MIN_DELAY_NS:  # no attempt can have been blocked for long in it
+            return []
         longest_ns = self._index.success_gaps[name].max_service_ns
         # A slow attempt in the first of several windows has probably ended before the gap.
         if not (slow := [one for one in windows[1:] or windows if longest_ns[one] > MIN_DELAY_NS]):
@@ -209,6 +228,8 @@ class DowntimeMeter:
         seen = [ns for ns in gaps.max_service_ns[steady] if ns]
         if len(seen) < 2:
             seen = list(islice(filter(None, gaps.max_service_ns), _SAMPLED_WINDOWS))
+        if self._lacks_calm and median_low(gaps.counts[:_SAMPLED_WINDOWS] or [0]) >= _MIN_RATE_WITHOUT_CHANCE_GAPS:
+            return min(seen, default=0)
         spreads = _USUAL_SPREADS / math.sqrt(max(1, median_low(gaps.counts[steady] or [1])))  # a few show no tail
         usual_ns = median_low(seen) + spreads * (median_low(seen) - min(seen)) if len(seen) > 1 else 0
         if name == TOTAL:
