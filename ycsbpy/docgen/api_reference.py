@@ -72,7 +72,7 @@ def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Fun
             elif path := _public_import_path(module):
                 yield f"`from {path} import {name}`\n"
             if isinstance(node, ast.ClassDef):
-                yield from _format_class(_add_inherited_cython_methods(deepcopy(node), value, documented))
+                yield from _format_class(_add_members_of_private_base(deepcopy(node), value, documented))
             else:
                 yield from _format_function(node)
 
@@ -141,20 +141,21 @@ def _annotations(node: ast.stmt) -> Iterator[ast.expr | None]:
         yield node.annotation
 
 
-def _add_inherited_cython_methods(
+def _add_members_of_private_base(
     node: ast.ClassDef, cls: type, documented: list[tuple[str, ast.ClassDef | Function]]
 ) -> ast.ClassDef:
-    """Copy inherited Cython methods into a class's syntax tree, so that the API reference shows them.
+    """Copy the members of a private or Cython base class into a class's syntax tree, for the API reference.
 
-    The Cython base class is private, and has no section of its own. It is still appended to ``documented``, the list of
-    definitions that are later searched for parameter and return types to document.
+    The base class has no section of its own. It is still appended to ``documented``, the list of definitions that are
+    later searched for parameter and return types to document.
     """
     base = cls.__mro__[1]
-    if base.__module__.startswith("ycsbpy._native."):
+    if base.__module__.startswith("ycsbpy._native.") or base.__name__.startswith("_"):
         classes = {one.name: one for one in parse_module(base.__module__).body if isinstance(one, ast.ClassDef)}
-        node.body[1:1] = classes[base.__name__].body[1:]  # behind the docstring
-        node.bases = []
-        documented.append((base.__module__, classes[base.__name__]))
+        definition = classes[base.__name__]
+        node.body[1:1] = definition.body[1:] if ast.get_docstring(definition) else definition.body
+        node.bases = definition.bases
+        documented.append((base.__module__, definition))
     return node
 
 
