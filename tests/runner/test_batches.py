@@ -214,7 +214,7 @@ class NoBatches(ScriptedDriver):
 
 
 def test_who_knows_no_batches_is_refused() -> None:
-    with pytest.raises(NotSupportedError, match=r"batch\.size: plain has no calls for more than one record; write 1"):
+    with pytest.raises(NotSupportedError, match=r"batch\.size: plain cannot send records in batches"):
         run(workload(), NoBatches(VirtualClock()), Phase.LOAD, 10, batch_size=2)
 
 

@@ -145,9 +145,9 @@ def _find_explicit_rate_property(config: Config) -> str:
 
 def _validate_replay_options(config: Config, speed: float | None, *, keep_misses_without_preload: bool) -> None:
     if config.text("dataintegrity") != "false":
-        raise config.error("dataintegrity", "replay cannot check values; write false")
+        raise config.error("dataintegrity", "replay cannot check values; leave the setting out")
     if config.integer("batch.size") > 1:
-        raise config.error("batch.size", "replay sends each operation by itself; write 1")
+        raise config.error("batch.size", "replay sends each operation by itself; leave the setting out")
     if speed is not None and not 1e-9 <= speed <= 1e12:
         raise UsageError(f"--speed: {speed:g} is not from 1e-09 to 1e+12; --target 0 runs as fast as possible")
     if speed is not None and (other := _find_explicit_rate_property(config)):

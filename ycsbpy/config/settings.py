@@ -743,8 +743,8 @@ def _min_key_length(config: Config) -> int:
     digits = len(str(last)) if config.text("insertorder") == "ordered" else _MAX_KEY_DIGITS
     needed = len(config.text("keyprefix").encode()) + max(digits, config.integer("zeropadding"))
     if 0 < min_length < needed:
-        hint = "shorter keys need a shorter keyprefix or zeropadding, or insertorder=ordered"
-        error = config.error(name, f"is {min_length}, but the prefix and the number take {needed} bytes; {hint}")
+        hint = "raise it, or shorten them with keyprefix, zeropadding or insertorder=ordered"
+        error = conflicting_properties_error(config, f"the prefix and the number take {needed} bytes; {hint}", name)
         raise add_property_names_to_error(("keyprefix", "zeropadding", "insertorder"), error)
     return min_length
 

@@ -42,11 +42,11 @@ def config_for_linearizability_check(config: Config) -> Config:
         config = config.with_value(name, needed, "--history")
     for name in _SCAN_AND_DELETE_PROPERTIES:
         if config.number(name) > 0:
-            raise config.error(name, "--history records reads and writes only; write 0")
+            raise config.error(name, "--history records only reads and writes; set this proportion to 0")
     if config.text("workload") == BANK_TRANSFER_WORKLOAD_NAME:
         raise config.error("workload", "--history records single records, not transfers between two")
     if config.integer("batch.size") > 1:
-        raise config.error("batch.size", "--history records single calls; write 1")
+        raise config.error("batch.size", "--history cannot record batches; leave one of them out")
     if WorkloadSettings.from_config(config).shards > 1:
         raise config.error("shard", "--history must record all writes, but each shard has only its own")
     if config.integer("fieldlength") < _MIN_FIELD_BYTES:

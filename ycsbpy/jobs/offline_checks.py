@@ -113,7 +113,8 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
                 problem = f"these checks need the native engine, but {reason}"
             else:
                 problem = f"these checks work only on TiKV, not on {job.database}"
-            raise conflicting_properties_error(job.config, f"{problem}; write true for simpler checks", "dataintegrity")
+            advice = "set it to true for simpler checks"
+            raise conflicting_properties_error(job.config, f"{problem}; {advice}", "dataintegrity")
         check_python_fallback_allowed(reason, workload, plan)
     if capabilities.validate_job_before_connect is not None:
         capabilities.validate_job_before_connect(driver, intent)

@@ -29,9 +29,9 @@ __all__ = ["BatchedWorkload", "check_batch_support", "combine_results", "generat
 def check_batch_support(driver: DriverBase | type[DriverBase], workload: Workload) -> None:
     """Raise ``NotSupportedError`` if the driver or the workload does not support batches."""
     if not workload.batches:
-        raise NotSupportedError("batch.size: this workload generates no batches; write 1")
+        raise NotSupportedError("batch.size: this workload generates no batches; leave the setting out")
     if not driver.batches:
-        raise NotSupportedError(f"batch.size: {driver.name} has no calls for more than one record; write 1")
+        raise NotSupportedError(f"batch.size: {driver.name} cannot send records in batches; leave the setting out")
 
 
 def generate_batch(workload: Workload, phase: Phase, number: int, size: int, count: int | None) -> list[Operation]:

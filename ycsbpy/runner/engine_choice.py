@@ -79,9 +79,9 @@ def check_python_fallback_allowed(reason: str, workload: Workload, plan: PhasePl
     """Raise ``NotSupportedError`` if the phase must not fall back to Python. ``reason`` is why the native engine cannot
     run it."""
     if workload.strict_data is not None:
-        raise NotSupportedError(f"dataintegrity=strict needs the native engine, but {reason}; write true instead")
+        raise NotSupportedError(f"dataintegrity=strict needs the native engine, but {reason}; set it to true instead")
     if plan.engine == "native":
-        raise NotSupportedError(f"engine: native cannot run this phase, because {reason}; write auto")
+        raise NotSupportedError(f"engine: native cannot run this phase, because {reason}; leave the setting out")
 
 
 def phase_operation_names(workload: Workload, phase: Phase) -> frozenset[str]:

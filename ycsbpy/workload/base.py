@@ -165,7 +165,7 @@ class Workload(ABC):
     def draw_as(self, kind: OpKind, phase: Phase, number: int) -> Operation:
         """Generate operation ``number``, forcing its type to ``kind``. This is used to fill a batch, whose operations
         must all have the same type."""
-        raise NotSupportedError(f"batch.size: {type(self).__name__} generates no batches; write 1")
+        raise NotSupportedError(f"batch.size: {type(self).__name__} generates no batches; leave the setting out")
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:  # noqa: B027  optional
         """Called when an operation has finished. A workload can use this to learn which inserted records are ready to

@@ -45,9 +45,9 @@ class BankTransferWorkload(CoreWorkload):
     def __init__(self, settings: WorkloadSettings, seed: int, *, _source: OperationSource | None = None) -> None:
         others = (OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE)
         if name := next((PROPORTION_PROPERTIES[kind] for kind in others if settings.proportions[kind]), ""):
-            raise UsageError(f"{name}: only reads, scans and transfers are possible; write 0, as -P closedeconomy does")
+            raise UsageError(f"{name}: closedeconomy has only reads, scans and transfers; set this proportion to 0")
         if settings.dataintegrity:
-            raise UsageError("dataintegrity: closedeconomy has a check of its own, which verify data runs; write false")
+            raise UsageError("dataintegrity: closedeconomy has its own check, which verify data runs; leave it out")
         if settings.recordcount < 2:
             raise PropertyError("recordcount", "there must be at least 2 accounts", "closedeconomy")
         super().__init__(settings, seed, _source=_source)

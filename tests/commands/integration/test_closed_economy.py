@@ -99,7 +99,7 @@ def test_transactions_keep_the_total(
 @pytest.mark.parametrize(
     ("arguments", "reason"),
     [
-        (["run", "-p", "updateproportion=0.1"], "updateproportion: only reads, scans and transfers are possible"),
+        (["run", "-p", "updateproportion=0.1"], "updateproportion: closedeconomy has only reads, scans and transfers"),
         (["run", "--history", "h"], "--history records single records"),
         (["run", "-p", "batch.size=2"], "batch.size"),
         (["trace"], "trace: the calls of this workload depend on the database's responses"),

@@ -71,7 +71,7 @@ def _translate_transactions(translation: Translation) -> None:
     uses_batch_api = translation.boolean("jdbc.batchupdateapi", default=False)
     size = translation.integer("db.batchsize", 0)
     if translation.command == "run" and not commits_itself:
-        translation.refuse("jdbc.autocommit=false", "a run cannot keep transactions open", "write true")
+        translation.refuse("jdbc.autocommit=false", "a run cannot keep transactions open", "set it to true")
     if uses_batch_api and size <= 0:
         translation.ignore("jdbc.batchupdateapi", "a batch needs a size, such as db.batchsize=1000")
     if uses_batch_api or not commits_itself:

@@ -94,7 +94,7 @@ class SqlConnectionSettings:
         database, mode = database_name(config, prefix), config.text(f"{prefix}.sslmode")
         needs_tls = mode not in ("disable", "prefer")
         if socket and needs_tls:
-            raise config.error(f"{prefix}.sslmode", "a Unix socket has no TLS; write disable")
+            raise config.error(f"{prefix}.sslmode", "a Unix socket has no TLS; set this to disable, or use TCP")
         host, port = config.text(f"{prefix}.host"), config.integer(f"{prefix}.port")
         if not socket:
             host, port = parse_single_address(config, prefix, f"{prefix}.host")
