@@ -7,6 +7,7 @@ is filed under the time at which its request was sent instead.
 from __future__ import annotations
 
 import math
+from bisect import bisect_right
 from itertools import pairwise
 from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
@@ -83,7 +84,8 @@ def find_calm_cohorts(windows: Sequence[Window], end_ns: float, rate: float) -> 
 
 def find_final_queue_ns(windows: Sequence[Window], end_ns: float) -> int:
     """Return how long even the fastest responses took in the last second before ``end_ns``, if they queued; else 0."""
-    last = (one for one in windows if one.start_ns < end_ns < one.end_ns + NS_PER_SECOND)
+    first = bisect_right(windows, end_ns - NS_PER_SECOND, key=lambda window: window.end_ns)
+    last = (window for window in windows[first : first + 2] if window.start_ns < end_ns)
     return _queue_ns(_service_times(last), _first_median_ns(windows))
 
 
