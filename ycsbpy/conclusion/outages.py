@@ -122,7 +122,8 @@ def _find_symptoms(summary: Summary, events: Sequence[ClusterEvent]) -> set[str]
     """Return the kinds of warnings whose events all lie within impacts, and so are told there."""
     if not summary.impacts:
         return set()
-    start_ns, breaks, impacts = summary.started_wall_ns, facts_of(summary).breaks, summary.impacts
+    start_ns, breaks = summary.started_wall_ns, facts_of(summary).breaks
+    impacts = summary.impacts
     spans_by_kind = {
         ProblemKind.NO_ANSWERS: [(start_ns + one.start_ns, start_ns + one.end_ns) for one in find_stalls(summary)],
         ProblemKind.STORE_UNREACHABLE: [(one.wall_ns, one.wall_ns) for one in events if one.kind == "lost"],

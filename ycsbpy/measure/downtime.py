@@ -27,6 +27,7 @@ _MIN_FREQUENT_RATE = 10
 _MISSED_SUCCESSES = 15
 """A gap counts if so many successes were due in it. Random arrivals leave one such gap in three million."""
 _MIN_RATE_WITHOUT_CHANCE_GAPS = _MISSED_SUCCESSES * NS_PER_SECOND / MIN_DELAY_NS
+"""From this rate on, chance leaves no gap that is long enough for a blocked attempt."""
 _UNCERTAIN_SUCCESSES = 5
 """The usual wait for the next success lengthens a stretch, and rarely by more than the time for so many."""
 _SAME_DOWNTIME_S = 0.1
@@ -163,7 +164,8 @@ class DowntimeMeter:
             if since_ns is None or min(end_ns if is_last else last_ns, last_ns) - since_ns < MIN_GAP_NS:
                 continue
             # A stretch that began while the run was sending lasts until its waiting operations succeed.
-            if since_ns < (until_ns := last_ns if is_last else min(end_ns, last_ns)):
+            until_ns = last_ns if is_last else min(end_ns, last_ns)
+            if since_ns < until_ns:
                 found.append((max(start_ns, since_ns), until_ns))
         return found
 

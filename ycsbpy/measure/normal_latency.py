@@ -95,7 +95,7 @@ def _first_windows(windows: Sequence[Window], end_ns: float) -> Iterator[tuple[W
     for window in windows[:_FIRST_WINDOWS]:
         if (latencies := _service_times([window])).total:
             queue_ns = _queue_ns(latencies, median_ns) if window.start_ns < end_ns else 0
-            yield window, latencies, 2 * queue_ns or -1
+            yield window, latencies, 2 * queue_ns if queue_ns else -1
 
 
 def _service_times(windows: Iterable[Window]) -> CoarseCounts:
