@@ -142,7 +142,9 @@ def test_a_pooler_without_free_connections_has_not_stopped(table, engine, tmp_pa
         properties |= READS | {"threadcount": 8, "target": 0, "operationcount": 100, "pg.timeout": "4s"}
         properties["native.threads"] = 1  # a thread that finishes early would free its connection for the others
         invoke(pooler, f"run --json {path}", 1, **properties, engine=engine)
-    assert_is_alive(path)
+    # The stall begins with the run's first milliseconds, so it may or may not be an outage. It is always a warning.
+    [stall] = (one for one in read_document(str(path)).phases[-1].problems if one.kind == "no_answers")
+    assert "the server responded to other requests meanwhile" in stall.text
 
 
 @pytest.mark.in_ci_with(server=FIVE_DATABASES)
