@@ -196,4 +196,5 @@ def scan_that_locks_all_rows(table):
         await db.sql("UPDATE item SET stock = stock + 1 WHERE code = $1", draw.between(1, ROWS))
 
     # The scans run one at a time. In a fixed duration, a busy machine would finish too few of them for a diagnosis.
-    return perform(with_items(table), restock, threads=8, operationcount=250, duration=60)
+    # On a busy machine, a statement is proven slow only from 20 ms on, and a fast core needs this many rows for that.
+    return perform(with_items(table, 4 * ROWS), restock, threads=8, operationcount=250, duration=60)
