@@ -35,12 +35,15 @@ class ExecDetails {
     }
 
     /// The time that the store spent in one processing stage, such as applying the Raft log. Returns 0 for a value
-    /// above the RPC's total time, because TiKV's unchecked subtractions can underflow.
+    /// that is too long for the RPC, because TiKV's unchecked subtractions can underflow.
     [[nodiscard]] std::uint64_t stage_ns(Submessage submessage, std::uint32_t field) const noexcept {
-        return field_value(submessage, field) <= total_rpc_ns() ? field_value(submessage, field) : 0;
+        const std::uint64_t ns = field_value(submessage, field);
+        return ns <= total_rpc_ns() + kCoarseClockTickNs ? ns : 0;
     }
 
   private:
+    /// TiKV times flow control with the kernel's coarse clock, so that stage can seem up to a tick longer than the RPC.
+    static constexpr std::uint64_t kCoarseClockTickNs = 10'000'000;
     static constexpr std::size_t kFieldsPerSubmessage = 18;
 
     [[nodiscard]] std::uint64_t field_value(Submessage submessage, std::uint32_t field) const noexcept {

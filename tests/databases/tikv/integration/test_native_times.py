@@ -12,6 +12,7 @@ from scripted_transactions import ROW, ScriptedTransactions, Settled, locked
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy._native.workload import PHASE_RUN, encode_row
 from ycsbpy.minicluster import NullCluster
+from ycsbpy.minicluster.store.encoding import varint
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
@@ -37,13 +38,12 @@ def one_operation(cluster, kind, **arguments):
 
 
 def message(fields):
-    """Encode nested fields by their numbers in kvrpcpb.proto. Values and lengths must be below 128."""
+    """Encode nested fields by their numbers in kvrpcpb.proto."""
     data = b""
     for number, value in fields.items():
         is_number = isinstance(value, int)
-        tag = number << 3 | (0 if is_number else 2)
-        data += bytes([tag] if tag < 128 else [tag & 127 | 128, tag >> 7])
-        data += bytes([value]) if is_number else bytes([len(message(value))]) + message(value)
+        data += varint(number << 3 | (0 if is_number else 2))
+        data += varint(value) if is_number else varint(len(message(value))) + message(value)
     return data
 
 
@@ -51,7 +51,7 @@ def test_the_stages_in_transactional_answers():
     cluster = ScriptedTransactions()
     read = kvrpcpb.GetResponse(value=ROW)
     read.MergeFromString(message({6: {4: {5: 50, 2: 20, 7: 3}, 2: {13: 11, 9: 4}}}))
-    stages = {14: 1, 17: 2, 15: 4, 16: 5, 1: 6, 7: 30, 5: 21, 8: 127, 9: 9}  # 127 is longer than the call
+    stages = {14: 1, 17: 2, 15: 4, 16: 5, 1: 6, 7: 30, 5: 21, 8: 2**64 - 7, 9: 9}  # one has underflowed
     cluster.answer("Get", read)
     cluster.answer("Prewrite", kvrpcpb.PrewriteResponse.FromString(message({4: 102, 5: {1: {4: 90}, 3: stages}})))
     _, sums = one_operation(cluster, OpKind.UPDATE, resolver=Settled())
@@ -65,6 +65,14 @@ def test_the_stages_in_transactional_answers():
         assert sums.pop(f"{request}.count") == sums.pop(f"{request}.detailed") == 1
         assert sums.pop(f"{request}.ns") == sums.pop(f"{request}.detailed_ns") > 0
     assert sums == {f"{request}.{name}_ns": ns for request, parts in expected.items() for name, ns in parts.items()}
+
+
+def test_a_stage_on_the_coarse_clock_counts_although_it_seems_longer_than_its_call():
+    cluster = ScriptedTransactions()
+    details = {4: {5: 126 * MS}, 3: {16: 128 * MS}}
+    cluster.answer("Prewrite", kvrpcpb.PrewriteResponse.FromString(message({4: 102, 5: details})))
+    _, sums = one_operation(cluster, OpKind.INSERT, resolver=Settled())
+    assert sums["kv_prewrite.throttle_ns"] == 128 * MS
 
 
 def test_locks_and_retries_count_with_their_pauses():
