@@ -7,6 +7,7 @@ import pytest
 from recordings import recorded
 
 from ycsbpy._native.recording import LatencyCounts
+from ycsbpy.diagnosis.breakdown import tikv_latency_by_stage
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, IN_STORES
@@ -121,7 +122,31 @@ def test_the_time_details_of_a_write_count_each_stage_once(sample_is_slower):
 
 def test_the_metrics_tell_the_queue_of_merged_gets():
     parts = with_answers("cpu-bound", "READ", "raw_get", ns=47, store_ns=24, grpc_ns=8, read_queue_ns=2)
-    assert parts == {"timestamps": 1, "read_queue": 13, "read": 1, "grpc": 8, "store_rest": 2, "rest": 23}
+    assert parts == {"timestamps": 1, "read_queue": 14, "read": 1, "grpc": 8, "store_rest": 1, "rest": 23}
+
+
+@pytest.mark.parametrize(
+    ("wait", "left"),
+    [(1, {"grpc": 1, "store_rest": 1}), (3, {"grpc": 2}), (8, {"store_rest": 2})],
+    ids=["fits", "too long", "the whole call"],
+)
+def test_the_wait_for_grpc_shortens_no_other_stage(wait, left):
+    details = {"store_ns": 8, "scheduler_ns": 6, "throttle_ns": 6, "grpc_ns": wait}
+    parts = with_answers("txn-light", "UPDATE", "kv_prewrite", ns=9, **details)
+    assert parts == {"timestamps": 1, "throttle": 6, "rest": 2} | left
+
+
+@pytest.mark.parametrize("request_type", ["raw_get", "raw_put"])
+def test_a_metric_of_the_wait_for_grpc_that_covers_the_whole_call_is_ignored(request_type):
+    store = phase("cpu-bound").diagnosis.stores[0]
+    without = {name: value for name, value in store.figures.items() if not name.startswith("grpc.")}
+    whole_call = {f"grpc.{end}": store.figures[f"{request_type}.{end}"] for end in ("sum", "count")}
+    expected, found = (
+        tikv_latency_by_stage(request_type, [replace(store, figures=figures)], ["raw_get", "raw_put"])
+        for figures in (without, without | whole_call)
+    )
+    assert found == expected
+    assert sum(found.values()) == pytest.approx(store.mean_ns(request_type))
 
 
 def test_the_terminal_ends_with_the_cause():

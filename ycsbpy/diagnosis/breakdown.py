@@ -34,6 +34,11 @@ _MAX_STORE_TO_CLIENT_LATENCY_RATIO = 1.25
 Metrics above this limit are ignored as implausible. The limit is above 1 because the store and the client measure over
 different periods.
 """
+_MAX_GRPC_WAIT_FRACTION = 0.9
+"""A reported wait for a gRPC thread is ignored if it takes more than this fraction of a call.
+
+TiKV 8.1 to 8.5 start that wait's clock with the call, unless they merge gets.
+"""
 _METRICS_LAG_S = 1.2
 """How long a request may take to appear in the latency metrics of a busy TiKV store.
 
@@ -160,6 +165,7 @@ def _time_per_stage_from_responses(
     if not responses:
         return {}
     parts = {stage: sums.get(f"{request_type}.{stage}_ns", 0) for stage in IN_STORES}
+    grpc_wait_ns = parts.pop("grpc")
     commit = sums.get(f"{request_type}.commit_ns", 0)
     parts["sync"] = min(parts["sync"], commit or parts["sync"])  # the leader syncs while the followers do
     parts["replication"] = commit - parts["sync"]
@@ -176,7 +182,16 @@ def _time_per_stage_from_responses(
     unreported = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}
     unreported["read"] -= parts.get("block_read", 0)
     unexplained = parts.pop("store_rest", 0)
-    return added([parts, _fit_latencies_to_total(unreported, unexplained, "store_rest")])
+    parts = added([parts, _fit_latencies_to_total(unreported, unexplained, "store_rest")])
+    return _split_out_grpc_wait(parts, grpc_wait_ns / weight)
+
+
+def _split_out_grpc_wait(parts: LatencyByComponent, wait_ns: float) -> LatencyByComponent:
+    """Attribute the store's unexplained time to the wait for a gRPC thread, as far as TiKV has reported such a wait."""
+    if wait_ns > _MAX_GRPC_WAIT_FRACTION * sum(parts.values()):
+        return parts
+    wait_ns = min(wait_ns, parts["store_rest"])
+    return parts | {"grpc": wait_ns, "store_rest": parts["store_rest"] - wait_ns}
 
 
 def tikv_latency_by_stage(
@@ -189,10 +204,13 @@ def tikv_latency_by_stage(
     rate = sum(store.rate(f"{request_type}.count") for store in stores)
     return added(
         _scale_latencies(
-            _fit_latencies_to_total(
-                _time_per_stage_from_store_metrics(request_type, store, request_types),
-                store.mean_ns(request_type),
-                "store_rest",
+            _split_out_grpc_wait(
+                _fit_latencies_to_total(
+                    _time_per_stage_from_store_metrics(request_type, store, request_types),
+                    store.mean_ns(request_type),
+                    "store_rest",
+                ),
+                store.mean_ns("grpc"),
             ),
             store.rate(f"{request_type}.count") / rate,
         )
@@ -226,12 +244,12 @@ def _time_per_stage_from_store_metrics(
         return store.mean_ns(timer) * min(1.0, store.count(timer) / calls)
 
     if request_type in READ_REQUEST_TYPES:
-        return {"read_queue": mean("read_queue"), "read": mean(f"{request_type}.work"), "grpc": mean("grpc")}
+        return {"read_queue": mean("read_queue"), "read": mean(f"{request_type}.work")}
     raft = {"raft_queue": store.mean_ns("raft_queue"), "sync": store.mean_ns("sync")}
     raft = _fit_latencies_to_total(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
     raft |= _fit_latencies_to_total({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
     proposed = min(1.0, (store.count("apply") or calls) / calls)  # a write that meets a conflict is not proposed
-    parts = {"latch": per_call("latch"), "throttle": per_call("throttle"), "grpc": mean("grpc")}
+    parts = {"latch": per_call("latch"), "throttle": per_call("throttle")}
     parts |= _scale_latencies(raft, proposed)
     return parts | {"scheduler": min(mean("scheduler_queue"), store.mean_ns(request_type) - sum(parts.values()))}
 

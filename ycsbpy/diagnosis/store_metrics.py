@@ -60,7 +60,7 @@ class TikvThreadPool(NamedTuple):
 
 
 THREAD_POOLS = {
-    "grpc": TikvThreadPool("gRPC pool", "grpc.server", "server.grpc-concurrency", ("grpc", "rest")),
+    "grpc": TikvThreadPool("gRPC pool", "grpc.server", "server.grpc-concurrency", ("grpc", "store_rest", "rest")),
     "read": TikvThreadPool("read pool", "unified.read", "readpool.unified.max-thread-count", ("read_queue",)),
     "scheduler": TikvThreadPool(
         "scheduler pool", "sched.", "storage.scheduler-worker-pool-size", ("scheduler", "store_rest")
