@@ -37,7 +37,7 @@ different periods.
 _MAX_GRPC_WAIT_FRACTION = 0.9
 """A reported wait for a gRPC thread is ignored if it takes more than this fraction of a call.
 
-TiKV 8.1 to 8.5 start that wait's clock with the call, unless they merge gets.
+TiKV 8.1 to 8.5 start timing this wait too early, so it covers the whole call. Only merged gets report it correctly.
 """
 _METRICS_LAG_S = 1.2
 """How long a request may take to appear in the latency metrics of a busy TiKV store.
@@ -187,7 +187,7 @@ def _time_per_stage_from_responses(
 
 
 def _split_out_grpc_wait(parts: LatencyByComponent, wait_ns: float) -> LatencyByComponent:
-    """Attribute the store's unexplained time to the wait for a gRPC thread, as far as TiKV has reported such a wait."""
+    """Move the reported wait for a gRPC thread out of the store's unexplained time. The other stages stay unchanged."""
     if wait_ns > _MAX_GRPC_WAIT_FRACTION * sum(parts.values()):
         return parts
     wait_ns = min(wait_ns, parts["store_rest"])
@@ -202,21 +202,14 @@ def tikv_latency_by_stage(
     The source is the stores' Prometheus metrics.
     """
     rate = sum(store.rate(f"{request_type}.count") for store in stores)
-    return added(
-        _scale_latencies(
-            _split_out_grpc_wait(
-                _fit_latencies_to_total(
-                    _time_per_stage_from_store_metrics(request_type, store, request_types),
-                    store.mean_ns(request_type),
-                    "store_rest",
-                ),
-                store.mean_ns("grpc"),
-            ),
-            store.rate(f"{request_type}.count") / rate,
-        )
-        for store in stores
-        if store.count(request_type)
-    )
+    weighted = []
+    for store in stores:
+        if store.count(request_type):
+            parts = _time_per_stage_from_store_metrics(request_type, store, request_types)
+            parts = _fit_latencies_to_total(parts, store.mean_ns(request_type), "store_rest")
+            parts = _split_out_grpc_wait(parts, store.mean_ns("grpc"))
+            weighted.append(_scale_latencies(parts, store.rate(f"{request_type}.count") / rate))
+    return added(weighted)
 
 
 def _time_per_stage_from_store_metrics(
