@@ -35,6 +35,10 @@ _MOVED_TIKV_MODULES = {
     "tikv_native": "native_driver",
     "tikv_python": "python_driver",
 }
+_MOVED_MEASURE_MODULES = {
+    "outages": ("client_limits", "disturbance", "downtime", "period_metrics", "stalls"),
+    "target_rate": ("normal_latency", "stage_metrics", "target_lag"),
+}
 _MOVED_MODULES = {
     "ycsbpy.cluster.pdhttp": "ycsbpy.observe.pd_http",
     "ycsbpy.cluster.picture": "ycsbpy.observe.snapshot",
@@ -46,9 +50,15 @@ _MOVED_MODULES = {
         for package in ("ycsbpy.drivers", _OLD_TIKV_PACKAGE)
         for old, new in _MOVED_TIKV_MODULES.items()
     },
+    **{
+        f"ycsbpy.measure.{name}": f"ycsbpy.measure.{package}.{name}"
+        for package, names in _MOVED_MEASURE_MODULES.items()
+        for name in names
+    },
     "ycsbpy.measure.server_facts": "ycsbpy.measure.server_info",
     "ycsbpy.measure.store_facts": "ycsbpy.measure.store_info",
     "ycsbpy.nullcluster": "ycsbpy.minicluster.null_cluster",
+    "ycsbpy.observe.outages": "ycsbpy.measure.outages.detection",
     "ycsbpy.parts": "ycsbpy.workload.compose",
     "ycsbpy.walk": "ycsbpy.commands.walk",
 }
@@ -65,6 +75,7 @@ _DEPRECATED_NAMES = {
     },
     "ycsbpy.cluster.waiting": {"Judged": "ycsbpy.observe.waiting.VerificationResult"},
     "ycsbpy.errors": {"SloMissedError": "ycsbpy.errors.ObjectiveMissed"},
+    "ycsbpy.measure.recovery": {"measure_recovery": "ycsbpy.measure.outages.recovery.measure_recovery"},
     "ycsbpy.measure.summary": {"WindowStats": "ycsbpy.measure.window_stats.WindowStats"},
     "ycsbpy.workload.base": {"Phase": "ycsbpy.ops.Phase"},
 }

@@ -8,9 +8,9 @@ from simulated_timelines import ORIGIN_S, SECOND, TimeLine, command, counts_of, 
 
 from ycsbpy.jobs.command_config import read_command_config
 from ycsbpy.jobs.database import make_database
-from ycsbpy.measure.client_limits import with_client_limits
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.period_metrics import measure_impacts
+from ycsbpy.measure.outages.client_limits import with_client_limits
+from ycsbpy.measure.outages.period_metrics import measure_impacts
 from ycsbpy.measure.server_info import LivenessProbe, ServerCounters
 from ycsbpy.measure.summary import ErrorCount
 from ycsbpy.measure.windows import StoreWindow

@@ -12,7 +12,7 @@ from random import Random
 import pytest
 from simulated_store import SECOND, Outage, Store, exit_code, simulate
 
-from ycsbpy.measure.client_limits import with_client_limits
+from ycsbpy.measure.outages.client_limits import with_client_limits
 
 
 @dataclass

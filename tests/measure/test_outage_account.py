@@ -12,10 +12,10 @@ from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.facts import ConnectionBreak, with_facts
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.period_metrics import judge_period
+from ycsbpy.measure.outages.period_metrics import judge_period
+from ycsbpy.measure.outages.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.server_info import ServerCounters
-from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import ErrorCount
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.observe.events import with_recovery_stats

@@ -13,7 +13,7 @@ import ycsbpy
 from ycsbpy.measure.diagnosis import Diagnosis, Finding
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective, PeriodObjective, resolve_slo_operations
-from ycsbpy.measure.period_metrics import judge_period, measure_impacts
+from ycsbpy.measure.outages.period_metrics import judge_period, measure_impacts
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.report.formatting.impacts import build_period_table
 from ycsbpy.report.page.impact_section import render_impacts

@@ -10,7 +10,8 @@ import reportkit
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.recovery import Recovery, measure_recovery
+from ycsbpy.measure.outages.recovery import measure_recovery
+from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.summary import ErrorCount, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
 from ycsbpy.observe.events import with_recovery_stats

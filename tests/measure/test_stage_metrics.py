@@ -4,7 +4,7 @@ import pytest
 from phasekit import MS, OK, SECOND, go
 
 from ycsbpy.config.stages import parse_stages
-from ycsbpy.measure.stage_metrics import compute_metrics_per_rate_stage, mean_target_rate
+from ycsbpy.measure.target_rate.stage_metrics import compute_metrics_per_rate_stage, mean_target_rate
 from ycsbpy.ops import Phase
 from ycsbpy.report.formatting.stages import format_rate_stage_table
 from ycsbpy.runner.plan import PhasePlan

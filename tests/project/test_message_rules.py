@@ -12,7 +12,7 @@ TOOLS = Path(__file__).parents[2] / ".ci"
 @pytest.mark.parametrize(
     ("path", "statement", "is_broken"),
     [
-        ("measure/stalls.py", '"because another call" in error.example', True),
+        ("measure/outages/stalls.py", '"because another call" in error.example', True),
         ("jobs/job.py", "RESTART_NOTE in impact.notes", True),
         ("jobs/job.py", 'problem.title.lower().startswith("target")', True),
         ("jobs/job.py", 'PATTERN.sub("", str(problem))', True),

@@ -8,7 +8,7 @@ from simulated_timelines import command, queue
 
 import ycsbpy
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.period_metrics import measure_impacts
+from ycsbpy.measure.outages.period_metrics import measure_impacts
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.report.compare_documents import NamedReport, RegressionThreshold, compare_run_reports
 from ycsbpy.report.document import read_document

@@ -12,8 +12,8 @@ import ycsbpy
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis
+from ycsbpy.measure.outages.stalls import find_stalls, stall_warning
 from ycsbpy.measure.server_info import LivenessProbe, ServerCounters
-from ycsbpy.measure.stalls import find_stalls, stall_warning
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.formatting.diagnosis import format_diagnosis

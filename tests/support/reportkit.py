@@ -17,8 +17,8 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.capacity import CapacityLimitReason, CapacityPoint, CapacitySearchResult
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective
+from ycsbpy.measure.outages.recovery import measure_recovery
 from ycsbpy.measure.problems import Problem, worst_first
-from ycsbpy.measure.recovery import measure_recovery
 from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, ErrorCount, Series, Summary
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.report.document import Document, environment

@@ -8,7 +8,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.collector import LatencyCollector, new_latency_recorder
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.impacts import Impact
-from ycsbpy.measure.period_metrics import measure_impacts
+from ycsbpy.measure.outages.period_metrics import measure_impacts
 from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.window_index import append_window
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.objectives import PeriodObjective, Verdict
-from ycsbpy.measure.period_metrics import judge_period, measure_impacts
+from ycsbpy.measure.outages.period_metrics import judge_period, measure_impacts
 
 if TYPE_CHECKING:
     from ycsbpy.measure.facts import CommandFacts

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.conclusion.lost_writes import has_signs_of_failover
 from ycsbpy.config.values import printable
-from ycsbpy.measure.client_limits import with_client_limits
 from ycsbpy.measure.diagnosis import (
     DISRUPTION_RULE_ID,
     FEW_CLIENTS,
@@ -21,9 +20,10 @@ from ycsbpy.measure.diagnosis import (
 from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.impacts import RESTART_NOTE
 from ycsbpy.measure.objectives import PeriodObjective
+from ycsbpy.measure.outages.client_limits import with_client_limits
+from ycsbpy.measure.outages.stalls import describe_servers_in_stalls, find_stalls, total_stall_ns
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
 from ycsbpy.measure.server_info import ServerCounters
-from ycsbpy.measure.stalls import describe_servers_in_stalls, find_stalls, total_stall_ns
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.document import ADDRESS_AT_END, job_facts_of

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.conclusion.lost_writes import probe_problems
 from ycsbpy.measure.diagnosis import FEW_CLIENTS
 from ycsbpy.measure.facts import facts_of
+from ycsbpy.measure.outages.stalls import total_stall_ns
 from ycsbpy.measure.problems import worst_first
-from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.report.document import job_facts_of
 from ycsbpy.runner.run_problems import find_problems, find_script_errors

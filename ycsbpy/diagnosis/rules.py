@@ -32,8 +32,8 @@ from ycsbpy.diagnosis.phase_metrics import thread_pool_size
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_FSYNC_THRESHOLD_S, THREAD_POOLS
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.facts import has_observed
+from ycsbpy.measure.outages.stalls import has_outage
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind
-from ycsbpy.measure.stalls import has_outage
 from ycsbpy.observe.health import ACCEPTED_LEADER_DIFFERENCE
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.contention import count_conflict_failures, count_conflicts, time_lost_to_conflicts

@@ -23,8 +23,8 @@ from ycsbpy.measure.diagnosis import (
     UNEXPLAINED_LATENCY_COMPONENTS,
     Finding,
 )
+from ycsbpy.measure.outages.stalls import has_outage
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE
-from ycsbpy.measure.stalls import has_outage
 from ycsbpy.measure.waits import WAIT_CATEGORY_BY_ACTIVITY
 from ycsbpy.runner.run_problems import has_missed_target
 from ycsbpy.wording import format_count, format_latency

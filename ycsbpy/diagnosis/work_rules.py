@@ -24,7 +24,7 @@ from ycsbpy.diagnosis.server_time import (
 )
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNEXPLAINED_LATENCY_COMPONENTS, UNEXPLAINED_TIME_RULE_ID, Finding
-from ycsbpy.measure.stalls import has_outage, total_stall_ns
+from ycsbpy.measure.outages.stalls import has_outage, total_stall_ns
 from ycsbpy.measure.statement_groups import replace_table_number_with_star
 from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
 from ycsbpy.measure.waits import SessionActivity

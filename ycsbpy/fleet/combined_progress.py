@@ -14,9 +14,9 @@ from ycsbpy.measure.collector import make_time_series_entry
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.merge_rules import merge_fields
 from ycsbpy.measure.problems import problem_group_key
-from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.success_gaps import WindowActivity
 from ycsbpy.measure.summary import Interval
+from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.measure.window_index import append_window
 from ycsbpy.measure.windows import Window, WindowLog, added
 from ycsbpy.runner.slo_monitor import SloMonitor

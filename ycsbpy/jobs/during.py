@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.jobs.user_command import UserCommand, describe_action
-from ycsbpy.measure.disturbance import (
+from ycsbpy.measure.facts import CommandFacts, with_facts, with_observed
+from ycsbpy.measure.impacts import Impact
+from ycsbpy.measure.outages.disturbance import (
     CALM_S,
     STEADY_PERIODS_TO_RECOVER,
     NormalLevel,
@@ -18,9 +20,7 @@ from ycsbpy.measure.disturbance import (
     most_by_chance,
     steady_windows_before,
 )
-from ycsbpy.measure.facts import CommandFacts, with_facts, with_observed
-from ycsbpy.measure.impacts import Impact
-from ycsbpy.measure.period_metrics import windows_of_operation
+from ycsbpy.measure.outages.period_metrics import windows_of_operation
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.window_index import TimeSeriesCache

@@ -32,7 +32,7 @@ from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.server_info import RegionCounts, WriteCheck  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.sql_throughput import count_queries
-from ycsbpy.measure.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage
+from ycsbpy.measure.target_rate.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage
 from ycsbpy.measure.verdict_lines import list_verdict_lines
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.recovery import Recovery
-    from ycsbpy.measure.target_lag import TargetLag
+    from ycsbpy.measure.target_rate.target_lag import TargetLag
     from ycsbpy.measure.windows import Window
 
 __all__ = [
@@ -433,7 +433,7 @@ class Summary(_WithReport):
     def _target_lag(self, *, counts_failures: bool) -> TargetLag | None:
         if not self.due_rate or not self.elapsed_ns:
             return None
-        from ycsbpy.measure.target_lag import measure_target_lag
+        from ycsbpy.measure.target_rate.target_lag import measure_target_lag
 
         counts = to_raw_phase_counts(self)
         return measure_target_lag(counts, self.due_rate, self._unused_batch_slots, counts_failures=counts_failures)

@@ -22,7 +22,7 @@ from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.impacts import MIN_DELAY_NS
 from ycsbpy.measure.progress import CompositeProgressObserver
-from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT, measure_recovery
+from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT
 from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.wording import format_count
 
@@ -67,8 +67,9 @@ def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Sum
     has_delay = any(part.service.max_ns > MIN_DELAY_NS for part in summary.series.values())
     if not (has_fault or has_delay or summary.impacts):
         return summary  # without reading all windows
-    from ycsbpy.measure.period_metrics import has_one_rate
-    from ycsbpy.observe.outages import with_impacts
+    from ycsbpy.measure.outages.detection import with_impacts
+    from ycsbpy.measure.outages.period_metrics import has_one_rate
+    from ycsbpy.measure.outages.recovery import measure_recovery
 
     summary, is_steady = with_impacts(summary, events, has_conflicts=harmless > 0), has_one_rate(summary)
     if not has_fault:

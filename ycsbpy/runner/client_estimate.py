@@ -18,9 +18,9 @@ from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.facts import facts_of
+from ycsbpy.measure.outages.stalls import total_stall_ns
 from ycsbpy.measure.problems import TOO_FEW_CLIENTS, Problem, ProblemKind, make_problem
 from ycsbpy.measure.skipped_records import count_already_loaded_records
-from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import READING_KINDS, TOTAL
 from ycsbpy.runner.contention import describe_contention
 from ycsbpy.wording import format_count, format_latency, format_rate

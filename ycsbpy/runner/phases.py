@@ -24,8 +24,8 @@ from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import NullObserver, PhaseProgress, ProgressObserver
 from ycsbpy.measure.sinks import MeasurementSinks
-from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.summary import Accounting, Attempts
+from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import TooFewClientsDetector, client_limit_problem
 from ycsbpy.runner.connected_clients import open_client_connections

@@ -19,6 +19,7 @@ from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
 from ycsbpy.measure.facts import JobFacts, count_misses, facts_of, has_observed
 from ycsbpy.measure.late_responses import late_responses_warning
+from ycsbpy.measure.outages.stalls import find_stalls, stall_warning, total_stall_ns
 from ycsbpy.measure.problems import (
     PROBLEM_KIND_BY_DIAGNOSIS,
     Problem,
@@ -33,7 +34,6 @@ from ycsbpy.measure.script_errors import (
     format_rejected_statements,
     source_location,
 )
-from ycsbpy.measure.stalls import find_stalls, stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.ops import READING_KINDS, OpKind, is_error_from_python_exception

@@ -9,7 +9,7 @@ from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.load_steps import mean_planned_batch_size
 from ycsbpy.measure.objectives import TimeSpanMetrics, count_responses
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.stage_metrics import mean_target_rate
+from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.stop import MISSED_OBJECTIVE
 

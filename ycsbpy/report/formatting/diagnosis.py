@@ -21,8 +21,8 @@ from ycsbpy.measure.diagnosis import (
     get_most_time_consuming_call,
     get_server_counters,
 )
+from ycsbpy.measure.outages.stalls import total_stall_ns
 from ycsbpy.measure.problems import PROBLEM_KIND_BY_DIAGNOSIS, ProblemKind, has_problem
-from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_latency, format_rate
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.overview import in_records
-from ycsbpy.measure.stage_metrics import compute_metrics_per_rate_stage
+from ycsbpy.measure.target_rate.stage_metrics import compute_metrics_per_rate_stage
 from ycsbpy.report.formatting.text_table import format_text_table
 from ycsbpy.wording import format_elapsed_hms, format_rate
 

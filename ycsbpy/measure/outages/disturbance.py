@@ -12,8 +12,8 @@ from statistics import fmean, median_high, median_low
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.downtime import DowntimeMeter
 from ycsbpy.measure.impacts import DEFAULT_STEADY_S, LOW_SHARE, MIN_DELAY_NS
+from ycsbpy.measure.outages.downtime import DowntimeMeter
 from ycsbpy.statistics.noise import MIN_SECONDS_FOR_NOISE, Noise
 
 if TYPE_CHECKING:

@@ -11,10 +11,15 @@ from statistics import fmean
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.disturbance import DisturbanceEnd, NormalLevel, find_end_of_disturbance, steady_windows_before
-from ycsbpy.measure.downtime import Downtime, shortest_downtime_ns
 from ycsbpy.measure.impacts import BUCKET_WIDTH, DEFAULT_STEADY_S, LOW_SHARE, PERIOD_NAMES, Impact, Period
 from ycsbpy.measure.objectives import TimeSpanMetrics, Verdict
+from ycsbpy.measure.outages.disturbance import (
+    DisturbanceEnd,
+    NormalLevel,
+    find_end_of_disturbance,
+    steady_windows_before,
+)
+from ycsbpy.measure.outages.downtime import Downtime, shortest_downtime_ns
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL

@@ -6,12 +6,12 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.disturbance import CALM_S, find_outages
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.impacts import MIN_DELAY_NS, Impact
-from ycsbpy.measure.period_metrics import has_one_rate, measure_impacts
+from ycsbpy.measure.outages.disturbance import CALM_S, find_outages
+from ycsbpy.measure.outages.period_metrics import has_one_rate, measure_impacts
+from ycsbpy.measure.outages.stalls import find_stalls, has_slow_scenario_code
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.measure.stalls import find_stalls, has_slow_scenario_code
 from ycsbpy.measure.window_index import get_time_series_cache
 
 if TYPE_CHECKING:

@@ -12,8 +12,8 @@ from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.normal_latency import find_calm_cohorts, find_final_queue_ns, slice_latencies
-from ycsbpy.measure.stage_metrics import mean_target_rate
+from ycsbpy.measure.target_rate.normal_latency import find_calm_cohorts, find_final_queue_ns, slice_latencies
+from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES
 
 if TYPE_CHECKING:

@@ -13,8 +13,8 @@ from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import operation_name_of
-from ycsbpy.measure.stage_metrics import mean_target_rate
 from ycsbpy.measure.success_gaps import MIN_GAP_NS
+from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES, get_time_series_cache
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_count, format_seconds

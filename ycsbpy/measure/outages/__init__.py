@@ -1,0 +1,1 @@
+"""Finds outages in a time line, and measures the downtime and the periods before, during and after a disruption."""
