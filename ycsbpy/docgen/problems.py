@@ -45,7 +45,7 @@ _PROBLEM_KINDS_BY_DOC_LINK = {
     "../guide/failover.md#check-for-lost-writes": "writes_lost split_brain writes_unknown writes_not_checked",
     "../databases/go-ycsb-bindings.md": "empty_reads binding_failed",
     "../databases/redis.md": "slower_updates",
-    "outages.md": "connections_lost connections_renewed server_left_out member_left_out",
+    "outages.md": "connections_lost logins_rejected connections_renewed server_left_out member_left_out",
     "formats.md#a-full-disk": "file_not_written",
     "formats.md#recover-the-results-of-a-killed-run": "incomplete",
     "../guide/target-rates.md#choose-the-number-of-clients": "too_few_clients few_clients target_missed",

@@ -16,9 +16,13 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-__all__ = ["ConnectionLog", "current_connection_log", "use_connection_log"]
+__all__ = ["ConnectionLog", "LoginRejectedError", "current_connection_log", "use_connection_log"]
 
 _SAME_BREAK_NS = 2 * NS_PER_SECOND
+
+
+class LoginRejectedError(ConnectionError):
+    """A server has answered a login with an error, such as "too many connections", and is not just starting up."""
 
 
 class ConnectionLog:
@@ -48,6 +52,7 @@ class ConnectionLog:
         """Reset the counts for a new phase."""
         self._lost: Counter[str] = Counter()
         self._reopened: Counter[str] = Counter()
+        self._rejections: Counter[str] = Counter()
         self._excluded_servers: dict[str, str] = {}
         self._reconnect_rounds: Counter[str] = Counter()
         self._failover_messages: dict[str, str] = {}
@@ -79,11 +84,13 @@ class ConnectionLog:
         self.notify_failover()
 
     def record_failed_connect(self, server: str, error: BaseException) -> None:
-        """Record a refused connection. If timeouts have closed all others, it is the only sign of a restart."""
-        cause: BaseException | None = error
-        while cause is not None and not isinstance(cause, ConnectionRefusedError):
-            cause = cause.__cause__
-        if cause is not None:
+        """Record that a server has rejected a login, or that nothing listens at its address.
+
+        If timeouts have closed all connections, the latter is the only sign of a restart.
+        """
+        if _is_caused_by(error, LoginRejectedError):
+            self._rejections[str(error)] += 1
+        elif _is_caused_by(error, ConnectionRefusedError):
             self._record_break(server, is_failover=False)
 
     def _record_break(self, server: str, *, is_failover: bool) -> None:
@@ -132,6 +139,10 @@ class ConnectionLog:
             made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
             text = f"{count:,} to {places} broke or timed out, and {made} reopened"
             yield make_problem(ProblemKind.CONNECTIONS_LOST, text, subject=places)
+        if self._rejections:
+            [(message, _)] = self._rejections.most_common(1)
+            text = f"{self._rejections.total():,}; the most frequent error: {message}"
+            yield make_problem(ProblemKind.LOGINS_REJECTED, text)
         for server, rounds in self._reconnect_rounds.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
             text = (
@@ -163,6 +174,12 @@ class ConnectionLog:
                 f'"{self.setting_before_run}" is for the connection of before_run, and the clients have others; '
                 "send it in on_connect if the operations need it",
             )
+
+
+def _is_caused_by(error: BaseException | None, kind: type[BaseException]) -> bool:
+    while error is not None and not isinstance(error, kind):
+        error = error.__cause__
+    return error is not None
 
 
 _CURRENT_CONNECTION_LOG: ContextVar[ConnectionLog | None] = ContextVar("connection log", default=None)

@@ -76,6 +76,7 @@ class ProblemKind(StrEnum):
     DELAYED_BY_PYTHON = "delayed_by_python", "Operations waited for Python's thread.", "Delayed by Python"
     # connections to a server
     CONNECTIONS_LOST = "connections_lost", "Connections to a server broke or timed out."
+    LOGINS_REJECTED = "logins_rejected", "A server turned new connections away, for example because it had too many."
     CONNECTIONS_RENEWED = "connections_renewed", "Clients reconnected after signs of a failover."
     SERVER_LEFT_OUT = "server_left_out", "One of several servers was unreachable; the others got its load."
     MEMBER_LEFT_OUT = "member_left_out", "A member of etcd was unreachable; the others got its load."

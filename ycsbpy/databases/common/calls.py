@@ -56,6 +56,7 @@ async def take_connection(connections: ConnectionSource[ConnectionT], seconds: f
                 try:
                     return await connections.take()
                 except ClusterError as error:
+                    current_connection_log().record_failed_connect(connections.connector.server_label, error)
                     reason = str(error)
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, _MAX_BACKOFF_S)

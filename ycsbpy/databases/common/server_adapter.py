@@ -174,12 +174,10 @@ class NativeEngineServerAdapter(NativeEngineAdapter):
             raise
         except TimeoutError:
             reason = f"no response within {self.connect_timeout_s:g} s"
-        except ConnectionRefusedError as error:
-            server = self.server_label_of(login_socket)
-            raise ClusterError(f"cannot connect to {server}: nothing listens there") from error
-        except Exception as error:  # noqa: BLE001  the server's messages are not trusted
-            reason = one_line_message(error)
-        raise ClusterError(f"cannot connect to {self.server_label_of(login_socket)}: {reason}")
+            raise ClusterError(f"cannot connect to {self.server_label_of(login_socket)}: {reason}") from None
+        except Exception as error:  # the server's messages are not trusted
+            reason = "nothing listens there" if isinstance(error, ConnectionRefusedError) else one_line_message(error)
+            raise ClusterError(f"cannot connect to {self.server_label_of(login_socket)}: {reason}") from error
 
     def _handle_failover_error(self, slot_id: bytes, message: bytes) -> CodecArgs:
         return self.connections.connection_ids_to_reopen(int(slot_id), message.decode(errors="replace"))

@@ -60,6 +60,7 @@ from ycsbpy.databases.tidb import errors as tidb_errors
 from ycsbpy.databases.tidb.cancel import GLOBAL_SESSION_ID_QUERY, TidbStatementToCancel
 from ycsbpy.databases.tidb.clustered_index import ClusteredIndexSetting
 from ycsbpy.databases.tidb.limits import parse_table_limits
+from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
@@ -86,6 +87,7 @@ _NOT_IN_PLACE_ERROR_CODES = (1845, 1846)
 _NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, 1615, 3101, *tidb_errors.NOT_APPLIED_CODES})
 """Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout,
 missing or invalid column values, a prepared statement whose table has changed, and a rollback by Group Replication."""
+_CLIENT_ERROR_CODES = range(2000, 3000)
 _LOGIN_REFUSAL_CODES = frozenset({1044, 1045, 1049, 1130, 1698})
 _HUNG_UP_CODES = (2006, 2013)
 _PRIMARY_QUERY = "SELECT 1 FROM DUAL WHERE CONCAT(@@read_only, @@innodb_read_only) REGEXP '^(0|OFF)+$'"
@@ -192,7 +194,9 @@ class _MysqlDialect(Dialect):
             if message := explain_login_error(
                 error, self, getattr(library, "server_version", ""), offers_tls=offers_tls
             ):
-                raise ConnectionError(message) from None
+                raise LoginRejectedError(message) from None
+            if isinstance(error, MySQLError) and error.args[0] not in _CLIENT_ERROR_CODES:
+                raise LoginRejectedError(self.error_message(error)) from error
             raise
         connection = MysqlConnection(library, host, port, self.max_statement_bytes)
         try:

@@ -11,6 +11,7 @@ from asyncmy.constants import CLIENT, COMMAND, ER
 from ycsbpy.databases.mysql.cancel import SessionIdentity, parse_session_identity
 from ycsbpy.databases.mysql.passwords import encrypted_password, scramble_native_password, scramble_sha2_password
 from ycsbpy.databases.mysql.session_setup import set_up_session
+from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.server_entry import install_command
 
@@ -39,7 +40,7 @@ _SCRAMBLER_BY_PLUGIN = {
 }
 
 
-class _ServerError(ConnectionError):
+class _ServerError(LoginRejectedError):
     def __init__(self, packet: bytes) -> None:
         has_sqlstate = packet[3:4] == b"#"
         super().__init__(packet[9 if has_sqlstate else 3 :].decode(errors="replace"))

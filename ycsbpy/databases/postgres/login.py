@@ -12,6 +12,7 @@ import struct
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.databases.sql.dialect import NoTlsError
+from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.server_entry import install_command
 
@@ -53,9 +54,9 @@ _AUTH_METHOD_NAMES = {
     _AUTH_SSPI: "sspi",
     _AUTH_SASL: "scram-sha-256",
 }
-_UNAVAILABLE_SQLSTATES = (b"57P03", b"53300")
-"""The SQLSTATEs of a server that is starting or has too many connections. These errors are unrelated to TLS, so the
-login is not retried in the other TLS mode."""
+_ERROR_CLASS_BY_SQLSTATE: dict[bytes, type[ConnectionError]] = {b"57P03": ConnectionError, b"53300": LoginRejectedError}
+"""The errors of a server that is starting or has too many connections. They are unrelated to TLS, so the login is not
+retried in the other TLS mode."""
 _SERVER_ROLE_QUERY = (
     f"{ROUTE_TO_PRIMARY_HINT}SELECT pg_catalog.pg_is_in_recovery(), current_setting('transaction_read_only')::bool"
 )
@@ -246,18 +247,18 @@ class Handshake:
     async def _send(self, kind: bytes, body: bytes) -> None:
         await self._channel.send(kind + struct.pack(">I", 4 + len(body)) + body)
 
-    async def _receive(self, error_class: type[ConnectionError] = ConnectionError) -> _Message:
+    async def _receive(self, error_class: type[ConnectionError] = LoginRejectedError) -> _Message:
         """Read one protocol message from the server. Raise ``error_class`` if the server sends an ErrorResponse."""
         kind, size = struct.unpack(">cI", await self._channel.receive(5))
         body = await self._channel.receive(size - 4)
         if kind == b"E":
             fields = {field[:1]: field[1:] for field in body.split(b"\0")}
             text = fields.get(b"M", b"an error without a message").decode(errors="replace")
-            raise ConnectionError(text) if fields.get(b"C") in _UNAVAILABLE_SQLSTATES else error_class(text)
+            raise _ERROR_CLASS_BY_SQLSTATE.get(fields.get(b"C", b""), error_class)(text)
         return _Message(kind, body)
 
     async def _receive_auth_request(
-        self, expected: int | None = None, error_class: type[ConnectionError] = ConnectionError
+        self, expected: int | None = None, error_class: type[ConnectionError] = LoginRejectedError
     ) -> AuthRequest:
         while (message := await self._receive(error_class)).type_byte == b"N":
             pass

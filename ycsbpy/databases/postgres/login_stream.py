@@ -16,6 +16,7 @@ import asyncpg
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.postgres.login import Handshake, ServerRoleMismatchError
+from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 
 if TYPE_CHECKING:
@@ -63,6 +64,8 @@ async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -
             raise ServerRoleMismatchError(attempt.target_session_attrs) from None
         if isinstance(error, UnsupportedByNativeEngineError):
             raise ConnectionError(str(error)) from None
+        if isinstance(error, asyncpg.PostgresError) and not isinstance(error, asyncpg.CannotConnectNowError):
+            raise LoginRejectedError(str(error)) from error
         raise
     if stream.handed_over is None:  # its own connection has neither our TLS nor our settings
         library.terminate()

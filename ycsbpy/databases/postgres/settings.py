@@ -21,6 +21,7 @@ from ycsbpy.databases.sql.settings import (
     parse_single_address,
     sslmode_verification_level,
 )
+from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.errors import PropertyError
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ _PGPASS_LINE_PATTERN = re.compile(r"((?:\\.|[^:\\])*):" * 4 + r"((?:\\.|[^:\\])*
 _CONNECT_TIMEOUT_S = 10.0
 
 
-class LoginRefusedError(ConnectionError):
+class LoginRefusedError(LoginRejectedError):
     """The server does not admit this user, or wants a password that is not set."""
 
 

@@ -11,6 +11,7 @@ import hiredis
 from ycsbpy.databases.common.connections import Connector, one_line_message
 from ycsbpy.databases.common.settings import format_address
 from ycsbpy.databases.common.tls import describe_tls_failure
+from ycsbpy.drivers.connection_log import LoginRejectedError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -25,9 +26,12 @@ _PING_COMMAND = encode_command(("PING",))
 
 
 def check_login_reply(command: bytes, reply: object) -> None:
-    """Raise ``reply`` if a login command failed. A missing permission for ``PING`` is tolerated."""
-    if isinstance(reply, hiredis.ReplyError) and not (command == _PING_COMMAND and str(reply).startswith("NOPERM")):
+    """Raise an error if a login command failed. A missing permission for ``PING`` is tolerated."""
+    if not isinstance(reply, hiredis.ReplyError) or (command == _PING_COMMAND and str(reply).startswith("NOPERM")):
+        return
+    if str(reply).startswith(("LOADING", "MASTERDOWN")):
         raise reply
+    raise LoginRejectedError(str(reply)) from reply
 
 
 class Connection(asyncio.Protocol):
@@ -170,7 +174,8 @@ class RedisConnector(Connector[Connection]):
             return "it needs a password (redis.password)"
         if "max number of clients" in reason:
             return "it has too many connections; raise its maxclients, or set redis.pool_size"
-        has_hung_up = isinstance(error, ConnectionError) and not isinstance(error, ConnectionRefusedError)
+        is_refused = isinstance(error, ConnectionRefusedError | LoginRejectedError)
+        has_hung_up = isinstance(error, ConnectionError) and not is_refused
         if has_hung_up and (self.node, bool(self.tls)) not in self._reached:
             needed = "a client certificate (redis.tls_cert)" if self._settings.tls else "TLS (redis.tls, redis.tls_ca)"
             return f"{reason}; either it is down behind a proxy, or it needs {needed}"

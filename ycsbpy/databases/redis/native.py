@@ -161,7 +161,7 @@ async def log_in(login_socket: LoginSocket, connector: RedisConnector) -> None:
     except (OSError, ReplyError) as error:
         raise ClusterError(
             f"cannot connect to {connector.server_label}: {connector.explain_connect_error(error)}"
-        ) from None
+        ) from error
 
 
 async def _read_status_reply(login_socket: LoginSocket) -> bytes | ReplyError:

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 from pgbouncer import SessionPgBouncer
 from serverkit import invoke, session_on, started
-from servers import MariaDB, PostgreSQL, RedisCluster
+from servers import MariaDB, PostgreSQL, Redis, RedisCluster
 from shared_servers import FIVE_DATABASES, on
 
 from ycsbpy.databases.sql.settings import NOTES
@@ -147,6 +147,54 @@ def test_a_pooler_without_free_connections_has_not_stopped(table, engine, tmp_pa
     assert "the server responded to other requests meanwhile" in stall.text
 
 
+@contextlib.contextmanager
+def limited_user(server):
+    """Yield the properties of a user, and a function that ends one of its connections and admits no new one."""
+    if server.database == "redis":
+
+        def limit():
+            client = re.search(r"^id=(\d+).* cmd=h?get", server.cli("client", "list"), re.MULTILINE)[1]
+            server.cli("acl", "setuser", "few", "off")
+            server.cli("client", "kill", "id", client)
+
+        server.cli("acl", "setuser", "few", "reset", "on", ">secret", "~*", "+@all")
+        yield {"redis.username": "few", "redis.password": "secret", "redis.pool_size": 4}, limit
+        server.cli("acl", "deluser", "few")
+    elif server.database == "mysql":
+
+        def limit():
+            server.sql("ALTER USER few WITH MAX_USER_CONNECTIONS 1")
+            server.sql("KILL " + server.sql("SELECT max(id) FROM information_schema.processlist WHERE user = 'few'"))
+
+        server.sql("CREATE OR REPLACE USER few; GRANT ALL ON test.* TO few")
+        yield {"mysql.user": "few"}, limit
+    else:
+        client = "SELECT max(pid) FROM pg_stat_activity WHERE usename = 'few' AND query ILIKE '%YCSB_KEY%'"
+        server.sql("CREATE USER few; GRANT ALL ON SCHEMA public TO few")
+        yield (
+            {"pg.user": "few"},
+            lambda: server.sql(f"ALTER USER few CONNECTION LIMIT 1; SELECT pg_terminate_backend(({client}))"),
+        )
+        server.sql("DROP OWNED BY few; DROP USER few")
+
+
+@both_paths
+@on(MariaDB, PostgreSQL, Redis)
+def test_a_server_that_rejects_new_connections_is_quoted(server, table, engine, tmp_path):
+    path = tmp_path / "run.json"
+    with limited_user(server) as (user, limit):
+        invoke(server, "load", table=table, **RECORDS, **user)
+        properties = READS | RECORDS | user | {"table": table, "engine": engine, "target": 0, "operationcount": 10**9}
+        with started(server, f"run --json {path} --allow-errors 100%", **properties) as run:
+            wait_for_more(run, 1)
+            limit()
+            for _ in range(5):
+                wait_for_more(run, 100)
+            problems = problems_after_interrupt(run, path)
+    reasons = {"pg": "too many connections", "mysql": "max_user_connections", "redis": "user is disabled"}
+    assert reasons[server.database] in problems["Logins rejected"]
+
+
 @pytest.mark.in_ci_with(server=FIVE_DATABASES)
 def test_a_server_that_stays_dead_has_lost_its_connections(server, table, tmp_path):
     path = tmp_path / "run.json"
@@ -183,6 +231,7 @@ def test_connections_that_were_made_again_are_counted(server, table, engine, tmp
         wait_for_more(run, 100)  # reports from before the fault may still be in the pipe
         problems = problems_after_interrupt(run, path)
     assert re.search(r"\d (was|were) reopened", problems["Connections lost"])
+    assert "Logins rejected" not in problems
     assert server.database in problems["Connections lost"]
 
 
