@@ -100,13 +100,14 @@ def test_a_missing_metric_is_named():
     assert (diagnosis.findings, diagnosis.gap) == ((), "no raft_engine_sync_log_duration_seconds from 3 stores")
 
 
-def with_answers(name, operation, kind, **ms):
+def with_answers(name, operation, kind, versions=("9.0.0-beta.2",) * 3, **ms):
     """The parts in ms if each operation was one request with these time details."""
     count = phase(name).series[operation].count
     times = {f"{kind}.{part}": value * 10**6 * count for part, value in ms.items()}
     times |= {f"{kind}.count": count, f"{kind}.detailed": count, "timestamps_ns": 10**6 * count}
     summary = replace(phase(name), times={operation: times})
-    (found,) = (each for each in diagnose(summary, summary.diagnosis.stores).breakdowns if each.operation == operation)
+    stores = [replace(store, version=text) for store, text in zip(summary.diagnosis.stores, versions, strict=False)]
+    (found,) = (each for each in diagnose(summary, stores).breakdowns if each.operation == operation)
     parts = {part: ns for part, ns in found.parts_ns.items() if part not in CLIENT_LATENCY_COMPONENTS}
     parts["rest"] = found.of("rest", *CLIENT_LATENCY_COMPONENTS)
     return {part: round(ns / 1e6) for part, ns in parts.items() if ns > 5e5}
@@ -125,28 +126,40 @@ def test_the_metrics_tell_the_queue_of_merged_gets():
     assert parts == {"timestamps": 1, "read_queue": 14, "read": 1, "grpc": 8, "store_rest": 1, "rest": 23}
 
 
-@pytest.mark.parametrize(
-    ("wait", "left"),
-    [(1, {"grpc": 1, "store_rest": 1}), (3, {"grpc": 2}), (8, {"store_rest": 2})],
-    ids=["fits", "too long", "the whole call"],
-)
+@pytest.mark.parametrize(("wait", "left"), [(1, {"grpc": 1, "store_rest": 1}), (3, {"grpc": 2})])
 def test_the_wait_for_grpc_shortens_no_other_stage(wait, left):
     details = {"store_ns": 8, "scheduler_ns": 6, "throttle_ns": 6, "grpc_ns": wait}
     parts = with_answers("txn-light", "UPDATE", "kv_prewrite", ns=9, **details)
     assert parts == {"timestamps": 1, "throttle": 6, "rest": 2} | left
 
 
-@pytest.mark.parametrize("request_type", ["raw_get", "raw_put"])
-def test_a_metric_of_the_wait_for_grpc_that_covers_the_whole_call_is_ignored(request_type):
-    store = phase("cpu-bound").diagnosis.stores[0]
-    without = {name: value for name, value in store.figures.items() if not name.startswith("grpc.")}
-    whole_call = {f"grpc.{end}": store.figures[f"{request_type}.{end}"] for end in ("sum", "count")}
-    expected, found = (
-        tikv_latency_by_stage(request_type, [replace(store, figures=figures)], ["raw_get", "raw_put"])
-        for figures in (without, without | whole_call)
-    )
-    assert found == expected
-    assert sum(found.values()) == pytest.approx(store.mean_ns(request_type))
+IS_GRPC_WAIT_TRUE = {
+    **dict.fromkeys(("", "8.1.0", "8.5.4", "v8.5.7", "9.0.0-alpha", "9.0.0-beta.1"), False),
+    **dict.fromkeys(("9.0.0-beta.2", "9.0.0-beta.10", "9.0.0", "v9.1.0", "10.0.0"), True),
+}
+
+
+@pytest.mark.parametrize("wait", [3, 8])
+@pytest.mark.parametrize(("version", "is_true"), IS_GRPC_WAIT_TRUE.items())
+def test_a_response_tells_the_wait_for_grpc_only_if_all_stores_time_it_rightly(version, is_true, wait):
+    versions = ("9.0.0", version, "9.0.0")
+    parts = with_answers("txn-light", "UPDATE", "kv_prewrite", versions, ns=9, store_ns=8, grpc_ns=wait)
+    expected = wait if is_true else 0
+    assert (parts.get("grpc", 0), parts.get("store_rest", 0)) == (expected, 8 - expected)
+
+
+def test_the_wait_for_grpc_of_unknown_stores_is_ignored():
+    assert "grpc" not in with_answers("txn-light", "UPDATE", "kv_prewrite", (), ns=9, store_ns=8, grpc_ns=3)
+
+
+@pytest.mark.parametrize("share", [0.4, 0.95])
+@pytest.mark.parametrize(("version", "is_true"), IS_GRPC_WAIT_TRUE.items())
+def test_a_metric_tells_the_wait_for_grpc_only_if_its_store_times_it_rightly(version, is_true, share):
+    figures = {"raw_put.count": 1000, "raw_put.sum": 10, "grpc.count": 2000, "grpc.sum": 20 * share}
+    store = replace(phase("light").diagnosis.stores[0], version=version, figures=figures)
+    found = tikv_latency_by_stage("raw_put", [store], ["raw_get", "raw_put"])
+    assert found.get("grpc", 0) == pytest.approx(10e6 * share * is_true)
+    assert sum(found.values()) == pytest.approx(10e6)
 
 
 def test_the_terminal_ends_with_the_cause():

@@ -7,6 +7,7 @@ Metrics that contradict the client's measurements are ignored, and their time is
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -34,11 +35,8 @@ _MAX_STORE_TO_CLIENT_LATENCY_RATIO = 1.25
 Metrics above this limit are ignored as implausible. The limit is above 1 because the store and the client measure over
 different periods.
 """
-_MAX_GRPC_WAIT_FRACTION = 0.9
-"""A reported wait for a gRPC thread is ignored if it takes more than this fraction of a call.
-
-TiKV 8.1 to 8.5 start timing this wait too early, so it covers the whole call. Only merged gets report it correctly.
-"""
+_VERSION_WITH_WRONG_GRPC_WAIT = re.compile(r"v?([0-8]\.|9\.0\.0-(alpha|beta\.1\b))")
+"""Before 9.0.0-beta.2, TiKV starts timing the wait for a gRPC thread too early, so it covers the whole call."""
 _METRICS_LAG_S = 1.2
 """How long a request may take to appear in the latency metrics of a busy TiKV store.
 
@@ -75,6 +73,8 @@ def compute_latency_breakdowns(summary: Summary, stores: Sequence[Store]) -> tup
         series = {name: [one for each in series.values() for one in each]}
         times = {name: added(times.values())} if times else {}
     sums: Mapping[str, Mapping[str, float]] = times or _estimate_tikv_request_stats(summary, stores, series)
+    if not stores or not all(map(_reports_true_grpc_wait, stores)):  # the sums cover the responses of all stores
+        sums = {name: _without_grpc_waits(each) for name, each in sums.items()}
     request_types = [
         request_type
         for request_type in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
@@ -186,10 +186,16 @@ def _time_per_stage_from_responses(
     return _split_out_grpc_wait(parts, grpc_wait_ns / weight)
 
 
+def _reports_true_grpc_wait(store: Store) -> bool:
+    return bool(store.version) and not _VERSION_WITH_WRONG_GRPC_WAIT.match(store.version)
+
+
+def _without_grpc_waits(sums: Mapping[str, float]) -> dict[str, float]:
+    return {name: value for name, value in sums.items() if not name.endswith(".grpc_ns")}
+
+
 def _split_out_grpc_wait(parts: LatencyByComponent, wait_ns: float) -> LatencyByComponent:
     """Move the reported wait for a gRPC thread out of the store's unexplained time. The other stages stay unchanged."""
-    if wait_ns > _MAX_GRPC_WAIT_FRACTION * sum(parts.values()):
-        return parts
     wait_ns = min(wait_ns, parts["store_rest"])
     return parts | {"grpc": wait_ns, "store_rest": parts["store_rest"] - wait_ns}
 
@@ -207,7 +213,8 @@ def tikv_latency_by_stage(
         if store.count(request_type):
             parts = _time_per_stage_from_store_metrics(request_type, store, request_types)
             parts = _fit_latencies_to_total(parts, store.mean_ns(request_type), "store_rest")
-            parts = _split_out_grpc_wait(parts, store.mean_ns("grpc"))
+            if _reports_true_grpc_wait(store):
+                parts = _split_out_grpc_wait(parts, store.mean_ns("grpc"))
             weighted.append(_scale_latencies(parts, store.rate(f"{request_type}.count") / rate))
     return added(weighted)
 
