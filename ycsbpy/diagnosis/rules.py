@@ -74,8 +74,10 @@ The diagnosis then does not suggest adding clients, because they would not help.
 """
 _CAUSES_NOT_FIXED_BY_MORE_CLIENTS = (
     *("large_results", "round_trips", "client_cpu"),
-    *("full_host", "one_stream", "busy_stores"),
+    *("full_host", "one_stream", "busy_stores", "compaction_debt"),
 )
+_MIN_THROTTLED_FRACTION = 0.02
+"""A store that delays writes at all has set their rate, so far less than a bottleneck's share counts."""
 _SYMPTOM_CAUSE_PAIRS = {
     ("round_trips", "conflicts"),
     ("large_results", "conflicts"),
@@ -161,6 +163,8 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
     if not summary.target and missed and "rate" not in missed:  # more clients make no operation faster
         return None
     if not summary.target and run.machine_cpu_fraction >= _SATURATED_MACHINE_FRACTION:
+        return None
+    if _are_writes_throttled(run):
         return None
     is_behind = waited.mean_ns >= run.mean_service_ns or has_missed_target(summary)
     if (summary.target and not is_behind) or any(
@@ -553,6 +557,14 @@ TIKV_DIAGNOSIS_RULES = (
 def _raft_log_fsync_wait_time(run: PhaseMetrics) -> LatencyComponent:
     return run.summarize_latency_component(
         lambda each: min(2 * each.of("sync"), each.of("sync", "replication", "raft_queue", "apply_queue"))
+    )
+
+
+def _are_writes_throttled(run: PhaseMetrics) -> bool:
+    """Return whether TiKV's flow control or RocksDB delays or rejects writes."""
+    return run.time_spent_on("throttle").service_time_fraction >= _MIN_THROTTLED_FRACTION or any(
+        store.figures.get("discarding") or store.rate("stall_us") / 1e6 >= _MIN_THROTTLED_FRACTION
+        for store in run.stores
     )
 
 
