@@ -42,6 +42,9 @@ __all__ = [
     "of_exit_code",
 ]
 
+_PREDICATE_VERBS = ("is", "has", "does", "needs", "takes", "names", "contains", "counts", "must", "cannot", "would")
+"""A reason that begins with one of these continues the sentence whose subject is the setting."""
+
 
 class YcsbpyError(Exception):
     """The base class of all ycsbpy errors.
@@ -63,6 +66,9 @@ class PropertyError(UsageError):
 
     ``name`` is the property and ``reason`` the problem. ``where`` is the place where it was set (``file:line``, ``-p``
     or a flag), or an empty string.
+
+    The message begins with the setting as the user wrote it. A reason that begins with a verb such as "is" or "needs"
+    completes that sentence: ``--threads auto needs a rate``. Any other reason follows after a colon.
     """
 
     def __init__(self, name: str, reason: str, where: str = "") -> None:
@@ -71,15 +77,36 @@ class PropertyError(UsageError):
         self.where = where
         self._properties: tuple[str, ...] = (name,)
         """The names of the properties involved in the error. There are several if their values conflict."""
-        super().__init__(f"{where}: {name}: {reason}" if where else f"{name}: {reason}")
+        super().__init__(_refusal_text(format_assignment(name, "", where), reason))
 
     def __reduce__(self) -> tuple[type[Self], tuple[str, str, str], dict[str, object]]:
         return type(self), (self.name, self.reason, self.where), {"args": self.args}
 
-    def _headed_by(self, settings: str) -> Self:
-        """Begin the message with the settings as the user wrote them, instead of the place and the name."""
-        self.args = (f"{settings}: {self.reason}",)
+    def _headed_by(self, subject: str, value: str = "") -> Self:
+        """Begin the message with ``subject``. If that shows a ``value``, the reason does not begin by repeating it."""
+        reason = self.reason
+        for repetition in (f'"{value}" ', f"{value} ", f"{value}: ") if value else ():
+            rest = self.reason.removeprefix(repetition)
+            if rest != self.reason and (_is_predicate(rest) or repetition.endswith(": ")):
+                reason = rest
+        self.args = (_refusal_text(subject, reason),)
         return self
+
+
+def _is_predicate(reason: str) -> bool:
+    return reason.partition(" ")[0] in _PREDICATE_VERBS
+
+
+def _refusal_text(subject: str, reason: str) -> str:
+    return f"{subject} {reason}" if _is_predicate(reason) else f"{subject}: {reason}"
+
+
+def format_assignment(name: str, value: str, where: str) -> str:
+    """Return a property as it was written at ``where``: ``-p name=value`` or ``name=value (file:3)``."""
+    assignment = f"{name}={value}" if value else name
+    if where in ("-p", "--vary"):
+        return f"{where} {assignment}"
+    return assignment if where in ("", "argument") else f"{assignment} ({where})"
 
 
 class NotSupportedError(UsageError):

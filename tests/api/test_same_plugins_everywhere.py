@@ -130,7 +130,7 @@ def test_a_property_is_known_if_one_variant_declares_it(flags):
     result = CliRunner().invoke(app, f"sweep {flags} {SMALL_FLAGS} --dry-run")
     assert (result.exit_code, result.stderr) == (0, "")
     result = CliRunner().invoke(app, f"sweep {flags} -p no.such=1 {SMALL_FLAGS} --dry-run")
-    assert (result.exit_code, "no.such: unknown property" in result.stderr) == (2, True)
+    assert (result.exit_code, "no.such is an unknown property" in result.stderr) == (2, True)
 
 
 def test_a_sweep_varies_classes(mine):

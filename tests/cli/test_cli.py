@@ -117,7 +117,7 @@ def test_intervals_are_printed_as_they_end() -> None:
         (["load", "memory", "-p", "recordcont=5"], 2, 'did you mean "recordcount"?'),
         (["load", "memory", "-p", "recordcount=1e3"], 2, "write 1000"),
         (["run", "memory", "-P", "workloada", "--target", "-0.5"], 2, "target"),
-        (["run", "memory", "-P", "workloada", "--threads", "0"], 2, "--threads: "),
+        (["run", "memory", "-P", "workloada", "--threads", "0"], 2, "--threads 0 is"),
         (["load", "memery", "-P", "workloada"], 2, 'did you mean "memory"?'),
         (["load", "memory", "-P", "workloada", "--json", "/no/such/folder/x.json"], 2, "/no/such/folder/x.json"),
         (["load", "memory", "-P", "workloada", "--json", "/"], 2, "/: cannot be written: Is a directory"),

@@ -67,8 +67,8 @@ def test_words_of_a_variable_come_before_those_of_the_line() -> None:
 @pytest.mark.parametrize(
     ("environment", "message"),
     [
-        ({"YCSBPY_THREADS": "many"}, 'YCSBPY_THREADS: threadcount: "many" is not a whole number'),
-        ({"YCSBPY_PROP": "recordcont=5"}, 'YCSBPY_PROP: recordcont: unknown property; did you mean "recordcount"?'),
+        ({"YCSBPY_THREADS": "many"}, "threadcount=many (YCSBPY_THREADS) is not a whole number"),
+        ({"YCSBPY_PROP": "recordcont=5"}, 'recordcont (YCSBPY_PROP) is an unknown property; did you mean "recordcount"?'),
         ({"YCSBPY_PROP": "recordcount"}, 'YCSBPY_PROP "recordcount": write name=value'),
         ({"YCSBPY_PROP": "table='a"}, "YCSBPY_PROP: no closing quotation"),
         ({"YCSBPY_PROPERTY_FILE": "workloadz"}, "YCSBPY_PROPERTY_FILE workloadz: no such file"),
@@ -86,8 +86,8 @@ def test_mistakes_name_the_variable(environment: dict[str, str], message: str) -
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("# mine\nrecordcont=5\n", ':2: recordcont: unknown property; did you mean "recordcount"?'),
-        ("threadcount=1e3\n", ":1: threadcount: "),
+        ("# mine\nrecordcont=5\n", ':2) is an unknown property; did you mean "recordcount"?'),
+        ("threadcount=1e3\n", ":1) is not a whole number"),
         ("tikv.type=coprocessor\n", ":1: tikv.type=coprocessor"),
         ("table=\\u12\n", ":1: malformed"),
     ],
@@ -126,7 +126,7 @@ def test_commands_on_a_cluster_take_its_address_from_the_file(tmp_path: Path) ->
         assert "127.0.0.1:1: connection refused" in result.stderr
     assert "127.0.0.1:2: connection refused" in invoke("top", **config, YCSBPY_PD="127.0.0.1:2").stderr
     path.write_text("tikv.pd=here\n")
-    assert f'{path}: tikv.pd: "here" is not HOST:PORT' in invoke("top", **config).stderr
+    assert f"tikv.pd=here ({path}) is not HOST:PORT" in invoke("top", **config).stderr
 
 
 def test_a_variable_does_not_replace_the_cluster_that_the_line_names() -> None:

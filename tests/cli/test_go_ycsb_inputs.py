@@ -94,7 +94,7 @@ def test_variables_of_the_environment_are_expanded_and_secrets_stay_secret(monke
         ("-seed=4", 'mean "--seed"'),
         ("-p label=${a} -p a=${label}", "${a} refers to itself"),
         ("-p readproportion=0 -p updateproportion=0", "nothing to do"),
-        ("-p tikv.pd=", "tikv.pd: is empty"),
+        ("-p tikv.pd=", "tikv.pd is empty"),
     ],
 )
 def test_mistakes_remain_errors(flags, message):

@@ -18,6 +18,7 @@ from ycsbpy.config import (
     Kind,
     Latency,
     MeasurementInterval,
+    Placed,
     Property,
     Rank,
     load_config,
@@ -172,68 +173,68 @@ def test_a_name_that_no_file_can_have() -> None:
 # What is refused
 
 BAD = [
-    ("recordcount=1e3", PropertyError, 'recordcount: "1e3" is not a whole number; write 1000'),
-    ("seed=", PropertyError, "seed: is empty; write a whole number"),
-    ("recordcount=-1", PropertyError, "recordcount: -1 is too small; the minimum is 0"),
-    (f"recordcount={2**60 + 1}", PropertyError, f"recordcount: {2**60 + 1} is too large; the maximum is {2**60}"),
-    ("operationcount=many", PropertyError, 'operationcount: "many" is not a whole number'),
-    ("threadcount=0", PropertyError, "threadcount: 0 is too small; the minimum is 1"),
-    ("threadcount=1.5", PropertyError, 'threadcount: "1.5" is not a whole number'),
-    ("target=-0.5", PropertyError, "target: -0.5 is too small; the minimum is 0"),
-    ("target=fast", PropertyError, 'target: "fast" is not a number'),
+    ("recordcount=1e3", PropertyError, 'recordcount=1e3 is not a whole number; write 1000'),
+    ("seed=", PropertyError, "seed is empty; write a whole number"),
+    ("recordcount=-1", PropertyError, "recordcount=-1 is too small; the minimum is 0"),
+    (f"recordcount={2**60 + 1}", PropertyError, f"recordcount={2**60 + 1} is too large; the maximum is {2**60}"),
+    ("operationcount=many", PropertyError, 'operationcount=many is not a whole number'),
+    ("threadcount=0", PropertyError, "threadcount=0 is too small; the minimum is 1"),
+    ("threadcount=1.5", PropertyError, 'threadcount=1.5 is not a whole number'),
+    ("target=-0.5", PropertyError, "target=-0.5 is too small; the minimum is 0"),
+    ("target=fast", PropertyError, 'target=fast is not a number'),
     ("maxexecutiontime=60x", PropertyError,
-        'maxexecutiontime: "60x" is not a duration; write for example 30s, 5m or 1h'),
-    ("giveupafter=-5", PropertyError, "giveupafter: -5 s is too small; the minimum is 0 s"),
-    ("exponential.frac=95", PropertyError, "exponential.frac: 95 is too large; the maximum is 1; write 0.95 for 95 %"),
-    ("readproportion=-0.1", PropertyError, "readproportion: -0.1 is too small; the minimum is 0"),
-    ("readproportion=95%", PropertyError, 'readproportion: "95%" is not a number; write 0.95'),
-    ("readproportion=nan", PropertyError, 'readproportion: "nan" is not a number'),
+        'maxexecutiontime=60x is not a duration; write for example 30s, 5m or 1h'),
+    ("giveupafter=-5", PropertyError, "giveupafter=-5: -5 s is too small; the minimum is 0 s"),
+    ("exponential.frac=95", PropertyError, "exponential.frac=95 is too large; the maximum is 1; write 0.95 for 95 %"),
+    ("readproportion=-0.1", PropertyError, "readproportion=-0.1 is too small; the minimum is 0"),
+    ("readproportion=95%", PropertyError, 'readproportion=95% is not a number; write 0.95'),
+    ("readproportion=nan", PropertyError, 'readproportion=nan is not a number'),
     ("hotspotdatafraction=1.5", PropertyError,
-     "hotspotdatafraction: 1.5 is too large; the maximum is 1; write 0.015 for 1.5 %"),
+     "hotspotdatafraction=1.5 is too large; the maximum is 1; write 0.015 for 1.5 %"),
     ("requestdistribution=zipf", PropertyError,
-     'requestdistribution: "zipf" is not one of its choices; did you mean "zipfian"?'),
+     'requestdistribution=zipf is not one of its choices; did you mean "zipfian"?'),
     ("insertorder=random", PropertyError,
-     'insertorder: "random" is not one of its choices; choose from hashed, ordered'),
+     'insertorder=random is not one of its choices; choose from hashed, ordered'),
     ("scanlengthdistribution=latest", PropertyError,
-     'scanlengthdistribution: "latest" is not one of its choices; choose from uniform, zipfian'),
-    ("readallfields=maybe", PropertyError, 'readallfields: "maybe" is neither true nor false'),
-    ("fieldcount=0", PropertyError, "fieldcount: 0 is too small; the minimum is 1"),
-    ("fieldlength=-1", PropertyError, "fieldlength: -1 is too small; the minimum is 0"),
-    ("zeropadding=5000", PropertyError, "zeropadding: 5000 is too large; the maximum is 4096"),
-    ("minscanlength=-1", PropertyError, "minscanlength: -1 is too small; the minimum is 1"),
-    ("table=", PropertyError, "table: is empty"),
-    ("table=\udcff", PropertyError, "table: is not UTF-8"),
-    ("seed=-1", PropertyError, "seed: -1 is too small; the minimum is 0"),
-    ("seed=0x10", PropertyError, 'seed: "0x10" is not a whole number'),
-    ("allowerrors=200%", PropertyError, 'allowerrors: "200%" is not between 0% and 100%'),
+     'scanlengthdistribution=latest is not one of its choices; choose from uniform, zipfian'),
+    ("readallfields=maybe", PropertyError, 'readallfields=maybe is neither true nor false'),
+    ("fieldcount=0", PropertyError, "fieldcount=0 is too small; the minimum is 1"),
+    ("fieldlength=-1", PropertyError, "fieldlength=-1 is too small; the minimum is 0"),
+    ("zeropadding=5000", PropertyError, "zeropadding=5000 is too large; the maximum is 4096"),
+    ("minscanlength=-1", PropertyError, "minscanlength=-1 is too small; the minimum is 1"),
+    ("table=", PropertyError, "table is empty"),
+    ("table=\udcff", PropertyError, "table=\ufffd is not UTF-8"),
+    ("seed=-1", PropertyError, "seed=-1 is too small; the minimum is 0"),
+    ("seed=0x10", PropertyError, 'seed=0x10 is not a whole number'),
+    ("allowerrors=200%", PropertyError, 'allowerrors=200% is not between 0% and 100%'),
     ("measurement.interval=service", PropertyError,
-     'measurement.interval: "service" is neither seconds nor op, intended or both'),
-    ("tikv.pd=,", PropertyError, "tikv.pd: is empty"),
-    ("tikv.conncount=-1", PropertyError, "tikv.conncount: -1 is too small; the minimum is 0"),
-    ("tikv.timeout=0", PropertyError, "tikv.timeout: 0 s is too small; the minimum is 0.001 s"),
-    ("tikv.apiversion=V3", PropertyError, 'tikv.apiversion: "V3" is not one of its choices; choose from V1, V1TTL, V2'),
+     'measurement.interval=service is neither seconds nor op, intended or both'),
+    ("tikv.pd=,", PropertyError, "tikv.pd=, is empty"),
+    ("tikv.conncount=-1", PropertyError, "tikv.conncount=-1 is too small; the minimum is 0"),
+    ("tikv.timeout=0", PropertyError, "tikv.timeout=0: 0 s is too small; the minimum is 0.001 s"),
+    ("tikv.apiversion=V3", PropertyError, 'tikv.apiversion=V3 is not one of its choices; choose from V1, V1TTL, V2'),
     ("requestdistributon=zipfian", PropertyError,
-     'requestdistributon: unknown property; did you mean "requestdistribution"?'),
-    ("tikv.conCount=2", PropertyError, 'tikv.conCount: unknown property; did you mean "tikv.conncount"?'),
-    ("something.else=1", PropertyError, "something.else: unknown property"),
+     'requestdistributon is an unknown property; did you mean "requestdistribution"?'),
+    ("tikv.conCount=2", PropertyError, 'tikv.conCount is an unknown property; did you mean "tikv.conncount"?'),
+    ("something.else=1", PropertyError, "something.else is an unknown property"),
     ("tikv.type=coprocessor", NotSupportedError,
      "tikv.type=coprocessor: the coprocessor interface is not supported; use raw or txn"),
-    ("tikv.ttl=1ms", PropertyError, 'tikv.ttl: "1ms" is not a whole number of seconds'),
-    ("tikv.cf=raft", PropertyError, 'tikv.cf: "raft" is not one of its choices; choose from default, lock, write'),
-    ("batch.size=65537", PropertyError, "batch.size: 65537 is too large; the maximum is 65536"),
-    ("batch.size=many", PropertyError, 'batch.size: "many" is not a whole number'),
-    ("insertfrom=end", PropertyError, 'insertfrom: "end" is not one of its choices; choose from found, recordcount'),
+    ("tikv.ttl=1ms", PropertyError, 'tikv.ttl=1ms is not a whole number of seconds'),
+    ("tikv.cf=raft", PropertyError, 'tikv.cf=raft is not one of its choices; choose from default, lock, write'),
+    ("batch.size=65537", PropertyError, "batch.size=65537 is too large; the maximum is 65536"),
+    ("batch.size=many", PropertyError, 'batch.size=many is not a whole number'),
+    ("insertfrom=end", PropertyError, 'insertfrom=end is not one of its choices; choose from found, recordcount'),
     ("measurementtype=hdrhistogram+histogram", NotSupportedError,
      "measurementtype=hdrhistogram+histogram: this measurement type is not supported; use hdrhistogram"),
     ("outputstyle=xml", PropertyError,
-     'outputstyle: "xml" is not one of its choices; choose from plain, table, json'),
-    ("exporter=jsonarry", PropertyError, 'exporter: "jsonarry" is not one of its choices; did you mean "jsonarray"?'),
+     'outputstyle=xml is not one of its choices; choose from plain, table, json'),
+    ("exporter=jsonarry", PropertyError, 'exporter=jsonarry is not one of its choices; did you mean "jsonarray"?'),
     ("workload=site.ycsb.workloads.RestWorkload", NotSupportedError,
      "workload=site.ycsb.workloads.RestWorkload: this YCSB workload is not supported; use core"),
     ("core_workload_insertion_retry_limit=-1", PropertyError,
-     "core_workload_insertion_retry_limit: -1 is too small; the minimum is 0"),
+     "core_workload_insertion_retry_limit=-1 is too small; the minimum is 0"),
     ("core_workload_insertion_retry_interval=soon", PropertyError,
-     'core_workload_insertion_retry_interval: "soon" is not a duration; write for example 30s, 5m or 1h'),
+     'core_workload_insertion_retry_interval=soon is not a duration; write for example 30s, 5m or 1h'),
 ]  # fmt: skip
 
 
@@ -243,7 +244,7 @@ def test_bad_values(written: str, kind: type[UsageError], message: str) -> None:
     error = refused(overrides=[written])
     assert type(error) is kind
     assert error.exit_code == 2
-    assert str(error) == f"-p: {message}"
+    assert str(error) == f"-p {message}"
     assert "\n" not in str(error)
     if isinstance(error, PropertyError):
         assert error.name == written.partition("=")[0]
@@ -252,9 +253,12 @@ def test_bad_values(written: str, kind: type[UsageError], message: str) -> None:
 
 def test_errors_say_where() -> None:
     Path("file").write_text("table=t\nseed=-1\n")
-    assert str(refused(["file"])) == "file:2: seed: -1 is too small; the minimum is 0"
-    assert str(refused(flags={"target": "x"})) == '--target: "x" is not a number'
-    assert str(refused(flags={"keyprefx": "x"})) == '--keyprefx: keyprefx: unknown property; did you mean "keyprefix"?'
+    assert str(refused(["file"])) == "seed=-1 (file:2) is too small; the minimum is 0"
+    assert str(refused(flags={"target": "x"})) == "--target x is not a number"
+    assert (
+        str(refused(flags={"keyprefx": "x"}))
+        == 'keyprefx (--keyprefx) is an unknown property; did you mean "keyprefix"?'
+    )
     Path("file").write_text("\n\\u00e\n")
     assert str(refused(["file"])).startswith("file:2: malformed")
 
@@ -268,7 +272,7 @@ def test_options_without_a_name_or_a_value(override: str) -> None:
 def test_the_error_for_a_file_of_several_databases_names_the_way_out(tmp_path: Path) -> None:
     path = tmp_path / "workload"
     path.write_text("table=t\ncouchdb.url=http://127.0.0.1\n")
-    assert str(refused([str(path)])) == f"{path}:2: couchdb.url: unknown property; --lenient ignores it"
+    assert str(refused([str(path)])) == f"couchdb.url ({path}:2) is an unknown property; --lenient ignores it"
 
 
 @pytest.mark.parametrize(
@@ -289,7 +293,7 @@ def test_an_option_may_hold_equals_signs_and_spaces() -> None:
 
 def test_lenient_makes_unknown_properties_a_warning() -> None:
     config = load_config(overrides=["recordcont=5", "table=t"], lenient=True)
-    assert config.warnings == ('-p: recordcont: unknown property; did you mean "recordcount"?',)
+    assert config.warnings == ('-p recordcont is an unknown property; did you mean "recordcount"?',)
     assert config.non_default() == {"table": "t"}
     with pytest.raises(PropertyError):
         load_config(overrides=["recordcount=x"], lenient=True)
@@ -400,7 +404,7 @@ def test_python_values_are_written_as_a_user_would() -> None:
         "target": "1.5",
     }
     assert config.origin("target") == "argument"
-    with pytest.raises(PropertyError, match=r'^argument: recordcount: "1000\.0" is not a whole number; write 1000$'):
+    with pytest.raises(PropertyError, match=r"^recordcount=1000\.0 is not a whole number; write 1000$"):
         make_config({"recordcount": "1000.0"})
 
 
@@ -439,14 +443,39 @@ def test_with_value() -> None:
     assert config.items("tikv.pd") == ("127.0.0.1:2379",)
     assert config.origin("tikv.pd") == "embedded mini-cluster"
     assert before.items("tikv.pd") == ()
-    with pytest.raises(PropertyError, match=r"^found: target: "):
+    with pytest.raises(PropertyError, match=r"^target=x \(found\) is not"):
         before.with_value("target", "x", "found")
 
 
 def test_error_names_the_place_if_there_is_one() -> None:
     config = load_config(overrides=["tikv.ca=x"])
-    assert str(config.error("tikv.ca", "no such file")) == "-p: tikv.ca: no such file"
-    assert str(config.error("tikv.cert", "is missing")) == "tikv.cert: is missing"
+    assert str(config.error("tikv.ca", "no such file")) == "-p tikv.ca=x: no such file"
+    assert str(config.error("tikv.cert", "is missing")) == "tikv.cert is missing"
+
+
+@pytest.mark.parametrize(
+    ("source", "subject"),
+    [
+        ({"flags": {"threadcount": "8"}}, "--threads 8"),
+        ({"overrides": ["threadcount=8"]}, "-p threadcount=8"),
+        ({"overrides": [Placed("threadcount=8", "-threads")]}, "-threads 8"),
+        ({"arguments": {"threads": 8}}, "threads=8"),
+        ({"arguments": {"threadcount": 8}}, "threadcount=8"),
+        ({"files": ["file"]}, "threadcount=8 (file:2)"),
+        ({}, "threadcount=1 (default)"),
+    ],
+)
+def test_the_subject_of_an_error_is_the_setting_as_it_was_written(source, subject):
+    Path("file").write_text("\nthreadcount=8\n")
+    error = pickle.loads(pickle.dumps(load_config(**source).error("threadcount", "needs a rate")))
+    assert (str(error), error.name, error.reason) == (f"{subject} needs a rate", "threadcount", "needs a rate")
+
+
+@pytest.mark.parametrize("written", ["db.token=hunter2", "db.url=pg://me:hunter2@host", "db.url=host?password=hunter2"])
+def test_the_subject_of_an_error_has_no_secret(written):
+    extra = [Property("db.token", Kind.TEXT, None, "Mine.", secret=True), Property("db.url", Kind.TEXT, None, "Mine.")]
+    error = load_config(overrides=[written], extra=extra).error(written.partition("=")[0], "is wrong")
+    assert "hunter2" not in str(error)
 
 
 # Drivers' own properties
@@ -458,11 +487,11 @@ def test_a_driver_adds_properties() -> None:
     config = load_config(overrides=["mydb.port=99"], extra=[PORT])
     assert config.integer("mydb.port") == 99
     assert config.non_default() == {"mydb.port": "99"}
-    with pytest.raises(PropertyError, match=r"^-p: mydb\.port: 0 is too small; the minimum is 1$"):
+    with pytest.raises(PropertyError, match=r"^-p mydb\.port=0 is too small; the minimum is 1$"):
         load_config(overrides=["mydb.port=0"], extra=[PORT])
-    with pytest.raises(PropertyError, match=r'^-p: mydb\.prt: unknown property; did you mean "mydb\.port"\?$'):
+    with pytest.raises(PropertyError, match=r'^-p mydb\.prt is an unknown property; did you mean "mydb\.port"\?$'):
         load_config(overrides=["mydb.prt=1"], extra=[PORT])
-    with pytest.raises(PropertyError, match=r"^-p: mydb\.port: unknown property"):
+    with pytest.raises(PropertyError, match=r"^-p mydb\.port is an unknown property"):
         load_config(overrides=["mydb.port=1"])
 
 

@@ -131,7 +131,7 @@ def test_a_sweep_shows_its_urls_without_passwords(tmp_path):
         ],
         ("memory -P recordcount=5", "write -p"),
         ("memory -p report=r.html", "write --report"),
-        ("memory -P commented", "commented:1: ;recordcount: unknown property; a comment begins with #"),
+        ("memory -P commented", ";recordcount (commented:1) is an unknown property; a comment begins with #"),
     ],
 )
 def test_the_names_of_other_tools_get_a_hint(tmp_path, monkeypatch, words, hint):

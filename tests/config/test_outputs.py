@@ -77,12 +77,12 @@ def test_files_of_spectra_and_logs() -> None:
 @pytest.mark.parametrize(
     ("properties", "line"),
     [
-        ({"hdrhistogram__percentiles": "50,many"}, 'hdrhistogram.percentiles: "many" is not a number'),
-        ({"hdrhistogram__percentiles": "0"}, "hdrhistogram.percentiles: 0 is not above 0 and at most 100"),
-        ({"hdrhistogram__percentiles": "100.1"}, "hdrhistogram.percentiles: 100.1 is not above 0 and at most 100"),
-        ({"hdrhistogram__percentiles": "nan"}, "hdrhistogram.percentiles: nan is not above 0 and at most 100"),
-        ({"hdrhistogram__percentiles": "50,50.0"}, "hdrhistogram.percentiles: contains a percentile twice"),
-        ({"hdrhistogram__percentiles": ","}, "hdrhistogram.percentiles: is empty"),
+        ({"hdrhistogram__percentiles": "50,many"}, 'hdrhistogram.percentiles=50,many: "many" is not a number'),
+        ({"hdrhistogram__percentiles": "0"}, "hdrhistogram.percentiles=0 is not above 0 and at most 100"),
+        ({"hdrhistogram__percentiles": "100.1"}, "hdrhistogram.percentiles=100.1 is not above 0 and at most 100"),
+        ({"hdrhistogram__percentiles": "nan"}, "hdrhistogram.percentiles=nan is not above 0 and at most 100"),
+        ({"hdrhistogram__percentiles": "50,50.0"}, "hdrhistogram.percentiles=50,50.0 contains a percentile twice"),
+        ({"hdrhistogram__percentiles": ","}, "hdrhistogram.percentiles=, is empty"),
         (
             {"measurementtype": "raw", "measurement__output_file": "a", "measurement__raw__output_file": "b"},
             (

@@ -39,24 +39,22 @@ def refused_by_load(config: Config) -> PropertyError:
 
 
 BAD = [
-    # what was written, the property that is blamed, the rest of the line
-    ("recordcount=0", "recordcount",
-     ("is 0; a run needs the number of loaded records (YCSB and go-ycsb would assume 2147483647); "
-     "write recordcount=N")),
-    ("recordcount=0 insertstart=100", "recordcount", "is 0, and -p insertstart=100 needs it; write recordcount=N"),
-    ("operationcount=0", "operationcount",
-     "is 0 and no duration is set; write operationcount=N or maxexecutiontime=SECONDS"),
+    # what was written, the property that is blamed, the reason
+    ("recordcount=0", "recordcount", "a run needs the number of loaded records; write -p recordcount=N"),
+    ("recordcount=0 insertstart=100", "recordcount",
+     "-p insertstart=100 needs the number of records; write -p recordcount=N"),
+    ("operationcount=0", "operationcount", "a run needs an end; add --duration 1m or -p operationcount=N"),
     ("target=0.0001", "target", "0.0001 is too small; the minimum is 0.001 per second"),
     ("requestdistribution=exponential exponential.percentile=100", "exponential.percentile",
      "100 is not from 0.001 to less than 100"),
     ("requestdistribution=exponential exponential.frac=0", "exponential.frac",
      "0 is too small; the minimum is 0.000001"),
     (f"table={'t' * 9000}", "table",
-     "keys would have 9024 bytes, but the limit is 8192: the table's name, keyprefix and zeropadding together"),
+     "keys would have 9024 bytes, but the limit is 8192 for the table's name, keyprefix and zeropadding together"),
     (f"table={'t' * 4000} zeropadding=4096 keyprefix={'k' * 100}", "zeropadding",
-     "keys would have 8197 bytes, but the limit is 8192: the table's name, keyprefix and zeropadding together"),
+     "keys would have 8197 bytes, but the limit is 8192 for the table's name, keyprefix and zeropadding together"),
     (f"keyprefix={'ü' * 5000}", "keyprefix",
-     "keys would have 10029 bytes, but the limit is 8192: the table's name, keyprefix and zeropadding together"),
+     "keys would have 10029 bytes, but the limit is 8192 for the table's name, keyprefix and zeropadding together"),
     ("tikv.type=txn maxkeylength=7270", "maxkeylength", "with the table's name, keys would exceed 7279 bytes"),
     ("tikv.apiversion=V2 maxkeylength=8179", "maxkeylength", "with the table's name, keys would exceed 8188 bytes"),
     ("fieldlengthdistribution=histogram", "fieldlengthhistogram",
@@ -94,8 +92,9 @@ def test_contradictions(written: str, name: str, reason: str) -> None:
     assert type(error) is PropertyError
     assert error.exit_code == 2
     assert error.name == name
-    where = "-p: " if f"{name}=" in written else ""
-    assert str(error) == f"{where}{name}: {reason}"
+    assert error.reason == reason
+    assert str(error).startswith(f"-p {name}=" if f"{name}=" in written else f"{name}=")
+    assert str(error).count(": ") <= 1
     assert str(error).isprintable()
 
 
@@ -159,11 +158,11 @@ def test_places_are_those_of_files_and_flags() -> None:
 
 def test_a_load_needs_records() -> None:
     assert str(refused_by_load(load_config())) == (
-        "recordcount: is not set, so there is nothing to load; "
-        "name a workload, such as -P workloada, or write recordcount=N"
+        "recordcount is not set, and there is nothing to load; "
+        "name a workload, such as -P workloada, or write -p recordcount=N"
     )
     assert str(refused_by_load(load_config(overrides=["recordcount=0"]))) == (
-        "-p: recordcount: is 0, so there is nothing to load; write recordcount=N"
+        "-p recordcount=0: there is nothing to load; write -p recordcount=N"
     )
     assert str(refused_by_load(config_of("insertcount=0"))) == (
         "-p insertcount=0 and -p recordcount=1000: no record is left to load; choose a range with at least one"
@@ -472,6 +471,6 @@ def test_settings_are_immutable() -> None:
 def test_the_histogram_file_is_blamed_on_its_property() -> None:
     Path("lengths").write_text("BlockSize\t10\n0\tmany\n")
     written = ("fieldlengthdistribution=histogram", "fieldlengthhistogram=lengths")
-    message = '-p: fieldlengthhistogram: lengths:2: the count "many" is not a whole number'
+    message = '-p fieldlengthhistogram=lengths: lengths:2: the count "many" is not a whole number'
     with pytest.raises(PropertyError, match=f"^{re.escape(message)}$"):
         WorkloadSettings.from_config(config_of(*written))

@@ -114,7 +114,7 @@ def test_a_command_that_hangs_fails_its_run() -> None:
         ({"vary": {"env.version": [1]}}, "--before"),
         ({"vary": {"seed": range(2000)}}, "at most 1,000"),
         ({"suite": True, "files": "workloada"}, "would override"),
-        ({"suite": True, "slo": "READ.p99<1s"}, "workload=e: READ.p99"),
+        ({"suite": True, "slo": "READ.p99<1s"}, "with workload=e, READ.p99"),
         ({"suite": True, "capacity": True}, "needs a limit"),
         ({}, "needs --vary"),
     ],

@@ -77,7 +77,7 @@ def test_the_order_of_the_load(parallel_tables, rows):
         ("run -P oltp_read_only -p point_selects=0 -p range_selects=off", "point_selects"),
         ("run -P oltp_point_selec", "oltp_point_select"),
         ("load -P oltp -p recordcount=3000000000", "recordcount"),
-        ("load -P oltp -p tables=200 --pre-split 51", "--pre-split: counts for each table"),
+        ("load -P oltp -p tables=200 --pre-split 51", "--pre-split 51 counts for each table"),
         ("load -P oltp -p index_first=false --shard 0/2 --seed 1", "--workers"),
     ],
 )

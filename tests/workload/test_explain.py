@@ -108,7 +108,7 @@ def test_explain_without_a_run_says_why() -> None:
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [
-        (("explain", "-P", "workloada", "-p", "recordcount=0"), "recordcount: is 0"),
+        (("explain", "-P", "workloada", "-p", "recordcount=0"), "recordcount=0: "),
         (("explain", "-P", "nowhere"), "nowhere"),
         (("explain", "-P", "workloada", "--json", "/nowhere/x.json"), "/nowhere/x.json: cannot be written"),
         (("explain", "-P", "workloada", "--report", "x.html"), "No such option '--report'"),

@@ -140,7 +140,7 @@ def test_a_file_does_not_change_a_table_of_its_own(tmp_path):
     (file := tmp_path / "common").write_text("table=common\n")
     assert tables_of("Plain", file) == {"common"}
     assert tables_of("Carts", file) == {"carts"}
-    assert "common:1: table: Carts uses its own, carts; --table changes that" in warnings_of("Carts", "-P", file)
+    assert "common:1): Carts uses its own, carts; --table changes that" in warnings_of("Carts", "-P", file)
     assert "uses its own" not in warnings_of("Carts", "-P", file, "--table", "other")
 
 

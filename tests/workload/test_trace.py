@@ -100,7 +100,7 @@ def test_checked_values_are_refused(tmp_path: Path) -> None:
     file.write_text('{"kind": "read", "key": "a"}\n')
     result = CliRunner().invoke(app, ["replay", str(file), "memory", "-p", "dataintegrity=true"])
     assert result.exit_code == 2, result.output
-    assert "dataintegrity: replay cannot check values" in result.stderr
+    assert "dataintegrity=true: replay cannot check values" in result.stderr
 
 
 def test_operations_begin_when_they_were_recorded() -> None:

@@ -44,7 +44,7 @@ from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_mis
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
 from ycsbpy.config.variable_expansion import deferred_variables, expand_references, find_references, substitute
 from ycsbpy.deprecated import install_deprecated_aliases
-from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
+from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean, format_assignment
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -62,6 +62,7 @@ _ADVICE_BY_FILE_EXTENSION = {
 }
 """Advice for files that users mistakenly pass to ``-P``, by file extension."""
 _MAX_WARNINGS = 20
+_MAX_SHOWN_VALUE_LENGTH = 120
 
 
 class Rank(enum.IntEnum):
@@ -232,9 +233,18 @@ class Config:
         return self.value(name) == self.properties[name].default_value
 
     def error(self, name: str, reason: str) -> PropertyError:
-        """Create an error about the property `name` that includes where it was set."""
-        where = self.origin(name) if self.was_set(name) else ""
-        return _property_error(self.properties[name], name, sanitize_for_output(reason), where)
+        """Create an error about the property `name`, which begins with the setting as the user wrote it."""
+        error = PropertyError(name, sanitize_for_output(reason), self.origin(name) if self.was_set(name) else "")
+        if not self.was_set(name) and not self.value(name):
+            return error
+        return _head_by_setting(error, self.properties[name], self._as_shown(name))
+
+    def _as_shown(self, name: str) -> _RawSetting:
+        """Return a property as the user wrote it, with its secrets masked."""
+        return _RawSetting(name, self._text_as_written(name), self.origin(name), self.rank(name))
+
+    def _format_setting(self, name: str) -> str:
+        return _format_setting(self.properties[name], self._as_shown(name))
 
     def non_default(self) -> dict[str, str]:
         """Return the properties that differ from their defaults, as display text. Ignored properties are excluded."""
@@ -540,7 +550,7 @@ def _settings_from_kwargs(arguments: Mapping[str, object], extra: Sequence[Prope
     forms set the same property, the flag's form wins.
     """
     taken = {*PROPERTY_TABLE, *(entry.name.lower() for entry in extra)}
-    by_flag = {entry.flag[2:].replace("-", "_"): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
+    by_flag = {_keyword_of(entry.flag): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
     properties, flags = [], []
     for name, value in arguments.items():
         if value is None:
@@ -707,7 +717,7 @@ def _report_unknown_property(
     if not hint and not lenient and (item.precedence is Rank.FILE or item.origin is Origin.URL):
         # Other tools may use it.
         hint = "; --lenient ignores it"
-    error = PropertyError(name, f"unknown property{hint}", item.origin)
+    error = PropertyError(name, f"is an unknown property{hint}", item.origin)
     if not lenient:
         raise error
     return str(error)
@@ -775,19 +785,44 @@ def _parse_and_validate(entry: Property, raw: _RawSetting) -> Setting:
         value = entry.parse(go_ycsb.normalize_disabled_setting(entry.name, raw.text))
     except ValueError as error:
         hidden = entry.secret or is_secret(raw.name)
-        reason = f"its value is not valid ({entry.kind.value})" if hidden else sanitize_for_output(str(error))
-        raise _property_error(entry, raw.name, reason, raw.origin) from None
+        reason = f"is not valid ({entry.kind.value})" if hidden else sanitize_for_output(str(error))
+        raise _value_error(entry, raw, reason) from None
     if refusal := entry.refusal(value):
-        raise NotSupportedError(
-            f"{raw.origin}: {raw.name}={printable(masked(raw.name, format_value(value)))}: {refusal}"
-        )
+        raise NotSupportedError(str(_value_error(entry, raw, refusal)))
     return Setting(value, raw.origin, raw.precedence)
 
 
-def _property_error(entry: Property, name: str, reason: str, where: str) -> PropertyError:
-    """Create an error about one property. A user who wrote its flag may not know the property's name."""
-    error = PropertyError(name, reason, where)
-    return error._headed_by(where) if where and where == entry.flag else error  # noqa: SLF001  ours
+def _value_error(entry: Property, raw: _RawSetting, reason: str) -> PropertyError:
+    shown = dataclasses.replace(raw, text=MASK if entry.secret else masked(raw.name, raw.text))
+    return _head_by_setting(PropertyError(raw.name, reason, raw.origin), entry, shown)
+
+
+def _head_by_setting(error: PropertyError, entry: Property, shown: _RawSetting) -> PropertyError:
+    return error._headed_by(_format_setting(entry, shown), _value_for_message(shown))  # noqa: SLF001  ours
+
+
+def _value_for_message(shown: _RawSetting) -> str:
+    return printable(sanitize_for_output(shown.text), _MAX_SHOWN_VALUE_LENGTH)
+
+
+def _format_setting(entry: Property, shown: _RawSetting) -> str:
+    """Return a setting in the user's words. Somebody who wrote a flag or its keyword may not know the property."""
+    value = _value_for_message(shown)
+    if " " in value:
+        value = f'"{value}"'
+    if not entry.flag:
+        return format_assignment(shown.name, value, shown.origin)
+    if entry.flag in (shown.origin, f"-{shown.origin}"):  # Java's flags have one dash
+        return f"{shown.origin} {value}" if value and entry.kind is not Kind.BOOL else shown.origin
+    keyword = _keyword_of(entry.flag)
+    is_keyword = shown.origin is Origin.PYTHON_ARGUMENT and shown.precedence is Rank.FLAG
+    if (is_keyword or shown.origin == keyword) and not keyword.startswith("no_"):
+        return format_assignment(keyword, value, "")
+    return format_assignment(shown.name, value, shown.origin)
+
+
+def _keyword_of(flag: str) -> str:
+    return flag[2:].replace("-", "_")
 
 
 def _ignored_property_warnings(entry: Property, raw: _RawSetting) -> list[str]:

@@ -17,11 +17,10 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
 from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.config.origins import Origin
 from ycsbpy.config.shard import UNSHARDED, Shard, parse_start_time_ns
 from ycsbpy.config.stages import RateRamp, parse_stages
 from ycsbpy.config.tls import TlsFiles, find_tls_file_error
-from ycsbpy.config.values import AllowedErrors, Kind, Latency, format_value, printable
+from ycsbpy.config.values import AllowedErrors, Latency, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
 
 if TYPE_CHECKING:
@@ -60,6 +59,7 @@ MAX_BATCH_BYTES = 256 * 2**20
 _MAX_KEY_DIGITS = 19  # of 2^63, the largest hash; record numbers are smaller
 _MAX_START_DELAY_DAYS = 30
 _MIN_TARGET_RATE = 0.001  # operations per second
+_ADD_RECORDCOUNT = "write -p recordcount=N"
 _MINIMUM_ABOVE_MAXIMUM = "the minimum is above the maximum; lower the first, or raise the second"
 _HOST_PORT_PATTERN = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(?P<port>[0-9]{1,5})")
 
@@ -456,13 +456,7 @@ def add_property_names_to_error(names: tuple[str, ...], error: PropertyError) ->
 
 def format_setting(config: Config, name: str) -> str:
     """Return a setting as the user wrote it: ``--threads 8``, ``-p threadcount=8`` or ``threadcount=8 (file:3)``."""
-    entry, where = config.properties[name], config.origin(name)
-    text = printable(config._text_as_written(name))  # noqa: SLF001  ours
-    if where == entry.flag:
-        return where if entry.kind is Kind.BOOL else f"{where} {text}"
-    if where is Origin.PROPERTY_FLAG:
-        return f"-p {name}={text}"
-    return f"{name}={text}" if where is Origin.PYTHON_ARGUMENT else f"{name}={text} ({where})"
+    return config._format_setting(name)  # noqa: SLF001  ours
 
 
 def _record_count_and_insert_range(config: Config) -> tuple[int, int, int]:
@@ -474,8 +468,7 @@ def _record_count_and_insert_range(config: Config) -> tuple[int, int, int]:
     insertcount = config.optional_integer("insertcount")
     if recordcount == 0 and insertstart:
         start = format_setting(config, "insertstart")
-        reason = f"{_explain_why_property_is_zero(config, 'recordcount')}, and {start} needs it; write recordcount=N"
-        raise config.error("recordcount", reason)
+        raise _missing_count_error(config, "recordcount", f"{start} needs the number of records", _ADD_RECORDCOUNT)
     if insertstart > recordcount:
         raise conflicting_properties_error(
             config,
@@ -494,8 +487,7 @@ def _record_count_and_insert_range(config: Config) -> tuple[int, int, int]:
 def _record_count_to_load(config: Config) -> int:
     recordcount, _, insertcount = _record_count_and_insert_range(config)
     if recordcount == 0:
-        reason = f"{_explain_why_property_is_zero(config, 'recordcount')}, so there is nothing to load"
-        raise _missing_count_error(config, "recordcount", reason, "write recordcount=N")
+        raise _missing_count_error(config, "recordcount", "there is nothing to load", _ADD_RECORDCOUNT)
     if insertcount == 0:
         raise conflicting_properties_error(
             config,
@@ -513,7 +505,7 @@ def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[RateRamp,
     if not texts:
         return (), []
     if command == "load":
-        return (), ["stages are only for runs: this load uses target"]
+        return (), [f"{format_setting(config, 'stages')} has no effect on a load; --target limits its rate"]
     if config.number("target"):
         raise conflicting_properties_error(
             config, "both set the target rate; leave one of them out", "stages", "target"
@@ -534,9 +526,7 @@ def _operation_count_to_run(config: Config, *, staged: bool) -> int | None:
     recordcount, _, insertcount = _record_count_and_insert_range(config)
     needs_records = any(config.number(name) > 0 for name in PROPORTION_PROPERTIES if name != "insertproportion")
     if needs_records and recordcount == 0:
-        why = "a run needs the number of loaded records (YCSB and go-ycsb would assume 2147483647)"
-        reason = f"{_explain_why_property_is_zero(config, 'recordcount')}; {why}"
-        raise _missing_count_error(config, "recordcount", reason, "write recordcount=N")
+        raise _missing_count_error(config, "recordcount", "a run needs the number of loaded records", _ADD_RECORDCOUNT)
     if needs_records and insertcount == 0:
         raise conflicting_properties_error(
             config,
@@ -550,10 +540,8 @@ def _operation_count_to_run(config: Config, *, staged: bool) -> int | None:
     only_time = is_timed and (by_flag or config.is_example("operationcount"))
     count = 0 if staged or only_time else config.integer("operationcount")
     if not staged and count == 0 and not is_timed:
-        reason = f"{_explain_why_property_is_zero(config, 'operationcount')} and no duration is set"
-        raise _missing_count_error(
-            config, "operationcount", reason, "write operationcount=N or maxexecutiontime=SECONDS"
-        )
+        advice = "add --duration 1m or -p operationcount=N"
+        raise _missing_count_error(config, "operationcount", "a run needs an end", advice)
     return count or None
 
 
@@ -562,11 +550,9 @@ def _missing_count_error(config: Config, name: str, reason: str, advice: str) ->
     has_workload = config.was_set("workload") or any(map(config.was_set, PROPORTION_PROPERTIES))
     if not has_workload and not config.was_set(name):
         advice = f"name a workload, such as -P workloada, or {advice}"
+    if not config.was_set(name):
+        reason = f"is not set, and {reason}"
     return config.error(name, f"{reason}; {advice}")
-
-
-def _explain_why_property_is_zero(config: Config, name: str) -> str:
-    return "is 0" if config.was_set(name) else "is not set"
 
 
 def _parse_shard_property(config: Config) -> Shard:
@@ -724,7 +710,7 @@ def _check_key_length(config: Config) -> None:
     if sum(parts.values()) > _max_key_bytes(config):
         longest = max(parts, key=lambda name: parts[name])
         reason = f"keys would have {sum(parts.values())} bytes, but the limit is {_max_key_bytes(config)}"
-        error = config.error(longest, f"{reason}: the table's name, keyprefix and zeropadding together")
+        error = config.error(longest, f"{reason} for the table's name, keyprefix and zeropadding together")
         raise add_property_names_to_error(tuple(parts), error)
 
 

@@ -26,7 +26,7 @@ from ycsbpy.drivers.go_bindings import has_checkout
 from ycsbpy.drivers.registry import declared_capabilities, driver_properties, with_checkout
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.drivers.user_drivers import IsolatedPlugin
-from ycsbpy.errors import UsageError
+from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.experiment.plugins import check_isolated_jobs, describe_shared_process, isolate_plugins
 from ycsbpy.experiment.sides import can_give_sides, choose_sides
 from ycsbpy.experiment.store_rules import check_can_interleave, config_for_turns, has_own_store, store_variables
@@ -569,7 +569,7 @@ def _validate_varied_settings(
 def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions, side: str) -> None:
     """Raise ``UsageError`` if the variants have no old and new side for turns or a gate, or lack a gated metric."""
     if options.interleave and not can_give_sides(side, [case.redacted_settings for case in cases], is_interleaved=True):
-        raise UsageError("--interleave: needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
+        raise UsageError("--interleave needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
     if (options.gate.conditions or options.needs_comparisons) and not side:
         raise UsageError("--fail-on, --markdown and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
     operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
@@ -673,11 +673,13 @@ def _build_sweep_case(
         config = config_for_turns(config) if options.interleave else config
         job = _build_validated_job(database, config, options)
         is_own = has_own_store(job, has_server=bool(options.server))
-        if options.interleave:
-            check_can_interleave(job, has_own_store=is_own)
-        return SweepCase(texts, shown, config, job, has_own_store=is_own)
     except UsageError as error:
-        raise UsageError(f"{variant_name(shown)}: {error}") from error
+        if not shown or (isinstance(error, PropertyError) and error.where is Origin.VARY_FLAG):
+            raise
+        raise UsageError(f"with {variant_name(shown)}, {error}") from error
+    if options.interleave:
+        check_can_interleave(job, has_own_store=is_own)
+    return SweepCase(texts, shown, config, job, has_own_store=is_own)
 
 
 def _make_redacted_labels_unique(cases: Sequence[SweepCase]) -> list[SweepCase]:

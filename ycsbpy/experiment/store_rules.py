@@ -49,9 +49,9 @@ def store_variables(varied: Iterable[str], *, has_server: bool) -> dict[str, str
     """Return the variables that the sweep sets for each run, with stand-ins. Those of the user keep their meaning."""
     taken = sorted(_STAND_INS.keys() & {*os.environ, *map(env_var_name, varied)})
     if has_server and taken:
-        raise UsageError(f"--server: sets {taken[0]} itself, but you have exported or varied it; use another name")
+        raise UsageError(f"--server sets {taken[0]} itself, but you have exported or varied it; use another name")
     if has_server and sys.platform != "linux":
-        raise UsageError("--server: needs Linux")
+        raise UsageError("--server needs Linux")
     return {name: text for name, text in _STAND_INS.items() if name not in taken}
 
 
@@ -109,7 +109,7 @@ def check_can_interleave(job: Job, *, has_own_store: bool) -> None:
     """Raise ``UsageError`` if a variant's store must not be suspended, or it has outputs for measurements."""
     if not has_own_store:
         raise UsageError(
-            f"--interleave: suspends only stores that the sweep starts; write --server, or use ${{{DATA_VARIABLE}}}"
+            f"--interleave suspends only stores that the sweep starts; write --server, or use ${{{DATA_VARIABLE}}}"
         )
     if measurement_output_files(job) or job.outputs.metrics:
         raise UsageError(

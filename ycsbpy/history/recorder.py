@@ -45,8 +45,10 @@ def config_for_linearizability_check(config: Config) -> Config:
             raise config.error(name, "--history records only reads and writes; set this proportion to 0")
     if config.text("workload") == BANK_TRANSFER_WORKLOAD_NAME:
         raise config.error("workload", "--history records single records, not transfers between two")
+    if config.text("engine") == "native":
+        raise config.error("engine", "cannot be combined with --history, which records in Python; leave one out")
     if config.integer("batch.size") > 1:
-        raise config.error("batch.size", "--history cannot record batches; leave one of them out")
+        raise config.error("batch.size", "cannot be combined with --history, which records no batches; leave one out")
     if WorkloadSettings.from_config(config).shards > 1:
         raise config.error("shard", "--history must record all writes, but each shard has only its own")
     if config.integer("fieldlength") < _MIN_FIELD_BYTES:
@@ -102,6 +104,7 @@ class _RecordingDriver(Driver):
     """
 
     name: ClassVar[str] = "history"
+    _ycsbpy_why_no_engine: ClassVar[str] = "--history records each call"
 
     def __init__(self, inner: Driver, history: HistoryFile) -> None:
         self._inner = inner

@@ -35,7 +35,7 @@ def why_native_engine_cannot_run(driver: DriverBase, workload: Workload, plan: P
     if plan.insert_retries.max_retries:
         return "the engine leaves retries of inserts to Python"
     if (adapter := engine_adapter_of(driver)) is None:
-        return f"the driver is {driver.name}"
+        return driver._ycsbpy_why_no_engine or f"the driver is {driver.name}"  # noqa: SLF001  ours
     return adapter.why_workload_is_unsupported(
         RequiredWorkloadFeatures(
             phase_operation_names(workload, plan.phase), plan.batch_size, workload.strict_data is not None
@@ -81,7 +81,7 @@ def check_python_fallback_allowed(reason: str, workload: Workload, plan: PhasePl
     if workload.strict_data is not None:
         raise NotSupportedError(f"dataintegrity=strict needs the native engine, but {reason}; set it to true instead")
     if plan.engine == "native":
-        raise NotSupportedError(f"engine: native cannot run this phase, because {reason}; leave the setting out")
+        raise NotSupportedError(f"engine=native cannot be used, because {reason}; leave the setting out")
 
 
 def phase_operation_names(workload: Workload, phase: Phase) -> frozenset[str]:

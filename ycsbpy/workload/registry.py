@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import PROPERTY_TABLE, Config, Placed, Property
 from ycsbpy.config.property_class import Role
 from ycsbpy.config.user_code import format_error_with_location, hint_if_shadowed, import_path_for
-from ycsbpy.errors import UsageError, YcsbpyError, did_you_mean
+from ycsbpy.errors import UsageError, YcsbpyError, did_you_mean, format_assignment
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Fields, Workload
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin
@@ -172,8 +172,9 @@ def make_workload(config: Config, seed: int) -> Workload:
 
 
 def _import_workload_class(name: str, origin: str) -> type[Workload]:
+    setting = format_assignment("workload", name, origin)
     if name.endswith(".py"):
-        raise UsageError(f"{origin}: workload: a scenario is not a property; write ycsbpy run {name}")
+        raise UsageError(f"{setting} names a scenario, which is no property; write ycsbpy run {name}")
     restore_gc_for_user_code()
     workload: object
     hint = ""
@@ -187,15 +188,15 @@ def _import_workload_class(name: str, origin: str) -> type[Workload]:
         else:
             points = [point for point in entry_points(group=ENTRY_POINT_GROUP) if point.name == name]
             if not points:
-                raise UsageError(f'{origin}: workload: there is no "{name}"{did_you_mean(name, workload_names())}')
+                raise UsageError(f"{setting} is an unknown workload{did_you_mean(name, workload_names())}")
             workload = points[0].load()
     except (ImportError, AttributeError) as error:
-        raise UsageError(f"{origin}: workload: {name} could not be imported: {error}{hint}") from error
+        raise UsageError(f"{setting} could not be imported: {error}{hint}") from error
     except YcsbpyError:
         raise
     except Exception as error:  # a bug in the user's module
         files = (frame.filename for frame in traceback.extract_tb(error.__traceback__) if frame.name == "<module>")
         raise UsageError(format_error_with_location(error, next(files, name))) from error
     if not (isinstance(workload, type) and issubclass(workload, Workload)):
-        raise UsageError(f"{origin}: workload: {name} is not a subclass of ycsbpy.Workload{hint}")
+        raise UsageError(f"{setting} is not a subclass of ycsbpy.Workload{hint}")
     return workload

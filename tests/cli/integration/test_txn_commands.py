@@ -36,7 +36,7 @@ def ycsbpy(pd: str, *arguments: str, kind: str = "txn", lines: str = "") -> Resu
 def test_later_commands_know_the_table(loaded: str) -> None:
     result = ycsbpy(loaded, "run", "-P", "workloadc", "-p", "fieldcount=3")
     assert result.exit_code == 2
-    assert "fieldcount: is 3, but the table usertable was loaded with 10" in result.stderr
+    assert "fieldcount=3: the table usertable was loaded with 10" in result.stderr
 
 
 def test_all_records_are_as_loaded(loaded: str) -> None:

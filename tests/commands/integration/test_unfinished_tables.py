@@ -43,7 +43,7 @@ def test_resume_takes_the_stored_properties(table, batch):
         ycsbpy.verify_data(properties=table)
     assert ycsbpy.run("workloadc", properties=table, recordcount=loaded, operationcount=20).accounting.ok == 20
     for name, value in {"recordcount": 100, "fieldcount": 3, "maxkeylength": 60, "tikv.ttl": 9}.items():
-        with pytest.raises(PropertyError, match=f"{name}: is {value}, but .* was loaded with"):
+        with pytest.raises(PropertyError, match=f"{name}={value}: the table .* was loaded with"):
             resume(table, **{name: value})
     with pytest.raises(UsageError, match="was loaded by the workload core"):
         ycsbpy.load("closedeconomy", properties=table, resume=True)

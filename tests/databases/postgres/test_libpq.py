@@ -82,7 +82,7 @@ def test_a_property_wins_over_a_service_and_that_over_a_variable(configure, tmp_
     assert (config.text("pg.options"), config.origin("pg.options")) == ("-c a=b", f"{file}:9")
     assert config.non_default()["pg.application_name"] == "app"
     assert "options" not in settings_of(configure("postgres://?service=a&options=")).startup_parameters
-    with pytest.raises(UsageError, match=r"services:11: pg\.service: write OPTION=VALUE"):
+    with pytest.raises(UsageError, match=r"pg\.service \(.*services:11\): write OPTION=VALUE"):
         configure("pg pg.service=c")
 
 

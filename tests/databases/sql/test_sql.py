@@ -32,7 +32,7 @@ def dialect(name, **properties):
 @pytest.mark.parametrize(
     ("words", "reason"),
     [
-        ("tidb -p tidb.instances=a:b", '"a:b" is not an address'),
+        ("tidb -p tidb.instances=a:b", "a:b is not an address"),
         ("mysql -p mysql.db=test?tls=true", "for TLS, set mysql.sslmode"),
         ("mysql -p mysql.host=127.0.0.1:1", "has the port 1, but mysql.port is"),
         ("mysql -p mysql.host=127.0.0.1,127.0.0.2", "set tidb.instances"),
@@ -41,7 +41,7 @@ def dialect(name, **properties):
         ("pg -p pg.host=postgres://me:secret@127.0.0.1/db", "write a URL in place of the database's name"),
         ("pg --table other.ycsbpy_notes", "is reserved for ycsbpy's metadata"),
         ("mariadb -p mysql.sslrootcert=ca.pem", "needs TLS; add -p mysql.sslmode=verify-full"),
-        ("pg -p pg.sslmode=require -p pg.sslrootcert=/no/ca.pem", "pg.sslrootcert: /no/ca.pem: No such file"),
+        ("pg -p pg.sslmode=require -p pg.sslrootcert=/no/ca.pem", "pg.sslrootcert=/no/ca.pem: No such file"),
         (f"cdb --table {'t' * 64}", "at most 63 bytes"),
         ("cockroach --table YCSBPY_notes", "is reserved for ycsbpy's metadata"),
         ("postgresql -p zeropadding=61", "keys have up to 65 bytes, and postgresql holds 64"),

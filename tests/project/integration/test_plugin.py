@@ -56,7 +56,7 @@ def test_its_property_is_known_and_checked(installed: dict[str, str], tmp_path: 
     wrong = run(installed, *given, "-p", "sqlite.pth=x", cwd=tmp_path)
     assert (wrong.returncode, wrong.stderr) == (
         2,
-        'ycsbpy: -p: sqlite.pth: unknown property; did you mean "sqlite.path"?\n',
+        'ycsbpy: -p sqlite.pth is an unknown property; did you mean "sqlite.path"?\n',
     )
     nowhere = run(installed, *given, "-p", "sqlite.path=/no/such/folder/x", cwd=tmp_path)
     assert nowhere.returncode == 1

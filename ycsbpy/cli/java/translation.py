@@ -73,7 +73,8 @@ class Translation:
         """
         place, own = self.given[source].place, self.written(ours)
         if own is None or (isinstance(own.place, ConfigFileLocation) and not isinstance(place, ConfigFileLocation)):
-            self.values[ours] = Placed(text, f"{place}: {source}")
+            origin = f"{source} in {place}" if isinstance(place, ConfigFileLocation) else f"{place} {source}"
+            self.values[ours] = Placed(text, origin)
         elif own != text:
             self.warnings.append(f"{place}: {source}: is overridden by {ours} ({own.place})")
 

@@ -519,6 +519,4 @@ def _reject_or_clamp_recordcount(config: Config, records: int, advice: str) -> C
 
 
 def _raise_conflict_with_loaded_data(config: Config, name: str, detail: str) -> NoReturn:
-    raise config.error(
-        name, f"is {config.everything()[name]}, but the table {printable(config.text('table'))} {detail}"
-    )
+    raise config.error(name, f"the table {printable(config.text('table'))} {detail}")

@@ -150,7 +150,7 @@ def test_the_engine_is_the_default_and_the_result_says_why_it_did_not_run(server
     retries = {"table": table, "recordcount": 5, "core_workload_insertion_retry_limit": 1}
     assert "in Python, because the engine leaves retries" in invoke(server, "load", **retries).stderr
     for command in ("load", "load --dry-run"):
-        assert "engine: native cannot run" in invoke(server, command, 2, **retries, engine="native").stderr
+        assert "engine=native cannot be used" in invoke(server, command, 2, **retries, engine="native").stderr
 
 
 @pytest.mark.parametrize("engine", ["native", "python"])
