@@ -24,6 +24,7 @@ RELEASES = (
     "6b790a5e",
     "2271ee0c",
     "e1329192",
+    "6ced4072",
 )
 """The oldest first."""
 

@@ -11,7 +11,7 @@ import pytest
 from click.testing import CliRunner
 from ownershipkit import AppDatabase
 from processes import until
-from releases import give_tpcb_new_parameters, unpacked
+from releases import RELEASES, give_tpcb_new_parameters, unpacked
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, ProgramError, Redis
 from slow_proxy import Proxy
 
@@ -299,7 +299,7 @@ def test_a_table_of_the_user_that_0_6_has_listed_stays(restored, files_0_6, monk
 
 @on_sql
 @pytest.mark.parametrize(("model", "verdict"), [("oltp", "all 40 rows"), ("tpcb", "20 payments"), ("tpcc", "hold")])
-@pytest.mark.parametrize("release", ["dd26457a", "81683839", "9e89d579", "6b790a5e", "2271ee0c", "e1329192"])
+@pytest.mark.parametrize("release", RELEASES[RELEASES.index("dd26457a") :])
 @pytest.mark.each_value_once
 def test_a_model_since_0_7(restored, tmp_path, release, model, verdict):
     database = restored(model, unpacked(release, "servers", tmp_path))
