@@ -89,7 +89,7 @@ def test_settings_that_are_wrong_are_a_failure(tmp_path: Path) -> None:
     file.write_text("recordcont=5\n")
     check, config = doctor_checks.check_user_properties(file)
     assert (check.state, check.must_pass, check.exit_code) == (CheckStatus.FAIL, True, 2)
-    assert f"{file}:1: recordcont" in check.text
+    assert f"({file}:1) is an unknown" in check.text
     assert config.settings == load_config().settings
     assert doctor_checks.check_user_properties(None)[0].state is CheckStatus.NOTE
 

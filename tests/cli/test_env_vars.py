@@ -88,7 +88,7 @@ def test_mistakes_name_the_variable(environment: dict[str, str], message: str) -
     [
         ("# mine\nrecordcont=5\n", ':2) is an unknown property; did you mean "recordcount"?'),
         ("threadcount=1e3\n", ":1) is not a whole number"),
-        ("tikv.type=coprocessor\n", ":1: tikv.type=coprocessor"),
+        ("tikv.type=coprocessor\n", ":1): the coprocessor"),
         ("table=\\u12\n", ":1: malformed"),
     ],
 )

@@ -158,11 +158,11 @@ def declared_settings(database, program):
     return {name: texts for name, texts in values.items() if texts and not NEVER_DRAWN.search(name)}
 
 
-def draw_script(server, number):
+def draw_script(server, number, max_settings=6):
     """The script with this number for a server. It leaves the server's own properties alone."""
     seed = f"{server.name} {number}"
     draw = random.Random(seed)
-    program, count, prefers_flags = draw.choice(PROGRAMS), draw.randint(2, 6), draw.random() < 0.7
+    program, count, prefers_flags = draw.choice(PROGRAMS), draw.randint(2, max_settings), draw.random() < 0.7
 
     def rank(name):
         return random.Random(f"{seed} {name}").random() / (5 if name in SCRIPTS_FAVOURITES else 1)

@@ -122,9 +122,9 @@ def test_a_setting_without_effect_is_named(configure, url, variables, warning):
     [
         ("gssencmode=require", "only TLS can encrypt"),
         ("sslrootcert=system&sslmode=require", "write verify-full"),
-        ("sslnegotiation=direct&sslmode=prefer", "direct needs TLS"),
+        ("sslnegotiation=direct&sslmode=prefer", "direct (the URL) needs TLS"),
         ("require_auth=md5,!password", "write ! before all authentication methods"),
-        ("require_auth=scram", '"scram" is none of'),
+        ("require_auth=scram", "scram (the URL) is none of"),
         ("host=a,b&port=1,2,3", "has 3 ports"),
         ("host=a,b&hostaddr=::1", "one address for each host"),
         ("host=/run&requirepeer=postgres", "does not check who runs the server"),

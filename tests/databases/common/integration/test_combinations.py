@@ -7,6 +7,7 @@ is given each refused command, and must not be able to run it either. ``SCRIPTS=
 import contextlib
 import itertools
 import os
+import re
 import shlex
 import sqlite3
 import subprocess
@@ -18,12 +19,13 @@ from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
-from command_lines import COMMANDS, SQL_SCENARIOS, draw_script
+from command_lines import COMMANDS, JAVA_FLAGS, SQL_SCENARIOS, draw_script
 from rawclient import RawClient
 from serverkit import flags, invoke
 from servers import SERVERS, ProgramError
 
 from ycsbpy.cli.app import app
+from ycsbpy.config import PROPERTY_TABLE
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.report.document import read_document
@@ -31,6 +33,7 @@ from ycsbpy.report.document import read_document
 SOAK_SECONDS = float(os.environ.get("YCSBPY_SOAK_SECONDS", "0"))
 RELEASE = os.environ.get("RELEASED_YCSBPY")
 SCRIPTS_PER_DATABASE = 4
+DRY_SCRIPTS = 60
 REFUSED = 2
 REFUSED_BY_RELEASE = {
     ("etcd", 0): {"load"},
@@ -142,6 +145,33 @@ def release_runs(program, words):
     return subprocess.run([link, *words], capture_output=True, check=False, timeout=120).returncode == 0
 
 
+def assert_is_sentence(refusal, words):
+    """A refusal is one line without a chain of colons, and names a flag that the user wrote instead of its property."""
+    assert len(refusal.splitlines()) == 1, refusal
+    assert refusal.count(": ") <= 1, refusal
+    statement = refusal.partition("; ")[0]  # the advice may name other settings
+    for entry in PROPERTY_TABLE.values():
+        if entry.flag in words or JAVA_FLAGS.get(entry.name) in words:
+            assert not re.search(rf"(?<![-\w.]){re.escape(entry.name)}[=:]", statement), refusal
+
+
+@pytest.mark.parametrize("program", ["ycsbpy", "ycsb", "go-ycsb"])
+def test_the_refusals_of_random_settings_are_sentences(program, tmp_path, monkeypatch):
+    """Many more settings than a server has time for, with ``--dry-run``."""
+    monkeypatch.chdir(tmp_path)
+    refusals = 0
+    for database in ("memory", "pg", "redis", "tikv"):
+        offline = SimpleNamespace(name=database, database=database, properties={})
+        for script in (draw_script(offline, number, max_settings=14) for number in range(DRY_SCRIPTS)):
+            for command in ("load", "run") if script.program == program else ():
+                words = [command, database, *script.words(command), "--dry-run"]
+                result = CliRunner().invoke(app, words, prog_name=program, catch_exceptions=False)
+                if result.exit_code == REFUSED:
+                    refusals += 1
+                    assert_is_sentence(result.stderr.partition("ycsbpy: ")[2], words)
+    assert refusals
+
+
 def run_script(server, script, table):
     """Run the commands and check each. Return whether each has succeeded; a refused load leaves only the drop."""
     counted = SQL_SCENARIOS.get(script.workload, table)
@@ -158,7 +188,7 @@ def run_script(server, script, table):
         outcomes[command] = result.exit_code == 0
         if result.exit_code == REFUSED:
             print(f"refused: {told}")
-            assert len(result.stderr[result.stderr.index("ycsbpy: ") :].splitlines()) == 1, told
+            assert_is_sentence(result.stderr.partition("ycsbpy: ")[2], words)
             assert after == before, told
             assert not (RELEASE and release_runs(script.program, words)), f"the release runs {told}"
         elif command == "run":
