@@ -93,7 +93,7 @@ def test_a_parameter_with_the_name_check_keeps_its_meaning():
 
 @pytest.mark.parametrize(("file", "more"), [("workloadc", {}), ("counter.py", {"shard": "1/2", "seed": 1})])
 def test_checks_that_cannot_run_are_refused_first(file, more):
-    with pytest.raises(UsageError, match="^check=true: "):
+    with pytest.raises(UsageError, match=r"^check=true: "):
         ycsbpy.run(file, database="memory", check=True, **more)
 
 

@@ -228,7 +228,7 @@ def test_the_command_does_not_start_if_no_probe_can_be_written():
 
 
 def test_a_database_that_keeps_nothing_is_refused():
-    with pytest.raises(UsageError, match="^check_writes=true: "):
+    with pytest.raises(UsageError, match=r"^check_writes=true: "):
         ycsbpy.run("workloada", database="memory", check_writes=True)
 
 

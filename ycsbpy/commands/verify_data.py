@@ -237,7 +237,7 @@ async def _read_columns_of_class(driver: DriverBase, config: Config, workload: W
 
 def _config_for_full_read(config: Config) -> Config:
     if not config.integer("recordcount"):
-        raise UsageError("recordcount: is not set; set it to the number of loaded records")
+        raise UsageError("recordcount is not set; write the number of loaded records as -p recordcount=N")
     for name, text in FULL_TABLE_READ_PROPERTIES.items():
         config = config.with_value(name, text, "verify data")
     return config.without(*IGNORED_PROPERTIES, "core_workload_insertion_retry_limit")  # it would prevent the engine

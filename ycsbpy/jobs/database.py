@@ -122,7 +122,7 @@ class DatabaseUnderTest:
         """Raise ``UsageError`` if this kind of database does not support the job."""
         if job.should_pre_split_table:
             setting = format_setting(job.config, "presplit")
-            raise NotSupportedError(f"{setting}: needs TiKV or TiDB, not {self.choice.name}; leave it out")
+            raise NotSupportedError(f"{setting} needs TiKV or TiDB, not {self.choice.name}; leave it out")
 
     @property
     def has_address(self) -> bool:

@@ -39,10 +39,10 @@ CASES = {
     "missing path": (["load", "-P", "{tmp}/none"], 2, "{tmp}/none: no such file"),
     "folder for a file": (["load", "-P", "{tmp}"], 2, "{tmp}: is a folder"),
     "unknown property": (["load", "-p", "recordcont=10"], 2, 'recordcont.*did you mean "recordcount"'),
-    "unknown in a file": (["load", "-P", "{tmp}/unknown.properties"], 2, "unknown.properties:2: recordcont"),
+    "unknown in a file": (["load", "-P", "{tmp}/unknown.properties"], 2, "recordcont .*unknown.properties:2"),
     "not a pair": (["load", "-p", "recordcount"], 2, "write name=value"),
     "1e3": (["load", "-p", "recordcount=1e3"], 2, "-p recordcount=1e3 .*write 1000"),
-    "words": (["load", "-P", "{tmp}/words.properties"], 2, "words.properties:1: recordcount"),
+    "words": (["load", "-P", "{tmp}/words.properties"], 2, "recordcount=ten .*words.properties:1"),
     "negative target": (["run", "-P", "workloada", "--target", "-0.5"], 2, "--target -0.5 is"),
     "no threads": (["run", "-P", "workloada", "--threads", "0"], 2, "--threads 0 is"),
     "words for threads": (["run", "-P", "workloada", "--threads", "many"], 2, "--threads many is"),
@@ -98,7 +98,7 @@ CASES = {
     "certificate malformed": (
         ["load", "-P", "workloada", "-p", "tikv.pd={dead}", "-p", "tikv.ca={tmp}/cert.pem"],
         2,
-        "{tmp}/cert.pem: does not contain a certificate",
+        "{tmp}/cert.pem does not contain a certificate",
     ),
     "integrity of lengths that vary": (
         ["load", "-P", "workloada", "-p", "dataintegrity=true", "-p", "fieldlengthdistribution=uniform"],
@@ -130,11 +130,11 @@ CASES = {
     "a NUL": (["load", "-P", "workload\0a"], 2, "-P workload.*a:"),
     "home of nobody": (["load", "-P", "~nobody-of-that-name/x"], 2, "-P ~nobody-of-that-name/x"),
     "malformed escape": (["load", "-P", "{tmp}/escape.properties"], 2, "escape.properties:2: malformed"),
-    "two fields missing": (["load", "-P", "workloada", "-p", "fieldcount=0"], 2, "-p: fieldcount"),
-    "negative count": (["load", "-p", "recordcount=-5"], 2, "-p: recordcount"),
-    "too large a count": (["load", "-p", "recordcount=99999999999999999999"], 2, "-p: recordcount"),
+    "two fields missing": (["load", "-P", "workloada", "-p", "fieldcount=0"], 2, "-p fieldcount=0"),
+    "negative count": (["load", "-p", "recordcount=-5"], 2, "-p recordcount=-5"),
+    "too large a count": (["load", "-p", "recordcount=99999999999999999999"], 2, "is too large"),
     "not a number": (["run", "-P", "workloada", "--target", "nan"], 2, "--target nan is"),
-    "neither true nor false": (["run", "-P", "workloada", "-p", "readallfields=maybe"], 2, "-p: readallfields"),
+    "neither true nor false": (["run", "-P", "workloada", "-p", "readallfields=maybe"], 2, "-p readallfields="),
     "scan lengths crossed": (["run", "-P", "workloade", "-p", "minscanlength=50", "-p", "maxscanlength=5"], 2,
                              "minscanlength.*maxscanlength|maxscanlength.*minscanlength"),
     "colon in the table": (["load", "-P", "workloada", "-p", "tikv.pd={pd}", "--table", "a:b"], 2,
@@ -145,7 +145,7 @@ CASES = {
     "dry run of no driver": (["load", "-P", "workloada", "-p", "tikv.driver=rust", "--dry-run"], 2, "tikv.driver"),
     "own file missing": (["--config", "{tmp}/nowhere", "load", "-P", "workloada"], 2, "--config {tmp}/nowhere: no"),
     "own file wrong": (["--config", "{tmp}/unknown.properties", "load", "memory", "-P", "workloada"], 2,
-                       'unknown.properties:2: recordcont: .*did you mean "recordcount"'),
+                       'unknown.properties:2.*did you mean "recordcount"'),
     "own file a folder": (["--config", "{tmp}", "explain", "-P", "workloada"], 2, "{tmp}: cannot be read"),
     "shell on no database": (["shell", "memroy", "-c", "read a"], 2, 'did you mean "memory"'),
     "shell on a dead PD": (["shell", "-p", "tikv.pd={dead}", "-c", "read a"], 4, "{dead}"),
@@ -154,7 +154,7 @@ CASES = {
     "shell record missing": (["shell", "memory", "-c", "update a field0=x"], 1, "no such record"),
     "shell table with a colon": (["shell", "memory", "-c", "table a:b"], 2, "colon"),
     "doctor of a dead PD": (["doctor", "--pd", "{dead}"], 4, "doctor: pd: .*{dead}"),
-    "doctor of no address": (["doctor", "--pd", "here"], 2, "--pd here is not HOST:PORT"),
+    "doctor of no address": (["doctor", "--pd", "here"], 2, '--pd: "here" is not HOST:PORT'),
     "doctor of what is no PD": (["doctor", "--pd", "{chatty}"], 4, "{chatty}"),
     "completion of no shell": (["completion", "bsh"], 2, 'did you mean "bash"'),
     "property unknown": (["properties", "recordcont"], 2, 'did you mean "recordcount"'),
@@ -163,7 +163,7 @@ CASES = {
     "playground's tag": (["playground", "-T", "a/b", "--backend", "minicluster"], 2, "a tag has 1 to 64 letters"),
     "no such backend": (["playground", "--backend", "minicluser"], 2, 'did you mean "minicluster"'),
     "split size": (["playground", "--region-split-size", "big"], 2, "big"),
-    "top of no address": (["top", "--pd", "10.0.0.1"], 2, "--pd 10.0.0.1 is not HOST:PORT"),
+    "top of no address": (["top", "--pd", "10.0.0.1"], 2, '--pd: "10.0.0.1" is not HOST:PORT'),
     "walk with no stores": (["walk", "--kv", "0"], 2, "--kv"),
     "ceiling of no workload": (["ceiling", "-P", "workloadz"], 2, "-P workloadz: no such file"),
     "data of nothing": (["verify", "data"], 2, "recordcount is not set"),
@@ -253,7 +253,7 @@ def test_lenient_turns_an_unknown_property_into_a_warning() -> None:
     result = CliRunner().invoke(app, ["load", "memory", "-P", "workloada", "-p", "recordcont=10", "--lenient"])
     assert result.exit_code == 0
     assert result.stderr.count("warning: ") == 1
-    assert "warning: -p: recordcont" in result.stderr
+    assert "warning: -p recordcont" in result.stderr
 
 
 def test_known_properties_of_peers_warn_by_themselves() -> None:

@@ -42,7 +42,7 @@ def test_a_contradiction_is_rejected_unless_the_description_is_ignored(loaded: s
     other = ["-P", "workloadc", "-p", "recordcount=9999", "-p", "insertorder=ordered", "-p", "fieldcount=3"]
     result = ycsbpy(loaded, "run", *other)
     assert result.exit_code == 2, result.output
-    assert result.stderr.startswith("ycsbpy: -p: recordcount:")
+    assert result.stderr.startswith("ycsbpy: -p recordcount=")
     result = ycsbpy(loaded, "run", *other, "--ignore-manifest", "--allow-errors", "100%")
     assert result.exit_code != 2, result.output
     part = [flag.replace("9999", "20") for flag in other]

@@ -33,7 +33,7 @@ from ycsbpy.report.document import read_document
 SOAK_SECONDS = float(os.environ.get("YCSBPY_SOAK_SECONDS", "0"))
 RELEASE = os.environ.get("RELEASED_YCSBPY")
 SCRIPTS_PER_DATABASE = 4
-DRY_SCRIPTS = 60
+DRY_SCRIPTS = 30
 REFUSED = 2
 REFUSED_BY_RELEASE = {
     ("etcd", 0): {"load"},

@@ -52,7 +52,7 @@ OTHERS = ALL - {"tikv"}
 MYSQL = {"mysql", "mariadb"}
 SQL = {*MYSQL, "pg", "postgresql"}
 WITHOUT_SERVER = [
-    (OTHERS - MYSQL, f"{LOAD} --pre-split 4", "--pre-split 4: needs TiKV or TiDB"),
+    (OTHERS - MYSQL, f"{LOAD} --pre-split 4", "--pre-split 4 needs TiKV or TiDB"),
     (MYSQL, f"{LOAD} --pre-split 4 -P scenario.py", "presplit: needs a scenario that loads its tables"),
     ({"tikv", *MYSQL}, f"{LOAD} --pre-split 4 -p workload=own:Plain", "which keys it loads"),
     ({"redis", "mongodb"}, f"{LOAD} -P scenario.py", "no key-value API"),
