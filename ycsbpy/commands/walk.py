@@ -291,7 +291,7 @@ class _TutorialRunner:
         }
         batches = f" in batches of {batch_size}" if batch_size > 1 else ""
         step.saw = f"{phase.records:,} records{batches}, {format_rate(phase.throughput)} per second"
-        _add_connections(step, phase)
+        self._add_connections(step, phase)
 
     def _verify_replication(self, step: Step) -> None:
         result = verify_replication(self._pd_client, timeout_s=REPLICATION_TIMEOUT_S, progress=self._show_region_status)
@@ -326,7 +326,7 @@ class _TutorialRunner:
         step.saw = f"stores {', '.join(map(str, added))} hold {held} replicas; {ended.ok:,} operations, none failed"
         if ended.unknown:  # this can happen when a leader changes and is not a failure
             step.saw += f", {ended.unknown} writes with unknown outcome"
-        _add_connections(step, during)
+        self._add_connections(step, during)
 
     def _verify_data(self, step: Step) -> None:
         sizes = {"recordcount": self.plan.all_records, "operationcount": self.plan.all_records}
@@ -334,7 +334,7 @@ class _TutorialRunner:
         count = check_all_records_read(document, self.plan.all_records)
         step.facts = {"records": count}
         step.saw = f"{count:,} of {self.plan.all_records:,} records"
-        _add_connections(step, document.phases[-1])
+        self._add_connections(step, document.phases[-1])
 
     def _clean_up(self, step: Step) -> None:
         if self.plan.keep:
@@ -350,6 +350,14 @@ class _TutorialRunner:
     @property
     def _pd_client(self) -> PdHttp:
         return PdHttp(self._playground.endpoints)
+
+    def _add_connections(self, step: Step, phase: Summary) -> None:
+        """Record the connections that the clients used. The step's result names them if their number has changed."""
+        if connections := phase.connections_per_store:
+            earlier = [one.facts["connections"] for one in self.proof.steps if "connections" in one.facts]
+            step.facts["connections"] = connections
+            if earlier[-1:] != [connections]:
+                step.saw += f"; {format_count(connections, 'connection')} per store"
 
     def _show_region_status(self, _snapshot: Snapshot, verdict: Verdict) -> None:
         self._progress(self.proof.timeline, verdict)
@@ -426,13 +434,6 @@ def _deduplicate_messages(notify: Callable[[str], None]) -> Callable[[str], None
             notify(line)
 
     return once
-
-
-def _add_connections(step: Step, phase: Summary) -> None:
-    """Add the number of connections that the clients used to the step's result, if the driver has reported it."""
-    if connections := phase.connections_per_store:
-        step.facts["connections"] = connections
-        step.saw += f"; {format_count(connections, 'connection')} per store"
 
 
 def _format_region_count(snapshot: Snapshot) -> str:

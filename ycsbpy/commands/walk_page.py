@@ -72,8 +72,8 @@ def _render_html_report_header(result: Proof) -> str:
     backend = f"{facts['backend']}: {facts['why']}" if "backend" in facts else plan.spec.backend
     sentence = (
         f"{format_count(plan.spec.kv, 'store')}; {plan.records:,} records, then {plan.more_records:,} with "
-        f"{plan.threads} clients{_format_connections(result)}; then {plan.add} more under load. "
-        f"Backend {backend}."
+        f"{plan.threads} clients{_format_connections(result)}; then {format_count(plan.add, 'more store')} "
+        f"under load. Backend {backend}."
     )
     return f'<h1>{_page_title(result)}</h1>\n{outcome}\n<p class="soft">{escape(sentence)}</p>'
 
