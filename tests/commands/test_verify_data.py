@@ -33,7 +33,9 @@ def test_it_does_not_verify_a_cluster_that_it_would_have_to_start(monkeypatch: p
     monkeypatch.setattr(ycsbpy.minicluster, "MiniCluster", started)
     result = CliRunner().invoke(app, ["verify", "data", "-P", "workloada"])
     assert result.exit_code == 4, result.output
-    assert result.stderr.splitlines() == ["ycsbpy: no cluster was found; name yours with --pd HOST:PORT"]
+    [line] = result.stderr.splitlines()
+    assert line.startswith("ycsbpy: no cluster was found; name yours with --pd HOST:PORT")
+    assert line.endswith("ycsbpy playground -d")
 
 
 def test_it_does_not_load_what_it_verifies() -> None:

@@ -270,12 +270,13 @@ def app(config_file: str | None) -> None:
     It supports TiKV, TiDB, PostgreSQL, MySQL, Redis, etcd, MongoDB and SQLite.
 
     \b
-    ycsbpy load -P workloada          load 1,000 records into TiKV
+    ycsbpy playground -d              start a TiKV cluster on this machine
+    ycsbpy load -P workloada          load 1,000 records into it
     ycsbpy run -P workloada           run 1,000 operations on them
     ycsbpy run redis -P workloadb --threads 64 --duration 1m
 
     The default database is TiKV. Without --pd, a command uses a running playground, or else a PD on 127.0.0.1:2379.
-    If it finds neither, it starts an embedded cluster for itself.
+    If it finds neither, it starts an embedded cluster, which ends with the command and keeps no records.
 
     After a command, -h shows its common flags, and --help all of them, with their environment variables.
 

@@ -53,7 +53,8 @@ async def find_or_start_cluster(
         yield Cluster(info, config, replace(tikv, pd=located.endpoints))
         return
     if not may_start:
-        raise NoClusterError(f"{located.selection_reason}; name yours with --pd HOST:PORT")
+        advice = "name yours with --pd HOST:PORT, or start one that keeps its records: ycsbpy playground -d"
+        raise NoClusterError(f"{located.selection_reason}; {advice}")
     if tikv.apiversion == "V2":
         reason = "the embedded cluster has no keyspaces; set -p tikv.pd= to a cluster with API V2"
         raise NotSupportedError(f"tikv.apiversion=V2: {located.selection_reason}, and {reason}")
