@@ -89,8 +89,8 @@ def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
     assert Baseline((NamedReport("old", slower),)).compare(slower)[0].phases == slower.phases
 
 
-@pytest.mark.parametrize(("cause", "corrections"), [(ProblemCause.TOO_FEW_CLIENTS, 0), (ProblemCause.CLUSTER, 1)])
-def test_the_early_warning_is_shown_once_and_taken_back_if_the_result_has_another_cause(cause, corrections, capsys):
+@pytest.mark.parametrize("cause", [ProblemCause.TOO_FEW_CLIENTS, ProblemCause.CLUSTER])
+def test_the_early_warning_is_shown_once_and_leaves_the_cause_to_the_result(cause, capsys):
     printer = MachineReadablePrinter(
         Job.from_config("run", "memory", make_config({"recordcount": 1, "operationcount": 1})), None, verbose=False
     )
@@ -99,8 +99,7 @@ def test_the_early_warning_is_shown_once_and_taken_back_if_the_result_has_anothe
     document, missed = recorded("light"), Problem("Target missed", "1 of 2 per second", cause=cause)
     phase = replace(document.phases[-1], problems=(missed,))
     printer.print_warnings(replace(document, phases=(phase,), problems=(), warnings=(str(missed),)))
-    early, final, *rest = capsys.readouterr().err.splitlines()
-    assert (early, final, len(rest)) == ("warning: Too few clients: need 8", f"warning: {missed}", corrections)
+    assert capsys.readouterr().err.splitlines() == ["warning: Target out of reach: need 8", f"warning: {missed}"]
 
 
 def test_searches_and_comparisons_of_embedded_stores_are_no_benchmarks():

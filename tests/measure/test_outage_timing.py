@@ -97,7 +97,7 @@ def test_clients_that_stay_slower_are_not_said_to_have_recovered(changes):
     assert "recovered" in describe_cost(impact)
     slower = replace(impact, after=replace(impact.after, rate=0.73 * impact.before.rate, changes=changes))
     assert "recovered" not in describe_cost(slower)
-    assert "73%" in describe_cost(slower)
+    assert ("noise may hide a lower throughput" if changes else "73%") in describe_cost(slower)
 
 
 def test_a_command_that_fails_at_once_leaves_nothing_to_recover_from():

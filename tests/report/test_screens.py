@@ -14,6 +14,7 @@ from functools import cache
 from pathlib import Path
 from unittest import mock
 
+import click
 import pytest
 import reportkit
 
@@ -48,7 +49,7 @@ SCREENS = Path(__file__).parents[1] / "screens"
 SECOND, MS = 1_000_000_000, 1_000_000
 MEDIANS = {"READ": 1.6 * MS, "TOTAL": 4.8 * MS, "UPDATE": 8 * MS}
 UNREACHABLE = Problem("Store unreachable", "store 4 at 10.0.1.7:20160 was unreachable for 2 s; 216 operations affected")
-NAMES = [f"{run}-{where}" for run in ("calm", "troubled") for where in ("80", "100", "140", "pipe")]
+NAMES = [f"{run}-{where}" for run in ("calm", "troubled") for where in ("80", "100", "140", "pipe")] + ["calm-summary"]
 
 
 @cache
@@ -115,8 +116,8 @@ def summary(*, troubled: bool) -> Summary:
     )
 
 
-def shown(name: str) -> str:
-    """All that the printer of a run prints: on a terminal of some width, or in a pipe."""
+def shown(name: str, *, verbose: bool = False) -> str:
+    """All that the printer of a run prints: on a terminal of some width, in a pipe, or there with ``--summary``."""
     run, _, where = name.partition("-")
     config = make_config({"threadcount": 8, "recordcount": 1000, "operationcount": 57000, "seed": 7})
     job = Job.from_config("run", "tikv", config)
@@ -126,22 +127,28 @@ def shown(name: str) -> str:
         cluster={"kind": "given", "pd": "10.0.1.5:2379", "version": "v8.5.0"},
     )  # fmt: skip
     out, err = io.StringIO(), io.StringIO()
-    environment = mock.patch.dict(os.environ, {"COLUMNS": where if where.isdigit() else "80"})
+    out.isatty = where.isdigit
+    environment = mock.patch.dict(os.environ, {"COLUMNS": where if where.isdigit() else "80", "TERM": "xterm"})
     with environment, contextlib.redirect_stdout(out), contextlib.redirect_stderr(err):
         printer: ResultPrinter = (MachineReadablePrinter if where == "pipe" else HumanReadablePrinter)(
-            job, None, verbose=False
+            job, None, verbose=verbose
         )
         printer.interval(Interval(0, 30 * SECOND, phase.series, phase.series))
         printer.print_result(document)
         if not printer.prints_failure_reason:
             printer.print_warnings(document)
     text = f"{out.getvalue()}--- standard error\n{err.getvalue()}" if where == "pipe" else out.getvalue()
-    return "".join(f"{line.rstrip()}\n" for line in text.splitlines())
+    return "".join(f"{line.rstrip()}\n" for line in click.unstyle(text).splitlines())
 
 
 @pytest.mark.parametrize("name", NAMES)
 def test_screens_look_as_they_did(name: str) -> None:
     assert shown(name) == (SCREENS / f"{name}.txt").read_text(encoding="utf-8")
+
+
+def test_verbose_adds_the_details_that_a_pipe_has() -> None:
+    _interval, _, result = shown("calm-summary").partition("\n")
+    assert shown("calm-80", verbose=True).endswith(result)
 
 
 def test_the_only_row_of_a_table_is_not_repeated() -> None:

@@ -224,10 +224,13 @@ def _disruption_finding(summary: Summary) -> tuple[Finding, float] | None:
     added_ns = sum(ns for _, ns in costs_ns)
     share = min(1.0, added_ns / whole.mean_ns)
     down_s = sum(one.during.downtime_s or 0 for one, _ in costs_ns if one.during)
-    p99s = f"the p99 went from {format_latency(impact.before.p99_ns)} to {format_latency(impact.during.p99_ns)}"
+    is_p99_noise = impact.during.changes.get("p99_ns") == 0
     if down_s >= max(share, 1 / 4) * summary.seconds:
         share, effect = down_s / summary.seconds, f"a downtime of {format_seconds(down_s)}"
-    elif share >= 1 / 4 or (share > 0 and 2 * impact.before.p99_ns < whole.p99_ns <= impact.during.p99_ns):
+    elif share >= 1 / 4:
+        effect = f"{share:.0%} of the mean latency"
+    elif share > 0 and not is_p99_noise and 2 * impact.before.p99_ns < whole.p99_ns <= impact.during.p99_ns:
+        p99s = f"the p99 went from {format_latency(impact.before.p99_ns)} to {format_latency(impact.during.p99_ns)}"
         effect = f"{share:.0%} of the mean latency; {p99s}"
     else:
         return None

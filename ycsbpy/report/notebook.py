@@ -39,7 +39,7 @@ def html(summary: Summary) -> str:
     )
     verdict = list_verdict_lines(summary, problems_with_those_of_job(summary))
     stages = build_rate_stage_table(summary)
-    pairs = [(escape(title), escape(text)) for title, text in (*phase_details(summary), *format_diagnosis(summary))]
+    pairs = [(escape(title), escape(text)) for title, text in (*format_diagnosis(summary), *phase_details(summary))]
     return "".join([
         *(f'<div style="color:{_COLOURS[one.level]}"><b>{one.sign} {escape(str(one))}</b></div>' for one in verdict),
         render_impacts(summary, impacts_to_show(summary)),

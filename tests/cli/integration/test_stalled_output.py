@@ -103,7 +103,7 @@ def test_a_paused_terminal_does_not_stop_a_run(tmp_path: Path) -> None:
         terminal.type(CONTINUE)
         assert terminal.end() == 0
     assert "Run finished" in terminal.seen
-    assert "--seed" in terminal.seen  # the last line
+    assert "Operations" in terminal.seen  # the last line
 
 
 def test_only_the_newest_lines_wait(

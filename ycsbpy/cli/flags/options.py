@@ -420,7 +420,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--verbose",
         cls=OptionWithGlobalEnvVar,
         is_flag=True,
-        help="Print all properties. By default, none are printed on a terminal, and only changed ones in a pipe.",
+        help="Print all properties and details. Without it, a pipe has all details and the changed properties.",
     )
     @click.option(
         "--exporter",

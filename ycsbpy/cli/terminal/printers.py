@@ -17,7 +17,7 @@ from ycsbpy.config.settings import format_setting
 from ycsbpy.config.values import Latency
 from ycsbpy.drivers.registry import prints_operations
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.problems import ProblemCause, ProblemKind
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.verdict_lines import select_problems_to_show
 from ycsbpy.report.document import deduplicated_warnings
 from ycsbpy.report.export.go_ycsb_output import (
@@ -27,7 +27,7 @@ from ycsbpy.report.export.go_ycsb_output import (
     with_go_ycsb_properties,
 )
 from ycsbpy.report.export.measurement_writers import format_final_metrics
-from ycsbpy.report.formatting.details import format_report_footer, phase_details
+from ycsbpy.report.formatting.details import describe_next_step, format_report_footer, phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.impacts import format_impacts
 from ycsbpy.report.formatting.stages import format_rate_stage_table
@@ -85,8 +85,7 @@ class ResultPrinter(ABC):
         self._live_line = line
         self._verbose = verbose
         self._printed_messages = set(map(sanitize_for_output, command_line_warnings()))
-        self._few_clients_warning: Problem | None = None
-        """The warning about too few clients, if one was printed during the run."""
+        self._has_warned_of_few_clients = False
         self._queries: int | None = None
         """The queries so far, in a run of an SQL scenario."""
         self._queries_before_interval = 0
@@ -129,9 +128,11 @@ class ResultPrinter(ABC):
     def problem(self, problem: Problem) -> None:
         """Print a problem as soon as it occurs."""
         if problem.kind in (ProblemKind.TOO_FEW_CLIENTS, ProblemKind.FEW_CLIENTS):
-            if self._few_clients_warning is not None:  # the warm-up and each worker report this separately
+            if self._has_warned_of_few_clients:  # the warm-up and each worker report this separately
                 return
-            self._few_clients_warning = problem
+            self._has_warned_of_few_clients = True
+        if problem.kind == ProblemKind.TOO_FEW_CLIENTS:  # only the result names the cause, which may be another
+            problem = replace(problem, title="Target out of reach")
         self.notify(WarningLine(str(problem)))
 
     def print_warnings(self, document: Document) -> None:
@@ -140,26 +141,9 @@ class ResultPrinter(ABC):
         The problem that fails the command is skipped, because the caller raises it as an error.
         """
         problems = document.headlines[1:] if document.exit_code else document.headlines
-        for text in (
-            *map(str, select_problems_to_show(problems)),
-            *deduplicated_warnings(document),
-            *self._retract_advice_on_clients(document),
-        ):
+        for text in (*map(str, select_problems_to_show(problems)), *deduplicated_warnings(document)):
             if text not in self._printed_messages:
                 self.notify(WarningLine(text))
-
-    def _retract_advice_on_clients(self, document: Document) -> list[str]:
-        """Return a correction if the user can still see a warning about the clients that the result contradicts."""
-        if self._few_clients_warning is None or not self._was_recently_printed(self._few_clients_warning):
-            return []
-        causes = [one.cause for one in document.headlines if one.kind == ProblemKind.TARGET_MISSED]
-        if not causes or ProblemCause.TOO_FEW_CLIENTS in causes:
-            return []
-        return ["the cause of the missed target replaces the earlier warning about the clients"]
-
-    def _was_recently_printed(self, warning: object) -> bool:
-        """Return whether the warning was already printed during the run."""
-        return sanitize_for_output(str(warning)) in self._printed_messages
 
     def _print_stdout(self, text: str) -> None:
         """Print to standard output. On a terminal, the text appears above the live progress line."""
@@ -201,6 +185,7 @@ class HumanReadablePrinter(ResultPrinter):
         return text in self._printed_messages and self._lines_since_message.get(text, 0) < _ASSUMED_SCREEN_LINES
 
     def print_result(self, document: Document) -> None:
+        from ycsbpy.report.formatting.brief import brief_report_footer
         from ycsbpy.report.terminal.result_view import ResultView, render_notices, show
 
         if self._verbose:
@@ -214,7 +199,6 @@ class HumanReadablePrinter(ResultPrinter):
             for text in deduplicated_warnings(document)
             if text not in known and not self._was_recently_printed(text)
         ]
-        warnings += self._retract_advice_on_clients(document)
         if document.capacity is not None:
             from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
 
@@ -222,16 +206,11 @@ class HumanReadablePrinter(ResultPrinter):
             click.echo("\n" * bool(problems) + "\n".join(capacity_report_lines(document)))
             return
         click.echo()
+        is_brief = sys.stdout.isatty() and not self._verbose
+        footer = brief_report_footer(document) if is_brief else format_report_footer(document)
+        footer += describe_next_step(document)
         for phase in document.phases:
-            show(
-                ResultView(
-                    phase,
-                    problems,
-                    warnings,
-                    format_report_footer(document),
-                    self._job.settings.shown_latency,
-                )
-            )
+            show(ResultView(phase, problems, warnings, footer, self._job.settings.shown_latency, is_brief))
         if not document.phases:
             show(render_notices(problems, warnings))
 
@@ -308,6 +287,8 @@ class MachineReadablePrinter(ResultPrinter):
             for index, (title, text) in enumerate(format_diagnosis(phase)):
                 label = f"{title}:" if index == 0 else ""
                 click.echo(wrap_for_terminal(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
+            for title, text in describe_next_step(document):
+                click.echo(wrap_for_terminal(f"{title}: {text}", sys.stderr), err=True)
 
     def _print_metrics(self, phase: Summary) -> None:
         self._print_info_lines(format_end_of_run_banner(phase))

@@ -38,6 +38,7 @@ if TYPE_CHECKING:
 __all__ = [
     "describe_benchmark_setup",
     "describe_measured_server",
+    "describe_next_step",
     "format_overall_metrics",
     "format_report_footer",
     "phase_details",
@@ -123,6 +124,13 @@ def format_overall_metrics(summary: Summary, show: Latency = Latency.BOTH) -> st
 def format_report_footer(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the end of a result: the data checks, the measured server and the seed."""
     return [*(("Proven", proof) for proof in document.proofs), *describe_benchmark_setup(document)]
+
+
+def describe_next_step(document: Document) -> list[tuple[str, str]]:
+    """Return a (title, text) pair for a load whose cluster has ended with it, and nothing for other jobs."""
+    if document.command != "load" or document.cluster.get("kind") != "embedded":
+        return []
+    return [("Next", "the records are gone with this cluster; for one that keeps them, run ycsbpy playground -d")]
 
 
 def describe_benchmark_setup(document: Document) -> list[tuple[str, str]]:

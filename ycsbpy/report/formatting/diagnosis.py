@@ -22,7 +22,7 @@ from ycsbpy.measure.diagnosis import (
     get_server_counters,
 )
 from ycsbpy.measure.outages.stalls import total_stall_ns
-from ycsbpy.measure.problems import PROBLEM_KIND_BY_DIAGNOSIS, ProblemKind, has_problem
+from ycsbpy.measure.problems import PROBLEM_KIND_BY_DIAGNOSIS, ProblemCause, ProblemKind, has_problem
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_latency, format_rate
 
@@ -190,9 +190,8 @@ def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     # A capacity search diagnoses the step that overloaded the database.
     rate = "" if diagnosis.rate == summary.throughput else f" at {format_rate(diagnosis.rate)} ops/s"
     times, endings = ". ".join(_format_breakdown(each, rate) for each in shown), [diagnosis.ruled_out]
-    is_scenario_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
-    if summary.accounting.ok and not (diagnosis.findings or is_scenario_time or total_stall_ns(summary)):
-        endings.append("No bottleneck stands out")
+    if not diagnosis.findings:
+        endings.append(_describe_lack_of_findings(summary, shown))
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
     call = get_most_time_consuming_call(diagnosis)
     is_only_call = call is not None and call.share >= 1 - _MIN_SHOWN_LATENCY_FRACTION and call.per_operation < 2
@@ -207,6 +206,21 @@ def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     if is_one_word:
         return DiagnosisIntro(f"{text}. {ending}".strip())
     return DiagnosisIntro(f"{text}:", printable(call.text, _MAX_STATEMENT_CHARS), ending)
+
+
+def _describe_lack_of_findings(summary: Summary, shown: Iterable[Breakdown]) -> str:
+    """Say what it means that no rule has found a bottleneck; nothing if the result names a cause elsewhere."""
+    is_scenario_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
+    is_rejected = has_problem(summary.problems, ProblemKind.LOGINS_REJECTED)
+    if not summary.accounting.ok or is_scenario_time or is_rejected or total_stall_ns(summary):
+        return ""
+    causes = [problem.cause for problem in summary.problems if problem.kind == ProblemKind.TARGET_MISSED]
+    if causes and ProblemCause.UNKNOWN not in causes:
+        return ""
+    is_rate_slo_missed = any(not one.met and one.objective.figure == "rate" for one in summary.objectives)
+    if causes or (summary.target and is_rate_slo_missed):
+        return "The cause of the missed target is not known"
+    return "No bottleneck stands out"
 
 
 def _run_too_short_message(summary: Summary) -> str:
@@ -257,18 +271,14 @@ def _format_breakdown(breakdown: Breakdown, rate: str) -> str:
 
 def _format_latency_category(breakdown: Breakdown, group: str) -> str:
     """Format the time spent in one latency category, as in ``27 ms waiting in the server for locks``."""
-    ns, largest = (
-        _sum_latency_components_ns(breakdown, _LATENCY_CATEGORIES[group]),
-        max(_LATENCY_CATEGORIES[group], key=breakdown.of),
-    )
+    ns = _sum_latency_components_ns(breakdown, _LATENCY_CATEGORIES[group])
+    largest = max(_LATENCY_CATEGORIES[group], key=breakdown.of)
+    if largest in _WAIT_DESCRIPTIONS and breakdown.of(largest) >= 0.9 * ns:  # the page's legend has this figure
+        return f"{format_latency(breakdown.of(largest))} {group} {_WAIT_DESCRIPTIONS[largest]}"
     text = f"{format_latency(ns)} {'unexplained' if largest == 'rest' and breakdown.of('network') else group}"
-    if largest not in _WAIT_DESCRIPTIONS or breakdown.of(largest) < ns / 2:
-        return text
-    return (
-        f"{text} {_WAIT_DESCRIPTIONS[largest]}"
-        if breakdown.of(largest) >= 0.9 * ns
-        else f"{text} (mostly {_WAIT_DESCRIPTIONS[largest]})"
-    )
+    if largest in _WAIT_DESCRIPTIONS and breakdown.of(largest) >= ns / 2:
+        return f"{text} (mostly {_WAIT_DESCRIPTIONS[largest]})"
+    return text
 
 
 def _sum_latency_components_ns(breakdown: Breakdown, parts: Iterable[str]) -> float:

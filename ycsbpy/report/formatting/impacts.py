@@ -67,13 +67,16 @@ def describe_first_recovery(summary: Summary) -> str:
     return describe_replicas(summary.recovery) if summary.impacts else summary.recovery.text
 
 
-def format_impacts(summary: Summary) -> list[str]:
-    """Return a block for each operation or outage: its title, its cost in a sentence, its periods, and details."""
+def format_impacts(summary: Summary, *, is_brief: bool = False) -> list[str]:
+    """Return a block for each operation or outage: its title, its cost in a sentence, its periods, and details.
+
+    ``is_brief`` leaves out the rows and details that add little to the sentence.
+    """
     shown, lines = impacts_to_show(summary), []
     probes = describe_probes_of_only_impact(summary)
     for impact in shown:
-        rows = build_period_table(impact, summary.glance(records=True).unit)
-        details = describe_impact(impact, has_fixed_rate=summary.target is not None, probes=probes)
+        rows = build_period_table(impact, summary.glance(records=True).unit, is_brief=is_brief)
+        details = describe_impact(impact, has_fixed_rate=summary.target is not None, probes=probes, is_brief=is_brief)
         lines += wrap_text(f"  {format_impact_title(impact, summary.started_wall_ns)}")
         lines += [*wrap_text(f"  {describe_cost(impact)}"), ""]
         lines += format_text_table(rows, numeric_columns=range(1, len(rows[0])))
@@ -109,11 +112,20 @@ def _describe_dip(impact: Impact, down_s: float) -> str:
     is_standstill = down_s and during and during.down_operation == TOTAL
     facts = []
     if impact.low_s > (down_s and down_s + _MAX_RAMP_S):
+        if during and _is_noise(during, "rate", "worst_rate", "lowest_rate"):
+            return "the throughput may have dipped"
         facts.append(f"was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}")
     is_partial = impact.low_s and impact.has_one_rate and not is_standstill
+    is_partial = is_partial and during and not _is_noise(during, "lowest_rate")
     if is_partial and during and during.lowest_rate is not None and normal and normal.rate > during.lowest_rate:
         facts.append(f"fell to {during.lowest_rate / normal.rate:.0%} in its worst second")
     return f"the throughput {' and '.join(facts)}" if facts else ""
+
+
+def _is_noise(period: Period, *metrics: str) -> bool:
+    """Whether the table calls the change of one of these metrics noise, and that of none real."""
+    changes = [period.changes[metric] for metric in metrics if metric in period.changes]
+    return bool(changes) and not any(changes)
 
 
 def format_impact_title(impact: Impact, origin_wall_ns: int) -> str:
@@ -122,7 +134,7 @@ def format_impact_title(impact: Impact, origin_wall_ns: int) -> str:
     return f"{_HEADINGS.get(impact.kind, impact.kind)} at {format_elapsed_hms(at_s)}: {impact.title}"
 
 
-def build_period_table(impact: Impact, unit: str = "ops") -> list[list[str]]:
+def build_period_table(impact: Impact, unit: str = "ops", *, is_brief: bool = False) -> list[list[str]]:
     """Return a header and a row for each metric. Each period has a column, and one for its change from before."""
     columns = [["", "length", *(title.replace("ops", unit) for title in _ROWS.values()), *_ROWS_WITHOUT_CHANGE]]
     for name, period in impact.periods.items():
@@ -130,10 +142,25 @@ def build_period_table(impact: Impact, unit: str = "ops") -> list[list[str]]:
         values = (_format_metric(period, metric) if metric in shown else "-" for metric in _ROWS)
         columns.append([name, format_elapsed_hms(round(period.seconds)), *values, *_format_extremes(period)])
         if impact.before and period.changes:
-            changes = (_format_change(impact.before, period, metric) if metric in shown else "-" for metric in _ROWS)
+            compared = [metric for metric in shown if _has_metric("before", impact.before, metric)]
+            changes = (_format_change(impact.before, period, one) if one in compared else "-" for one in _ROWS)
             columns.append(["change", "", *changes, *("" for _ in _ROWS_WITHOUT_CHANGE)])
-    rows = map(list, zip(*columns, strict=True))
-    return [row for row in rows if not (row[0].startswith("worst") and set(row[1:]) == {"-"})]
+    head, *rows = map(list, zip(*columns, strict=True))
+    hidden = _routine_rows(impact) if is_brief else set()
+    by_name = dict(zip(("length", *_ROWS, *_ROWS_WITHOUT_CHANGE), rows, strict=True))
+    hidden |= {name for name, row in by_name.items() if row[0].startswith("worst") and set(row[1:]) == {"-"}}
+    return [head, *(row for name, row in by_name.items() if name not in hidden)]
+
+
+def _routine_rows(impact: Impact) -> set[str]:
+    """Return the rows that show no change, or that the sentence or another row stands for."""
+    changed = {metric for period in impact.periods.values() for metric, change in period.changes.items() if change}
+    routine = {"length", "worst_p99_ns"} | ({"p50_ns", "lowest_rate", "worst_rate"} - changed)
+    if "worst_rate" in changed and impact.before:
+        routine.add("lowest_rate" if _has_metric("before", impact.before, "worst_rate") else "worst_rate")
+    if not any(period and period.errors for period in (impact.before, impact.after)):
+        routine.add("errors")
+    return routine
 
 
 def _has_metric(name: str, period: Period, metric: str) -> bool:
@@ -166,15 +193,18 @@ def _format_change(before: Period, period: Period, metric: str) -> str:
     return f"{change + 1:,.0f} times" if change >= 9 else f"{change:+.0%}"
 
 
-def describe_impact(impact: Impact, *, has_fixed_rate: bool = False, probes: str = "") -> list[tuple[str, str]]:
+def describe_impact(
+    impact: Impact, *, has_fixed_rate: bool = False, probes: str = "", is_brief: bool = False
+) -> list[tuple[str, str]]:
     """Return the (title, text) pairs below the table: the servers, the end, what has moved or was lost, and notes."""
     pairs = [("Servers", impact.servers)] if impact.servers else []
-    if impact.kind == "command":
+    has_returned_at_once = impact.returned_s is not None and impact.returned_s < 1
+    if impact.kind == "command" and not (is_brief and has_returned_at_once):
         pairs.append(("Command", _format_time("returned", impact.returned_s)))
     if impact.replicas:
         pairs.append(("Cluster", _format_time("settled", impact.settled_s)))
         pairs += [("Replicas", _describe_counts(impact.replicas)), ("Leaders", _describe_counts(impact.leaders))]
-    if len(impact.requests) > 1:
+    if len(impact.requests) > 1 and (impact.replicas or not is_brief):
         pairs.append(("Requests", _describe_shares(impact.requests)))
     if probes:
         pairs.append(("Probes", probes))
@@ -186,7 +216,7 @@ def describe_impact(impact: Impact, *, has_fixed_rate: bool = False, probes: str
         notes.append(f"changes are not shown, because {reason}")
     elif impact.before and impact.before.downtime_s:
         notes.append('"before" has a downtime too, so the changes can understate the cost')
-    if any(_TOO_NOISY in row for row in build_period_table(impact)):
+    if any(_TOO_NOISY in row for row in build_period_table(impact, is_brief=is_brief)):
         notes.append(f"{_TOO_NOISY}: the steady seconds are too few, or vary too much, to tell whether it is a change")
     if impact.during and impact.during.downtime_s and not has_fixed_rate:
         notes.append("without --target, the percentiles leave out the downtime, because waiting clients send nothing")
@@ -207,6 +237,8 @@ def _describe_recovery(impact: Impact) -> str:
         return f"the disturbance ended within {format_seconds(impact.recovered_s)}, but {level}"
     if impact.recovered_s is not None:
         return f"the clients recovered within {format_seconds(impact.recovered_s)}"
+    if impact.has_ended and impact.after and _is_noise(impact.after, "rate", "p50_ns", "p99_ns"):
+        return "the clients were not seen to recover" + (level and f": {level}")
     if impact.has_ended:
         return "the clients did not return to their earlier level" + (level and f": {level}")
     if _was_disturbed(impact):
@@ -218,10 +250,14 @@ def _describe_lower_level(impact: Impact) -> str:
     before, after = impact.before, impact.after
     if not (before and after and impact.has_one_rate):
         return ""
-    if after.rate < LOW_SHARE * before.rate:
+    is_lower = after.rate < LOW_SHARE * before.rate
+    is_slower = after.p50_ns > 2 * before.p50_ns + _MIN_LASTING_DELAY_NS
+    if is_lower and not _is_noise(after, "rate"):
         return f"the throughput afterwards was {after.rate / before.rate:.0%} of that before"
-    if after.p50_ns > 2 * before.p50_ns + _MIN_LASTING_DELAY_NS:
+    if is_slower and not _is_noise(after, "p50_ns"):
         return f"the p50 afterwards was {format_latency(after.p50_ns)} instead of {format_latency(before.p50_ns)}"
+    if is_lower or is_slower:
+        return f"noise may hide a {'lower throughput' if is_lower else 'higher p50'} afterwards"
     return ""
 
 

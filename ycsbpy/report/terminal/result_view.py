@@ -1,4 +1,4 @@
-"""Shows the result of a phase on a terminal: first the verdict and the outages, then the metrics and the details.
+"""Shows the result of a phase on a terminal: the verdict, the outages, the metrics, "Why", and then the details.
 
 It uses ``rich``, which detects the width and omits colours where they are not wanted (``NO_COLOR``, a pipe).
 """
@@ -17,6 +17,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.overview import Glance, downsample_max, format_headline_metrics, result_columns
 from ycsbpy.measure.verdict_lines import list_verdict_lines
 from ycsbpy.report.chart import sparkline
+from ycsbpy.report.formatting.brief import brief_phase_details
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.impacts import format_impacts
@@ -45,7 +46,7 @@ class ResultView:
     """The result of a phase, as a ``rich`` renderable.
 
     ``problems`` are shown first, the worst at the top, then ``warnings``. ``notes`` are (title, sentence) pairs that
-    are shown last, such as the cluster and the seed.
+    are shown last, such as the cluster and the seed. ``is_brief`` leaves out the routine details.
     """
 
     summary: Summary
@@ -53,12 +54,13 @@ class ResultView:
     warnings: Sequence[str] = ()
     notes: Sequence[tuple[str, str]] = ()
     latency_display_mode: Latency = field(default=Latency.BOTH)
+    is_brief: bool = False
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         width = options.max_width
         yield render_notices(self.problems, self.warnings, self.summary)
         yield ""
-        yield from map(Text, format_impacts(self.summary))
+        yield from map(Text, format_impacts(self.summary, is_brief=self.is_brief))
         yield Text("  ").append(
             _render_headline_metrics(self.summary.glance(service=self.latency_display_mode is Latency.OP, records=True))
         )
@@ -68,10 +70,15 @@ class ResultView:
         )
         yield ""
         yield from map(Text, format_rate_stage_table(self.summary, service=self.latency_display_mode is Latency.OP))
-        yield _details_table([*phase_details(self.summary, self.latency_display_mode, below_table=True), *self.notes])
         if why := format_diagnosis(self.summary):
-            yield ""
             yield _details_table(why)
+            yield ""
+        yield _details_table([*self._details(), *self.notes])
+
+    def _details(self) -> list[tuple[str, str]]:
+        if self.is_brief:
+            return brief_phase_details(self.summary, self.latency_display_mode)
+        return phase_details(self.summary, self.latency_display_mode, below_table=True)
 
 
 def as_text(renderable: RenderableType, width: int = 80) -> str:
