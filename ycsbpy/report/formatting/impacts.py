@@ -237,10 +237,10 @@ def _describe_recovery(impact: Impact) -> str:
         return f"the disturbance ended within {format_seconds(impact.recovered_s)}, but {level}"
     if impact.recovered_s is not None:
         return f"the clients recovered within {format_seconds(impact.recovered_s)}"
-    if impact.has_ended and impact.after and _is_noise(impact.after, "rate", "p50_ns", "p99_ns"):
-        return "the clients were not seen to recover" + (level and f": {level}")
     if impact.has_ended:
-        return "the clients did not return to their earlier level" + (level and f": {level}")
+        is_unproven = impact.after and _is_noise(impact.after, "rate", "p50_ns", "p99_ns")
+        outcome = "were not seen to recover" if is_unproven else "did not return to their earlier level"
+        return f"the clients {outcome}" + (level and f": {level}")
     if _was_disturbed(impact):
         return "the clients were not seen to recover"
     return "the clients had no stall, error or dip until the measurement ended"
