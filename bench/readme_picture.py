@@ -12,6 +12,7 @@ import os
 import shlex
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 from rich.console import Console
@@ -38,11 +39,18 @@ SVG = """<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {terminal_width} {
 
 
 def output_of(command: str, url: str, flags: str) -> str:
-    """What ycsbpy prints to standard output, with the colours of a terminal."""
-    words = [sys.executable, "-m", "ycsbpy", command, url, *shlex.split(flags), "--summary", "--interval", "0"]
-    variables = {**os.environ, "COLUMNS": str(COLUMNS), "FORCE_COLOR": "1", "TERM": "xterm"}
+    """What ycsbpy prints if its standard output is a terminal."""
+    words = [sys.executable, "-m", "ycsbpy", command, url, *shlex.split(flags), "--interval", "0"]
+    variables = {**os.environ, "COLUMNS": str(COLUMNS), "TERM": "xterm"}
     variables.pop("NO_COLOR", None)
-    return subprocess.run(words, env=variables, stdout=subprocess.PIPE, text=True, check=False).stdout
+    screen, terminal = os.openpty()
+    output = b""
+    with subprocess.Popen(words, env=variables, stdout=terminal), os.fdopen(screen, "rb", buffering=0) as reader:
+        os.close(terminal)
+        with suppress(OSError):  # Linux ends a terminal's output with an error
+            while chunk := reader.read(4096):
+                output += chunk
+    return output.decode().replace("\r\n", "\n")
 
 
 def picture(result: str) -> str:
