@@ -60,7 +60,7 @@ def run(seconds: int, slower: float, seed: int, target: float | None = None, fai
 
     async def answer(_: int) -> Result:
         await clock.sleep_ns(round(slower * rng.uniform(20, 30) * MS))
-        return BUSY if failing and clock.now_ns() >= fails_from else OK
+        return BUSY if failing and clock.now_ns() >= fails_from else OK._replace(row={"field0": b"x"})
 
     summary = go(
         clock,

@@ -12,7 +12,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.merge_rules import WORK_KEY, Ratio, WorkCounter, declared_work
-from ycsbpy.measure.phase_counts import PhaseCounts
+from ycsbpy.measure.phase_counts import EMPTY_READS, PhaseCounts
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.measure.windows import Window, WindowSeries, added
 from ycsbpy.report.compare_documents import RegressionThreshold, compare_run_reports
@@ -94,7 +94,9 @@ def test_each_counter_says_whether_it_describes_work():
     for cls in (PhaseCounts, Accounting, CallCounts):
         for one in fields(cls):
             assert isinstance(one.metadata.get(WORK_KEY), bool | WorkCounter), f"{cls.__name__}.{one.name}"
-    assert declared_work(PhaseCounts) == dict.fromkeys(["accounting", "by_kind", "calls"], True)
+    assert declared_work(PhaseCounts) == dict.fromkeys(["accounting", "by_kind", "calls"], True) | {
+        "empty_reads": EMPTY_READS
+    }
     assert {*declared_work(Accounting), *declared_work(CallCounts)} == OTHER_WORK.keys()
 
 
@@ -133,6 +135,20 @@ def test_a_counter_that_a_release_lacked_is_unknown():
     new = report(expected={"rollback": N // 2})
     assert difference([report(version="0.4.0")], [new]) is None
     assert difference([report(version="0.10.0")], [new]) is not None
+
+
+def with_empty_reads(count, version="0.14.0", **driver):
+    document = report(version=version).document
+    phase = replace(document.phases[-1], empty_reads=count)
+    return NamedReport("run.json", replace(document, phases=(phase,), driver=driver))
+
+
+def test_empty_reads_are_other_work_unless_a_report_lacks_their_count():
+    empty = [with_empty_reads(N)]
+    assert difference([with_empty_reads(0)], empty) is not None
+    assert difference([with_empty_reads(0, "0.13.0", checkout="go-ycsb")], empty) is not None
+    assert difference([with_empty_reads(0, "0.13.0")], empty) is None
+    assert difference([with_empty_reads(N - 10)], empty) is None
 
 
 def test_the_size_of_the_batches_of_a_load_is_no_work():

@@ -84,7 +84,9 @@ def declared_work(counts: Any) -> dict[str, Any]:
     return {one.name: one.metadata[WORK_KEY] for one in fields(counts) if one.metadata[WORK_KEY]}
 
 
-def make_mergeable_field(rule: Callable[[Any, Any], Any], *, work: bool | None = None, **options: Any) -> Any:
+def make_mergeable_field(
+    rule: Callable[[Any, Any], Any], *, work: WorkCounter | bool | None = None, **options: Any
+) -> Any:
     """Declare a dataclass field that ``merge_fields`` combines by calling ``rule(left, right)``.
 
     A field of ``PhaseCounts`` must also say whether it describes ``work`` (see ``WORK_KEY``). ``options`` are

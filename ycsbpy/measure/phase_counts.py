@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
 from ycsbpy.measure.merge_rules import (
+    Ratio,
+    WorkCounter,
     counter_delta,
     make_first_nonempty_field,
     make_mergeable_field,
@@ -25,6 +27,7 @@ from ycsbpy.measure.merge_rules import (
 )
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.windows import added, merged_windows
+from ycsbpy.ops import OpKind
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -36,7 +39,15 @@ if TYPE_CHECKING:
     _RatePoints = tuple[tuple[float, float], ...]
     _TimesByKind = Mapping[str, Mapping[str, int]]
 
-__all__ = ["PhaseCounts"]
+__all__ = ["EMPTY_READS", "PhaseCounts"]
+
+
+def _share_of_empty_reads(counts: PhaseCounts, _ended: Accounting) -> Ratio:
+    reads = sum(ended.done for kind, ended in counts.by_kind.items() if "READ" in kind or kind == OpKind.SCAN.name)
+    return Ratio(counts.empty_reads, max(reads, counts.empty_reads))
+
+
+EMPTY_READS = WorkCounter("of the reads returned an empty record", _share_of_empty_reads, tolerance=0.02, since=(0, 14))
 
 
 def _sum_target_rate_schedules(left: _RatePoints, right: _RatePoints) -> _RatePoints:
@@ -93,7 +104,7 @@ class PhaseCounts:
     errors: tuple[ErrorCount, ...] = make_mergeable_field(merge_errors, default=(), work=False)
     integrity_violations: int = make_summed_field(default=0, work=False)
     integrity_example: str = make_first_nonempty_field("", work=False)
-    empty_reads: int = make_summed_field(default=0, work=False)
+    empty_reads: int = make_summed_field(default=0, work=EMPTY_READS)
     attempts: Attempts | None = make_optional_mergeable_field(operator.add, work=False)
     times: _TimesByKind = make_mergeable_field(_sum_request_stage_times, default_factory=dict, work=False)
     calls: Mapping[str, CallCounts] = make_summed_dict_field(work=True)

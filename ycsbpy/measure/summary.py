@@ -316,8 +316,8 @@ class Summary(_WithReport):
     has_auto_clients: bool = False
     """Whether clients started on demand (``threads="auto"``). ``clients`` is then their limit."""
     empty_reads: int = 0
-    """The reads, scans and batches for which a binding of go-ycsb returned no error, but also lacked a record. They
-    count as successful."""
+    """The reads, scans and batches for which a plugin or a binding of go-ycsb returned no error, but also lacked a
+    record. They count as successful."""
     peak_clients: int = 0
     """With ``has_auto_clients``, how many clients have started, in all processes; otherwise, or if unknown, 0."""
     _facts: Any = field(default=None, repr=False, compare=False, kw_only=True)

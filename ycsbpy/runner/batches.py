@@ -81,6 +81,10 @@ class BatchedWorkload(Workload):
         """Return the single-record operations in a batch."""
         return self._rows[operation.number]
 
+    def results_in_batch(self, operation: Operation) -> Sequence[Result]:
+        """Return the per-record results of a batch that has just ended."""
+        return self._results[operation.number]
+
     def collect_batch_results(self, operation: Operation, results: Sequence[Result]) -> Result:
         """Combine a batch's per-record results into one result. The individual results are saved, to be passed to the
         wrapped workload later."""

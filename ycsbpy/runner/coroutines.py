@@ -50,6 +50,7 @@ async def run_clients_as_coroutines(phase: PhaseState, driver: Driver) -> FinalC
     """
     plan = phase.plan
     driver_methods = time_read_and_update_separately(make_dispatch_table(driver, phase.workload), phase)
+    driver_methods = phase.empty_reads.counting(driver_methods, phase.workload)
     with override_client_count(plan.clients_in_all_processes or plan.clients):
         methods = with_custom_operation_handlers(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):

@@ -17,6 +17,7 @@ from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batch_support
 from ycsbpy.runner.dispenser import OperationDispenser
+from ycsbpy.runner.empty_reads import EmptyReads
 from ycsbpy.runner.pacing import Schedule, make_send_schedule
 from ycsbpy.runner.python_delays import ThreadStopwatch
 from ycsbpy.runner.retries import InsertRetrier
@@ -115,6 +116,7 @@ class PhaseState:
         """Records the reads and updates inside of read-modify-writes."""
         self.errors = ErrorLog(self.workload.kind_names)
         self.checks = DbResponseVerifier(self.errors)
+        self.empty_reads = EmptyReads(driver)
         self.call_counters: dict[str, DbCallCounters] = {}
         """The database call statistics of each scenario operation, by operation name."""
         self.scenario_clients: list[CurrentDbHandleHolder] = []

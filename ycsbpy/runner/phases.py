@@ -415,6 +415,7 @@ class _BenchmarkPhaseExecutor:
         state, by_kind = self._state, self._collector.outcome_counts_by_operation()
         ended = sum(by_kind.values(), Accounting())
         attempts = None if self._counting_engine is None else self._counting_engine.request_counts()
+        adapter = self._connected.engine_adapter
         return PhaseCounts(
             begun=self._dispenser.operations_begun,
             started_wall_ns=state.started_wall_ns,
@@ -425,7 +426,7 @@ class _BenchmarkPhaseExecutor:
             errors=state.errors.counts(),
             integrity_violations=state.checks.violations,
             integrity_example=state.checks.violation_example,
-            empty_reads=adapter.empty_read_count() if (adapter := self._connected.engine_adapter) else 0,
+            empty_reads=state.empty_reads.count + (adapter.empty_read_count() if adapter else 0),
             attempts=attempts
             if state.retries is None
             else state.retries.count_requests_and_retries(ended.done, attempts),
@@ -435,7 +436,7 @@ class _BenchmarkPhaseExecutor:
             sql_scenario=state.workload._ycsbpy_sql_scenario_name,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._engine_name,
-            why_python=self._connected.python_fallback_reason if self._connected.engine_adapter else "",
+            why_python=self._connected.python_fallback_reason if adapter else "",
         )
 
     def _snapshot_with_histograms(self) -> PhaseCounts:

@@ -20,6 +20,7 @@ from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
 from ycsbpy.measure.facts import JobFacts, count_misses, facts_of, has_observed
 from ycsbpy.measure.late_responses import late_responses_warning
 from ycsbpy.measure.outages.stalls import find_stalls, stall_warning, total_stall_ns
+from ycsbpy.measure.phase_counts import EMPTY_READS
 from ycsbpy.measure.problems import (
     PROBLEM_KIND_BY_DIAGNOSIS,
     Problem,
@@ -218,12 +219,14 @@ def _detect_always_empty_reads(summary: Summary) -> Problem | None:
 
 
 def _empty_reads_warning(summary: Summary) -> Problem | None:
-    if not summary.empty_reads:
+    """Warn for a binding, which can always use the native engine. A plugin may well be a stub that stores nothing."""
+    is_plugin = summary.engine == "python" and not summary.why_python
+    if not summary.empty_reads or is_plugin:
         return None
-    reads = sum(ended.done for kind, ended in summary.by_kind.items() if "READ" in kind or kind in READING_KINDS)
+    share = EMPTY_READS.ratio(summary, summary.accounting)
     text = (
-        f"{summary.empty_reads:,} of {max(reads, summary.empty_reads):,} lacked a record, and count as successful, as "
-        "in go-ycsb; either records are missing, or the binding does not return them"
+        f"{share.part:,} of {share.whole:,} lacked a record, and count as successful, as in go-ycsb; "
+        "either records are missing, or the binding does not return them"
     )
     return make_problem(ProblemKind.EMPTY_READS, text)
 

@@ -262,6 +262,7 @@ class _BlockingBenchmarkClient:
     def _make_handlers(self) -> HandlersByOperationType:
         phase = self.phase
         methods = time_read_and_update_separately(make_dispatch_table(phase.driver, self.workload), phase)
+        methods = phase.empty_reads.counting(methods, self.workload)
         methods = with_custom_operation_handlers(methods, phase.driver, self.workload, phase.plan.phase)
         return methods if phase.retries is None else phase.retries.add_retries_to_blocking_handlers(methods)
 

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.merge_rules import WorkCounter
     from ycsbpy.measure.windows import Window
+    from ycsbpy.report.document import Document
     from ycsbpy.report.named_document import NamedReport
 
 __all__ = ["Work", "WorkDifference", "find_work_difference"]
@@ -88,8 +89,8 @@ class Work:
             for name, text in named.settings.items()
             if (name in names or name.startswith("weight.")) and name not in unused
         }
-        if not named.has_metrics:
-            return cls(settings)
+        if not named.has_metrics:  # a run whose reads all missed still has a speed if it took turns
+            return cls(settings, ratios=_measure_run(document) if document.phases else {})
         run = named.measured_phase
         blocks = [_count_outcomes(window) for window in named.downsampled_time_series]
         mix = _shares_of_kinds(run.by_kind)
@@ -98,7 +99,7 @@ class Work:
             scenario_checksum=named.settings.get(CHECKSUM_PROPERTY, ""),
             batch_size=run.batch,
             mix=_with_block_variance(mix, [_shares_of_kinds(dict.fromkeys(mix, Accounting()) | one) for one in blocks]),
-            ratios=_with_block_variance(_measure_run(named), [_measure_kinds(one, one) for one in blocks]),
+            ratios=_with_block_variance(_measure_run(document), [_measure_kinds(one, one) for one in blocks]),
             records_left=Ratio(*document.environment.get("records_left", ())[:2]),
         )
 
@@ -145,19 +146,23 @@ def _from_legacy_pickle(
     return Work(settings, checksum, batch_size, mix, dict(zip(checks, undone, strict=True)), records_left)
 
 
-def _measure_run(named: NamedReport) -> dict[_Check, Ratio]:
+def _measure_run(document: Document) -> dict[_Check, Ratio]:
     """Evaluate all counters of a run that describe work, and that its release of ycsbpy had."""
-    run = named.measured_phase
-    version = str(named.document.environment.get("versions", {}).get("ycsbpy", ""))
+    run = document.phases[-1]
+    version = str(document.environment.get("versions", {}).get("ycsbpy", ""))
     release = tuple(map(int, re.findall(r"\d{1,9}", version)))
     ended = {TOTAL: run.accounting, **run.by_kind}
     for kind, records in run.records_by_kind.items():  # the size of a load's batches is no part of its work
         ended[kind] = replace(ended.get(kind, Accounting()), ok=records)
     ratios: dict[_Check, Ratio] = {}
-    for name in declared_work(PhaseCounts):
-        counts = getattr(run, name)
-        by_kind = counts if isinstance(counts, Mapping) else {TOTAL: counts}
-        ratios = _measure_kinds(by_kind, ended, release) | ratios
+    is_binding = "checkout" in document.driver  # its empty reads have always been counted
+    for name, declared in declared_work(PhaseCounts).items():
+        if declared is True:
+            counts = getattr(run, name)
+            by_kind = counts if isinstance(counts, Mapping) else {TOTAL: counts}
+            ratios = _measure_kinds(by_kind, ended, release) | ratios
+        elif is_binding or not release or release >= declared.since:
+            ratios[_Check.of(declared, TOTAL)] = declared.ratio(run, run.accounting)
     return ratios
 
 
