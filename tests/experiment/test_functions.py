@@ -2,6 +2,8 @@
 
 import csv
 import random
+import shutil
+from collections import Counter
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,6 +16,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import Kind, Property
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.function_names import function_name, function_owner
+from ycsbpy.processes import perf
 from ycsbpy.processes.perf import Location
 from ycsbpy.report.sweep.function_changes import compare_functions
 from ycsbpy.report.sweep.function_samples import FunctionSamples
@@ -33,6 +36,12 @@ from ycsbpy.report.sweep.function_samples import FunctionSamples
         ("tikv::raw_get::{{closure}}::h0123456789abcdef.llvm.55", "tikv::raw_get::{{closure}}"),
         ("_ZN4tikv3get17h0123456789abcdefE.llvm.55", "_ZN4tikv3getE"),
         ("core[8a3f0c19d2b4e6f7]::ptr::drop_in_place", "core::ptr::drop_in_place"),
+        ("db::S::get(std::vector<int> const&) const [clone .isra.0]", "db::S::get"),
+        ("db::S::operator()(void (*)(int))", "db::S::operator()"),
+        ("(anonymous namespace)::find(int) &&", "(anonymous namespace)::find"),
+        ("std::function<void (int)>::swap(int)", "std::function<void (int)>::swap"),
+        ("main::{lambda(int)#1}::operator()(int) const", "main::{lambda(int)#1}::operator()"),
+        ("core::ptr::drop_in_place<fn(u8)>", "core::ptr::drop_in_place<fn(u8)>"),
         ("runtime.memmove.abi0", "runtime.memmove"),
         ("go.etcd.io/bbolt.(*DB).View.func2.1", "go.etcd.io/bbolt.(*DB).View"),
         ("main.particle", "main.particle"),
@@ -41,6 +50,24 @@ from ycsbpy.report.sweep.function_samples import FunctionSamples
 )
 def test_a_name_has_nothing_that_differs_between_builds(symbol, name):
     assert {function_name(Location(symbol, file, is_in_kernel=False)) for file in ("/old/a", "/new/b")} == {name}
+
+
+RUST_V0 = ("_RNvXCsgvzPBzfRcAI_2kvNtBh_1TNtBh_1G3get", "_RNvXCs8eEGbBehiX_2kvNtBg_1TNtBg_1G3get.llvm.7")
+
+
+def test_rusts_names_match_also_if_nothing_has_demangled_them():
+    symbols = (*RUST_V0, RUST_V0[0].replace("get", "put"))
+    old, new, other = (function_name(Location(symbol, "/kv", is_in_kernel=False)) for symbol in symbols)
+    assert old == new != other
+
+
+@pytest.mark.skipif(not shutil.which("c++filt"), reason="c++filt is not in PATH")
+def test_versions_of_a_crate_and_overloads_get_one_readable_name():
+    symbols = ["_RNvCsgvzPBzfRcAI_2kv4spin", "_RNvCs8eEGbBehiXZ_2kv4spin", "_ZN2kv4spin17h0123456789abcdefE.llvm.5"]
+    symbols += ["_ZN2db3putIiEEiT_.isra.0", "_ZN2db3putIiEElT_i", "main.(*DB).Get"]
+    samples = perf._demangled(Counter(Location(symbol, "/kv", is_in_kernel=False) for symbol in symbols))
+    assert Counter(map(function_name, samples.elements())) == {"kv::spin": 3, "db::put<int>": 2, "main.(*DB).Get": 1}
+    assert perf._demangled(Counter()) == Counter()
 
 
 @pytest.mark.parametrize(
@@ -70,6 +97,11 @@ def test_code_without_symbols_is_named_by_its_file(file, name):
 def test_our_own_code_is_the_clients_only_in_an_embedded_store(symbol, file, owner):
     location = Location(symbol, file, is_in_kernel=False)
     assert [function_owner(location, is_embedded=embedded) for embedded in (True, False)] == [owner, "store"]
+
+
+def test_python_is_the_client_only_beside_a_binding():
+    location = Location("_PyEval_EvalFrameDefault", "/usr/bin/python3.11", is_in_kernel=False)
+    assert [function_owner(location, is_embedded=True, is_binding=one) for one in (True, False)] == ["client", "store"]
 
 
 def draw_samples(chance, ns_by_name):
@@ -167,6 +199,28 @@ def test_incomplete_pairs_are_left_out_and_counted(planted, pairs, named):
     result = planted.sweep(functions=True, repeat=pairs)
     assert (result.exit_code, len(result.functions)) == (0, named)
     assert sum(f"2 of {pairs} pairs" in problem.text for problem in result.problems) == 1
+
+
+def test_a_rise_that_is_spread_over_the_kernel_shows_in_its_subtotal(planted):
+    def samples_of(is_new, _):
+        kernel = {f"k{number}": 5 + 15 * is_new for number in range(2000)}
+        counts = {"store": {"main": 80_000}, "kernel": kernel, "client": {"draw": 10_000}}
+        return FunctionSamples(1000, 1000, 1000 * (90_000 + sum(kernel.values())), counts=counts)
+
+    planted.samples_of = samples_of
+    result = planted.sweep(functions=True)
+    rows = {row["name"]: row for row in csv.DictReader((planted.folder / "functions.csv").read_text().splitlines())}
+    truth = {"total (store)": 0, "total (kernel)": 0.3, "total (client)": 0}
+    assert (result.functions, {name: float(rows[name]["change"]) for name in truth}) == ((), truth)
+    assert 0.28 < float(rows["total (kernel)"]["low"]) < 0.3 < float(rows["total (kernel)"]["high"]) < 0.32
+    assert all("total (kernel)" in text for text in (str(result), result.to_markdown(), planted.page))
+
+
+@pytest.mark.parametrize("build", ["", "0123abcd"])
+def test_only_a_store_that_may_be_in_python_gets_the_note_on_it(planted, build):
+    planted.report = replace(planted.report, driver={"build": build})
+    planted.samples_of = lambda *_: fixed_samples({"_PyEval_EvalFrameDefault": 100})
+    assert any("Python" in note for note in planted.sweep(functions=True).notes) == (not build)
 
 
 def test_a_sweep_resumes_only_with_the_same_flag(planted):

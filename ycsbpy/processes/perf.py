@@ -35,6 +35,8 @@ _RECORD_OPTIONS = (
 )
 _SETTINGS = {"PERF_CONFIG": os.devnull, "DEBUGINFOD_URLS": "", "LC_ALL": "C"}
 """The user's own settings could turn on call graphs or downloads."""
+_DEMANGLER = "c++filt"
+"""It is preferred, because some builds of ``perf`` do not know Rust's v0 mangling, and keep the parameters of C++."""
 _ATTACH_ATTEMPTS = 3
 _TIMEOUT_S = 60.0
 _BUSY_THREAD_NS = 10_000_000
@@ -95,6 +97,9 @@ class Recording:
     def read_samples(self) -> Samples:
         """Count the samples of each location, after ``stop``. Raises ``RunError``."""
         command = ["perf", "script", "--input", str(self.file), "--fields", "tid,period,ip,sym,dso"]
+        has_demangler = bool(shutil.which(_DEMANGLER))
+        if has_demangler:
+            command.append("--no-demangle")
         log, lines = self.file.with_name("script.log"), Counter[str]()
         with (
             log.open("wb") as errors,
@@ -118,8 +123,26 @@ class Recording:
                 samples[Location(symbol, found["file"], int(found["address"], 16) >= _FIRST_KERNEL_ADDRESS)] += count
                 period_ns = int(found["period"])
                 del unsampled_ns[int(found["thread"])]
+        if has_demangler:
+            samples = _demangled(samples)
         missed_ns = sum(ns for ns in unsampled_ns.values() if ns >= _BUSY_THREAD_NS)
         return Samples(samples, period_ns, (self._switches - self._switches_before).total(), missed_ns)
+
+
+def _demangled(samples: Counter[Location]) -> Counter[Location]:
+    """Give the functions of C++ and Rust readable names, without their parameters. Raises ``RunError``."""
+    mangled = sorted({one.symbol for one in samples if one.symbol.startswith(("_Z", "_R"))})
+    try:
+        output = subprocess.check_output(
+            [_DEMANGLER, "-p"], input="\n".join(mangled), errors="replace", timeout=_TIMEOUT_S
+        )
+        names = dict(zip(mangled, output.splitlines(), strict=True))
+    except (OSError, ValueError, subprocess.SubprocessError) as error:
+        raise RunError(f"{_DEMANGLER} could not name the functions: {error}") from error
+    named = Counter[Location]()
+    for location, count in samples.items():
+        named[location._replace(symbol=names.get(location.symbol, location.symbol))] += count
+    return named
 
 
 def _read_thread_usage(pids: Collection[int]) -> tuple[Counter[int], Counter[int]]:

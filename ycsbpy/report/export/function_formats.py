@@ -13,6 +13,7 @@ from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.report.sweep.function_changes import FunctionChange
 from ycsbpy.report.sweep.function_samples import CLIENT, KERNEL
 from ycsbpy.report.sweep.state import FUNCTIONS_FILE
+from ycsbpy.report.sweep.variants import get_run_environment
 from ycsbpy.statistics.paired_runs import MIN_PAIRS
 from ycsbpy.wording import format_count
 
@@ -66,11 +67,11 @@ def _rows_of_largest(functions: FunctionComparison) -> Iterator[list[str]]:
         yield [f"{len(rest)} more, in {FUNCTIONS_FILE}", f"{sum(one.change for one in rest):+z.2%}", ""]
     if functions.proven:
         yield format_function_row(functions.unexplained)
-    yield format_function_row(functions.total)
+    yield from map(format_function_row, (functions.total, *functions.subtotals))
 
 
 def functions_csv(rows: Sequence[InterleavedRow]) -> str:
-    """Format all proven changes as CSV. The two sums of each variant follow them, and have no owner."""
+    """Format all proven changes as CSV. The sums of each variant follow them, and have no owner."""
     changes = (one for row in rows if row.functions for one in row.functions.with_sums)
     lines = ([round(value, 5) if isinstance(value, float) else value for value in astuple(one)] for one in changes)
     return format_csv([[one.name for one in fields(FunctionChange)], *lines])
@@ -101,5 +102,6 @@ def list_function_notes(rows: Sequence[InterleavedRow]) -> Iterator[str]:
     names = dict.fromkeys(name for functions in compared for name in functions.tested_names)
     if files := format_truncated_list(name for name in names if name.startswith("[")):
         yield f"code without symbols counts as one function for each file: {files}"
-    if _INTERPRETER in names:
+    has_only_bindings = all(get_run_environment(run).build for row in rows for run in row.new.points)
+    if _INTERPRETER in names and not has_only_bindings:
         yield "only native functions show, so code in Python counts as the functions of its interpreter"

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.report.sweep.function_samples import CLIENT, KERNEL, STORE
 from ycsbpy.statistics.paired_runs import MIN_PAIRS, half_width_of_mean
 
 if TYPE_CHECKING:
@@ -45,16 +46,20 @@ class FunctionChange:
 
 
 class FunctionComparison(NamedTuple):
-    """The functions of one row. ``proven`` has the largest change first, and ``unexplained`` sums up all others."""
+    """The functions of one row. ``proven`` has the largest change first, and ``unexplained`` sums up all others.
+
+    ``subtotals`` divide the total among the owners, if there are several.
+    """
 
     proven: list[FunctionChange]
     unexplained: FunctionChange
     total: FunctionChange
     tested_names: list[str]
+    subtotals: Sequence[FunctionChange] = ()
 
     @property
     def with_sums(self) -> list[FunctionChange]:
-        return [*self.proven, self.unexplained, self.total]
+        return [*self.proven, self.unexplained, self.total, *self.subtotals]
 
 
 def compare_functions(
@@ -74,7 +79,10 @@ def compare_functions(
     others = sides.functions - {(one.owner, one.name) for one in proven}
     unexplained = sides.compare("unexplained", "", others, _LEVEL_OF_SUMS)
     total = sides.compare("total", "", sides.functions, _LEVEL_OF_SUMS)
-    return FunctionComparison(proven, unexplained, total, [name for _, name in tested])
+    by_owner = {owner: [one for one in sides.functions if one[0] == owner] for owner in (STORE, KERNEL, CLIENT)}
+    subtotals = [sides.compare(f"total ({owner})", "", own, _LEVEL_OF_SUMS) for owner, own in by_owner.items() if own]
+    names = [name for _, name in tested]
+    return FunctionComparison(proven, unexplained, total, names, subtotals if len(subtotals) > 1 else ())
 
 
 class _Run:
