@@ -13,7 +13,6 @@ from ycsbpy.processes import reaper
 from ycsbpy.processes.executed_files import find_executed_files
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
     from pathlib import Path
 
     from ycsbpy.processes.child import ProcessSupervisor
@@ -23,7 +22,9 @@ __all__ = ["ProcessTree", "ResourceUsage"]
 # Positions in /proc/PID/stat, counted from the field after the name.
 _PARENT, _SESSION, _START_TIME = 1, 3, 19
 _OWN_TICKS, _REAPED_CHILDREN_TICKS = slice(11, 13), slice(13, 15)
-_USER_TICKS = slice(11, 15, 2)
+_OWN_USER_TICKS, _REAPED_CHILDREN_USER_TICKS = slice(11, 12), slice(13, 14)
+# The CPU clocks that Linux has for each process. clock_getcpuclockid(3) returns only the last.
+_TICKS_CLOCK, _USER_TICKS_CLOCK, _EXACT_CLOCK = range(3)
 
 
 class ResourceUsage(NamedTuple):
@@ -31,8 +32,14 @@ class ResourceUsage(NamedTuple):
 
     cpu_ns: int
     written_bytes: int
-    user_ns: int = 0
-    """The part of ``cpu_ns`` in user space, which the kernel only estimates from its ticks."""
+    ticks_ns: int = 0
+    """The CPU time as the kernel's ticks have sampled it. Only they tell user space from the kernel."""
+    user_ticks_ns: int = 0
+
+    @property
+    def user_ns(self) -> int:
+        """The part of ``cpu_ns`` in user space."""
+        return round(self.cpu_ns * self.user_ticks_ns / self.ticks_ns) if self.ticks_ns else 0
 
     def since(self, earlier: ResourceUsage) -> ResourceUsage:
         return ResourceUsage(*(max(0, now - before) for now, before in zip(self, earlier, strict=True)))
@@ -98,7 +105,8 @@ class ProcessTree:
 
     def usage(self) -> ResourceUsage:
         """Return the sums for all processes, also the ended ones that their parents have waited for."""
-        return ResourceUsage(*(sum(map(count, self._members)) for count in (_cpu_ns, _written_bytes, _user_ns)))
+        each = [ResourceUsage(0, 0), *map(_usage, self._members)]
+        return ResourceUsage(*map(sum, zip(*each, strict=True)))
 
     def running_descendants(self) -> list[int]:
         """Return the ids of the processes below the root, without zombies."""
@@ -121,22 +129,6 @@ class ProcessTree:
                     names.append((reaper.PROC / str(pid) / "comm").read_text(errors="replace").strip())
         return names
 
-    def has_process_beside(self, sockets: set[int]) -> bool:
-        """Return whether a process runs that neither has one of these sockets, nor is above or below one that has."""
-        parents = {
-            pid: int(fields[_PARENT]) for pid in self._members if reaper.start_time(pid) and (fields := _stat(pid))
-        }
-        owners = {pid for pid in parents if sockets & (_socket_inodes(pid) or set())}
-        above = {ancestor for pid in owners for ancestor in _lineage(pid, parents)}
-        return any(pid not in above and owners.isdisjoint(_lineage(pid, parents)) for pid in parents)
-
-
-def _lineage(pid: int, parents: Mapping[int, int]) -> Iterator[int]:
-    """Yield a process and its ancestors, as far as they are in ``parents``."""
-    while pid in parents:
-        yield pid
-        pid = parents[pid]
-
 
 def _socket_inodes(pid: int) -> set[int] | None:
     """Return the numbers of a process's sockets, or ``None`` if we may not see them."""
@@ -158,17 +150,24 @@ def _stat(pid: int) -> list[bytes]:
         return []
 
 
-def _cpu_ns(pid: int) -> int:
-    fields, tick_ns = _stat(pid), NS_PER_SECOND // os.sysconf("SC_CLK_TCK")
-    try:
-        own_ns = time.clock_gettime_ns(~pid << 3 | 2)  # the clock of clock_getcpuclockid(3), which is finer than ticks
-    except OSError:
-        own_ns = tick_ns * sum(map(int, fields[_OWN_TICKS]))
-    return own_ns + tick_ns * sum(map(int, fields[_REAPED_CHILDREN_TICKS]))
+def _usage(pid: int) -> ResourceUsage:
+    """Read a process's clocks, because ``/proc`` cuts its times to 10 ms, which adds up over many processes."""
+    fields = _stat(pid)
+    tick_ns = NS_PER_SECOND // os.sysconf("SC_CLK_TCK")
 
+    def time_ns(clock: int, own: slice, of_children: slice) -> int:
+        try:
+            own_ns = time.clock_gettime_ns(~pid << 3 | clock)
+        except OSError:
+            own_ns = tick_ns * sum(map(int, fields[own]))
+        return own_ns + tick_ns * sum(map(int, fields[of_children]))
 
-def _user_ns(pid: int) -> int:
-    return NS_PER_SECOND // os.sysconf("SC_CLK_TCK") * sum(map(int, _stat(pid)[_USER_TICKS]))
+    return ResourceUsage(
+        cpu_ns=time_ns(_EXACT_CLOCK, _OWN_TICKS, _REAPED_CHILDREN_TICKS),
+        written_bytes=_written_bytes(pid),
+        ticks_ns=time_ns(_TICKS_CLOCK, _OWN_TICKS, _REAPED_CHILDREN_TICKS),
+        user_ticks_ns=time_ns(_USER_TICKS_CLOCK, _OWN_USER_TICKS, _REAPED_CHILDREN_USER_TICKS),
+    )
 
 
 def _written_bytes(pid: int) -> int:

@@ -51,3 +51,28 @@ def test_a_daemon_is_suspended_counted_and_ended(tmp_path):
         tree.suspend()
         tree.end(0.1)
         assert until(lambda: not reaper.start_time(pid))
+
+
+MANY_PROCESSES = """
+import os, time
+for _ in range(60):
+    if not os.fork():
+        while time.process_time() < 0.008:
+            sum(range(10_000))
+        break
+print(flush=True)
+time.sleep(600)
+"""
+
+
+def test_the_user_time_of_many_short_processes_adds_up(tmp_path):
+    """Each computes for less than the 10 ms in which ``/proc`` counts."""
+    log = tmp_path / "log"
+    with ProcessSupervisor() as supervisor:
+        child = supervisor.start("it", [sys.executable, "-I", "-S", "-c", MANY_PROCESSES], log, group=True)
+        tree = ProcessTree(child.pid, supervisor)
+        assert until(lambda: log.read_text().count("\n") == 61)
+        tree.suspend()
+        usage = tree.usage()
+        tree.end(0.1)
+    assert 0.6 * 60 * 8e6 < usage.user_ns <= usage.cpu_ns
