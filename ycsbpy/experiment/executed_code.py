@@ -1,28 +1,31 @@
 """Records which code each run of a sweep has executed, so that a rebuilt server or an edited plugin is noticed.
 
-Only another content proves a change. A file that was touched, moved or deleted proves nothing.
+Only another content proves a change. A file that was touched, moved or deleted proves nothing. Neither does one that
+the sweep's own commands may have made, because a program can contain the time of its build.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections import Counter, defaultdict
+from collections import defaultdict
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ycsbpy.conclusion.report import with_later_problems
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.user_drivers import IsolatedPlugin, source_files
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.report.document import read_document
 from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping
+    from collections.abc import Collection, Iterable, Iterator
 
     from ycsbpy.experiment.folder import SweepFolder
     from ycsbpy.experiment.plan import SweepCase
@@ -40,7 +43,7 @@ class ExecutedFile:
     """A file whose code a run has executed.
 
     - ``name``: what identifies it in another run, wherever it lies: a server's file name, or a plugin's module.
-    - ``is_made``: whether the run may have made it. Its content may then differ in each run, as with a timestamp.
+    - ``is_made``: whether ``--before`` or ``--server`` may have made it.
     """
 
     name: str
@@ -57,8 +60,8 @@ class ExecutedCode:
         self._folder = folder
         self._options = folder.plan.options
         self._notify = notify
-        self._saved: defaultdict[SweepCase, Counter[ExecutedFile]] = defaultdict(Counter)
-        """For each variant, how many of its runs have executed each file."""
+        self._saved: defaultdict[SweepCase, set[ExecutedFile]] = defaultdict(set)
+        """The files that each variant's runs have executed."""
         self._plugin_files = {case: self._read_plugin_files(case) for case in folder.plan.cases}
         self._warnings: set[str] = set()
 
@@ -71,10 +74,14 @@ class ExecutedCode:
                 with suppress(UsageError, ValueError):  # the result names an unreadable report
                     self._remember(run.case, read_document(str(self._folder.path / run.report_file_name)))
         for case, files in self._plugin_files.items():
-            self.check_run(case, [file for file in files if not file.is_made])
+            self.check_run(case, files)
         for path, digest in self._settled_server_files():
-            if _digest(Path(path)) not in ("", digest):
+            if _digest(Path(path)) in ("", digest):
+                continue
+            if all(self._saved[case] for case in self._folder.plan.cases):
                 raise self._changed_error(path)
+            # The sweep's commands may have built it for a variant that has no run yet.
+            self._notify(WarningLine(f"{printable(path)} has changed; if you have rebuilt it, write another --out"))
 
     def check_plugins_before_run(self, case: SweepCase) -> None:
         """Read the files of a run's plugins, which workers import anew, and compare them with the saved runs."""
@@ -89,44 +96,40 @@ class ExecutedCode:
 
     def check_run(self, case: SweepCase, files: Collection[ExecutedFile]) -> None:
         """Compare the files of a run that is about to be made with those of its variant's saved runs."""
-        saved: defaultdict[str, Counter[ExecutedFile]] = defaultdict(Counter)
-        for file, runs in self._saved[case].items():
-            saved[file.name][file] = runs
+        made = {file.name for each in (files, *self._saved.values()) for file in each if file.is_made}
         for file in files:
             now = {other.digest for other in files if other.name == file.name}
-            if (digest := _settled_digest(saved[file.name])) and digest not in now:
+            digest = _settled_digest([other for other in self._saved[case] if other.name == file.name])
+            if digest and digest not in now and file.name not in made:
                 raise self._changed_error(file.path)
 
     def record(self, case: SweepCase, document: Document) -> Document:
-        """Add the plugins' files to the report of a new run, and remember all its files."""
+        """Add the plugins' files to the report of a new run, warn of those that were made anew, and remember all."""
         document = with_executed_files(document, self._plugin_files[case])
+        for file in _executed_files(document):
+            if any(other.path == file.path and other.digest != file.digest for other in self._saved[case]):
+                text = f"{printable(file.path)} was made anew with other bytes, so the runs may be of several builds"
+                document = with_later_problems(document, make_problem(ProblemKind.UNEQUAL_RUNS, text))
+                break
         self._remember(case, document)
         return document
 
     def _remember(self, case: SweepCase, document: Document) -> None:
         if document.exit_code in (0, ObjectiveMissed.exit_code):  # the user may well mend what has failed
-            self._saved[case].update(
-                from_json_value(tuple[ExecutedFile, ...], document.environment.get(_REPORT_ENTRY, []))
-            )
+            self._saved[case].update(_executed_files(document))
 
     def _settled_server_files(self) -> Iterator[tuple[str, str]]:
         """Yield each path at which all saved runs have found the same content, with its digest."""
-        by_path: defaultdict[str, Counter[ExecutedFile]] = defaultdict(Counter)
-        for files in self._saved.values():
-            for file, runs in files.items():
-                if not file.is_of_plugin:
-                    by_path[file.path][file] += runs
-        has_each_variant_run = all(self._saved[case] for case in self._folder.plan.cases)
+        by_path: defaultdict[str, list[ExecutedFile]] = defaultdict(list)
+        for file in set[ExecutedFile]().union(*self._saved.values()):
+            if not file.is_of_plugin:
+                by_path[file.path].append(file)
         for path, files in by_path.items():
-            may_be_another_variants = not has_each_variant_run and (
-                self._options.before or any(file.is_made for file in files)
-            )
-            if not may_be_another_variants and (digest := _settled_digest(files)):
+            if digest := _settled_digest(files):
                 yield path, digest
 
     def _runs_in_workers(self, case: SweepCase) -> bool:
-        has_workers = self._options.interleave or self._options.workers not in (None, "1")
-        return has_workers or isinstance(case.database, IsolatedPlugin)
+        return self._options.has_workers or isinstance(case.database, IsolatedPlugin)
 
     def _read_plugin_files(self, case: SweepCase) -> list[ExecutedFile]:
         if isinstance(case.database, IsolatedPlugin):
@@ -147,13 +150,13 @@ class ExecutedCode:
         )
 
 
-def describe_server_files(paths: Iterable[Path], run_began_ns: int) -> list[ExecutedFile]:
-    """Read the files that a server executes. ``run_began_ns`` is the ``st_ctime_ns`` of a file made before the run."""
+def describe_server_files(paths: Iterable[Path], made_since_ns: int) -> list[ExecutedFile]:
+    """Read the files that a server executes. One whose ``st_ctime_ns`` is ``made_since_ns`` or later counts as made."""
     files = []
     for path in sorted(paths):
         with suppress(OSError):
             links = (link.lstat() for link in (path, *path.parents) if link.is_symlink())
-            is_made = any(status.st_ctime_ns >= run_began_ns for status in (path.stat(), *links))
+            is_made = any(status.st_ctime_ns >= made_since_ns for status in (path.stat(), *links))
             if digest := _digest(path):
                 files.append(ExecutedFile(path.name, str(path), digest, is_made))
     return files
@@ -165,11 +168,17 @@ def with_executed_files(document: Document, files: Iterable[ExecutedFile]) -> Do
     return replace(document, environment={**document.environment, _REPORT_ENTRY: entries}) if entries else document
 
 
-def _settled_digest(runs_by_file: Mapping[ExecutedFile, int]) -> str:
-    """Return the content on which the saved runs agree; empty if there is none. A file that one run made needs two."""
-    digests = {file.digest for file in runs_by_file}
-    is_proven = sum(runs_by_file.values()) > 1 or not all(file.is_made for file in runs_by_file)
-    return digests.pop() if len(digests) == 1 and is_proven else ""
+def _executed_files(document: Document) -> tuple[ExecutedFile, ...]:
+    files: tuple[ExecutedFile, ...] = from_json_value(
+        tuple[ExecutedFile, ...], document.environment.get(_REPORT_ENTRY, [])
+    )
+    return files
+
+
+def _settled_digest(files: Collection[ExecutedFile]) -> str:
+    """Return the content on which these files agree; empty if there is none, or if the sweep has made one of them."""
+    digests = {file.digest for file in files}
+    return digests.pop() if len(digests) == 1 and not any(file.is_made for file in files) else ""
 
 
 def _digest(path: Path) -> str:

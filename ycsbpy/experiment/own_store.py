@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import math
 import os
 import signal
 import sys
@@ -27,13 +26,14 @@ from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.processes.listeners import choose_free_port, listener_inodes
 from ycsbpy.processes.process_tree import ProcessTree
 from ycsbpy.report.files import write_whole
-from ycsbpy.wording import format_seconds
+from ycsbpy.wording import WarningLine, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
     from ycsbpy.experiment.executed_code import ExecutedFile
     from ycsbpy.experiment.plan import SweepPlan, SweepRun
+    from ycsbpy.jobs.job import Notify
     from ycsbpy.processes.child import Child
     from ycsbpy.report.document import Document
 
@@ -42,8 +42,6 @@ __all__ = ["OwnStore"]
 _NO_CONTAINERS = "; run the server itself, and not a container or a service"
 _POLL_INTERVAL_S = 0.05
 _STOP_TIMEOUT_S = 5.0
-_REFUSED_LOGIN_GRACE_S = 2.0
-"""How long a server may refuse the login, because its command may be about to create the user."""
 _SHARED_FOLDER_MODE = 0o1777
 """The mode of ``/tmp``. A server may switch to another user."""
 _MAX_OUTPUT_LINES, _MAX_OUTPUT_CHARS = 5, 800
@@ -69,12 +67,14 @@ class OwnStore:
                 self._folder = Path(tempfile.mkdtemp(prefix="data-", dir=parent)).resolve()
                 self.supervisor.remove_on_exit(self._folder)
                 self.began_ns = self._folder.stat().st_ctime_ns
-                """A file that is newer than this may have been made by the run."""
+                """A file that is newer than this may have been made by the user's commands."""
             except OSError as error:
                 raise RunError(f"cannot make a folder in {printable(str(parent))}: {error.strerror}") from error
             values = {DATA_VARIABLE: str(self._folder)} | ({PORT_VARIABLE: str(self.port)} if self.port else {})
             self.variables = {name: text for name, text in values.items() if name in plan.store_variables}
             self.config = run.case.config._with_variables(self.variables)  # noqa: SLF001  ours
+            if plan.options.server:
+                self.variables["TMPDIR"] = self._choose_temporary_folder()
             stack.pop_all()
 
     def __enter__(self) -> Self:
@@ -90,13 +90,14 @@ class OwnStore:
                     else:
                         self._kept_log.unlink(missing_ok=True)
 
-    async def start(self) -> bool:
+    async def start(self, notify: Notify) -> bool:
         """Start the server, if there is one, and return whether the store has the table. Raises ``YcsbpyError``."""
         if not self._options.server:
             return bool(self._options.before) and await self._has_table()
         self._start_command(self._options.server)
         deadline, reason = time.monotonic() + self._options.server_timeout, f"nothing listens on its port {self.port}"
-        accepts_login_by = math.inf
+        limit = format_seconds(self._options.server_timeout)
+        has_warned = False
         while time.monotonic() < deadline:
             self.check_server_is_running()
             if self._is_listening():
@@ -104,14 +105,10 @@ class OwnStore:
                     return await self._has_table()
                 except ClusterError as error:  # a server listens before it is ready
                     reason = str(error)
-                    if not self._is_login_refused(error):
-                        accepts_login_by = math.inf
-                    elif time.monotonic() > accepts_login_by:
-                        raise self._server_error(f"refuses the login: {reason}") from error
-                    else:
-                        accepts_login_by = min(accepts_login_by, time.monotonic() + _REFUSED_LOGIN_GRACE_S)
+                    if not has_warned and self._is_login_refused(error):
+                        has_warned = True
+                        notify(WarningLine(f"--server refuses the login so far; waiting for up to {limit}"))
             await asyncio.sleep(_POLL_INTERVAL_S)
-        limit = format_seconds(self._options.server_timeout)
         raise self._server_error(f"has not responded within {limit} (--server-timeout): {reason}")
 
     async def read_executed_files(self) -> list[ExecutedFile]:
@@ -151,15 +148,20 @@ class OwnStore:
         if self._child is not None and (status := self._child.returncode) is not None:
             raise self._server_error(f"has ended with exit code {status}" + ("" if status else _NO_CONTAINERS))
 
+    def _choose_temporary_folder(self) -> str:
+        """Return the ``TMPDIR`` that ``--before`` and ``--server`` share. Two servers could collide in the user's."""
+        if callable(self._options.before) and os.environ.get("TMPDIR"):  # a function can see no other
+            return os.environ["TMPDIR"]
+        folder = self.supervisor.create_temp_folder()  # not in --out, whose path may be too long for a socket
+        folder.chmod(_SHARED_FOLDER_MODE)
+        return str(folder)
+
     def _start_command(self, command: str) -> None:
         log = self._folder.with_suffix(".log")  # programs such as initdb need an empty folder
         log.touch(0o600)
         self.supervisor.remove_on_exit(log)
         values = {"repetition": str(self.run.repetition), **self.run.case.varied_settings}
         environment = os.environ | {env_var_name(name): text for name, text in values.items()} | self.variables
-        temporary = self.supervisor.create_temp_folder()  # not in --out, whose path may be too long for a socket
-        temporary.chmod(_SHARED_FOLDER_MODE)
-        environment["TMPDIR"] = str(temporary)
         words = [sys.executable, "-I", "-S", subreaper.__file__, command]
         self._child = self.supervisor.start(
             "--server", words, log, environment=environment, stop_signal=signal.SIGTERM, group=True
@@ -182,13 +184,12 @@ class OwnStore:
         return bool(listeners) and not foreign
 
     def _is_login_refused(self, error: BaseException) -> bool:
-        """Return whether the server has refused the login, and no other process of the command may still allow it."""
-        assert self.server is not None
+        """Return whether the server has refused the login. Its command may still create the user."""
         is_refusal = make_database(self.run.case.database, self.config).capabilities.is_login_refusal
         cause: BaseException | None = error
         while cause is not None and not is_refusal(cause):
             cause = cause.__cause__
-        return cause is not None and not self.server.has_process_beside(listener_inodes(self.port))
+        return cause is not None
 
     async def _has_table(self) -> bool:
         """Ask the store for the table, and adopt its settings. A driver that cannot tell is always loaded."""

@@ -72,7 +72,7 @@ class SweepRunner:
         self._tables = SweepTableManager(plan, folder, self._run_load_locally, self._notify_indented)
         self._groups_without_script_error = {_settings_that_affect_scenario(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
-        self._block_began_ns: dict[int, int] = {}
+        self._first_store_began_ns = 0
         self._has_report = len(folder.remaining_runs) < len(plan.runs)
 
     async def run_all(self, *, is_temporary: bool) -> None:
@@ -137,7 +137,7 @@ class SweepRunner:
         if run.case.has_own_store:
             environment["own_store"] = True
             document = _with_address_as_written(document)
-        if warning := self._plan.shared_process_warning:
+        if warning := self._plan.plugin_warning:
             document = with_later_problems(document, make_problem(ProblemKind.WARNING, warning))
         document = self._builds.executed_code.record(run.case, replace(document, environment=environment))
         write_or_save_elsewhere(
@@ -190,13 +190,15 @@ class SweepRunner:
 
     async def _build_for(self, store: OwnStore) -> str | None:
         """Run ``--before``, and return the name of the store's database, with its build. ``None`` after a stop."""
-        store.began_ns = self._block_began_ns.setdefault(store.run.block, store.began_ns)  # one may build for all
+        self._first_store_began_ns = self._first_store_began_ns or store.began_ns
+        if self._options.before:  # it may build for later runs too
+            store.began_ns = self._first_store_began_ns
         await self._run_before_command(store.run, store.config, store.variables)
         return await self._stop.unless_requested(self._builds.database_for_run(store.run.case))
 
     async def _start_store(self, store: OwnStore) -> bool:
         """Start a run's own store, and return whether it has the table. Raises ``YcsbpyError``."""
-        has_table = bool(await self._stop.unless_requested(store.start()))
+        has_table = bool(await self._stop.unless_requested(store.start(self._notify_indented)))
         if files := await self._stop.unless_requested(store.read_executed_files()):
             self._builds.executed_code.check_run(store.run.case, files)
         return has_table

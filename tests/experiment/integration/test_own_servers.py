@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -75,24 +76,57 @@ def test_an_edited_script_is_another_build():
         sweep("sh start.sh")
 
 
-def test_a_build_that_changes_during_the_sweep_is_not_pooled():
-    calls = []
-
-    def before(values):
-        calls.append(values)
-        if len(calls) == 3:
-            build("new", "newer")
-
-    result = sweep(SERVER, before=before, repeat=2)
+def test_a_build_that_somebody_else_changes_during_the_sweep_is_not_pooled():
+    build("newer", "newer")
+    swap = "[ $SWEEP_BUILD = old ] && [ $SWEEP_REPETITION = 2 ] && mv newer/redis-server new"
+    result = sweep(f"{swap}; {SERVER}", repeat=3)
     assert [len(side.failures) for side in result.variants] == [0, 1]
     assert "has changed" in result.problems[0].text
 
 
-def test_a_program_that_each_run_makes_proves_a_change_once_two_runs_agree():
+def warns_of_several_builds(result):
+    return any("several builds" in problem.text for problem in result.problems)
+
+
+MAKE = (
+    'if [ "$(cat built)" != $SWEEP_BUILD ]; then mkdir -p bin; rm -f bin/redis-server;'
+    " (cat $SWEEP_BUILD/redis-server; date +%N) > bin/redis-server; chmod +x bin/redis-server;"
+    " echo $SWEEP_BUILD > built; fi"
+)
+"""Like ``git checkout && make`` for a program with the time of its build: it does nothing if the commit is the same."""
+
+
+@pytest.mark.parametrize("builder", ["before", pytest.param("server", marks=pytest.mark.long)])
+def test_a_program_that_the_sweep_builds_causes_no_refusal(builder):
+    subprocess.run(MAKE, shell=True, env=os.environ | {"SWEEP_BUILD": "old"}, check=True)
+    server = f"bin/redis-server {FLAGS}"
+    commands = {"server": server, "before": MAKE} if builder == "before" else {"server": f"{MAKE}; {server}"}
+    for repeat in (4, 5):
+        result = sweep(**commands, repeat=repeat)
+        assert (result.exit_code, len(result.points), warns_of_several_builds(result)) == (0, 2 * repeat, True)
+
+
+def test_a_sweep_that_ended_after_it_built_the_second_side_is_continued():
+    subprocess.run(MAKE, shell=True, env=os.environ | {"SWEEP_BUILD": "old"}, check=True)
+    server = f"{MAKE}; [ $SWEEP_BUILD = old -o -e mended ] && bin/redis-server {FLAGS}"
+    assert sweep(server).exit_code == 4
+    Path("mended").touch()
+    assert sweep(server, repeat=2).exit_code == 0
+
+
+def test_a_program_that_each_run_copies_gets_a_warning_only_if_it_differs():
     server = f"mkdir -p bin; cp --remove-destination $SWEEP_BUILD/redis-server bin; bin/redis-server {FLAGS}"
-    assert [sweep(server, repeat=repeat).exit_code for repeat in (1, 2, 2)] == [0, 0, 0]
+    assert not warns_of_several_builds(sweep(server, repeat=2))
     build("new", "newer")
-    assert [len(side.failures) for side in sweep(server, repeat=3).variants] == [0, 1]
+    result = sweep(server, repeat=3)
+    assert (result.exit_code, warns_of_several_builds(result)) == (0, True)
+
+
+def test_a_program_that_before_leaves_alone_is_still_checked():
+    sweep(SERVER, before="true")
+    build("new", "newer")
+    with pytest.raises(UsageError, match="has changed"):
+        sweep(SERVER, before="true", repeat=2)
 
 
 def test_a_program_that_differs_in_each_run_proves_nothing():
@@ -104,6 +138,20 @@ def test_each_server_has_a_temporary_folder_that_ends_with_it():
     assert sweep(f'mkdir "$TMPDIR/mine" && echo "$TMPDIR" >> folders && {SERVER}').exit_code == 0
     folders = Path("folders").read_text().split()
     assert (len(set(folders)), any(map(os.path.exists, folders))) == (2, False)
+
+
+@pytest.mark.parametrize(
+    "more", [{}, pytest.param({"interleave": True, "repeat": 5, "duration": 0.2}, marks=pytest.mark.long)]
+)
+def test_before_and_its_server_share_their_temporary_folder(more):
+    before = 'printf "bind 127.0.0.1\\nport $SWEEP_PORT\\ndir $SWEEP_DATA\\n" > "$TMPDIR/redis.conf"'
+    assert sweep('redis-server "$TMPDIR/redis.conf"', before=before, **more).exit_code == 0
+
+
+def test_a_function_shares_the_exported_temporary_folder_with_the_server(tmp_path, monkeypatch):
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    server = f'redis-server "$TMPDIR/redis.conf" {FLAGS}'
+    assert sweep(server, before=lambda _: Path(os.environ["TMPDIR"], "redis.conf").touch()).exit_code == 0
 
 
 @pytest.mark.parametrize(
@@ -128,15 +176,22 @@ def test_a_failed_servers_log_is_kept_without_secrets_until_it_succeeds(printing
 
 
 @pytest.mark.parametrize("password", ["", ":wrong-word@"])
-def test_a_refused_login_does_not_wait_for_the_timeout(password):
-    database = URL.replace("//", f"//{password}")
-    result = sweep(f"{SERVER} --requirepass right-word", database=database, vary={"env.build": "old"})
-    assert (result.exit_code, "refuses the login" in result.problems[0].text) == (4, True)
+def test_a_refused_login_is_named_at_once_and_at_the_timeout(password, capsys):
+    given = {"database": URL.replace("//", f"//{password}"), "vary": {"env.build": "old"}, "server_timeout": 3}
+    result = sweep(f"{SERVER} --requirepass right-word", quiet=False, **given)
+    assert (result.exit_code, "--server-timeout" in result.problems[0].text) == (4, True)
+    assert capsys.readouterr().err.count("refuses the login so far") == 1
 
 
-def test_a_command_may_allow_the_login_later():
-    allow = "redis-cli -h 127.0.0.1 -p $SWEEP_PORT -a right-word config set requirepass ''"
-    server = f"{SERVER} --requirepass right-word & sleep 3; {allow}; wait"
+def test_a_launcher_may_allow_the_login_later():
+    Path("launch.py").write_text(
+        "import os, subprocess, sys, time\n"
+        "server = subprocess.Popen(sys.argv[1:])\n"
+        "time.sleep(4)\n"
+        "os.system('redis-cli -h 127.0.0.1 -p $SWEEP_PORT -a right-word config set requirepass \"\"')\n"
+        "server.wait()\n"
+    )
+    server = f"{sys.executable} launch.py {SERVER} --requirepass right-word"
     assert sweep(server, vary={"env.build": "old"}).exit_code == 0
 
 
