@@ -13,6 +13,7 @@ import ycsbpy
 from ycsbpy import Outcome, Result, SyncDriver
 from ycsbpy.cli.app import app
 from ycsbpy.config import Kind, Property
+from ycsbpy.drivers.plugin_folder import PluginFolder
 from ycsbpy.errors import UsageError
 
 STORE = """
@@ -63,6 +64,8 @@ IMPORTS = {
     "insert": "sys.path.insert(0, str(HERE)); import engine",
     "append": "sys.path.append(str(HERE)); import engine",
     "lazy": "sys.path.append(str(HERE))",
+    "beside": "import engine",
+    "beside, lazy": "",
 }
 SMALL = {"recordcount": 5, "operationcount": 5, "quiet": True}
 BOTH = {"database": ["main.store:Kv", "pr.store:Kv"]}
@@ -108,11 +111,69 @@ def test_each_version_runs_only_its_own_code(tmp_path, write_versions, imports):
     assert {"engine", "main.store", "pr.store"}.isdisjoint(sys.modules)
 
 
+def warnings_of(result):
+    return " ".join(problem.text for problem in result.problems)
+
+
+@pytest.mark.parametrize(
+    ("imports", "is_installed", "more"),
+    [
+        ("beside", True, {}),
+        pytest.param("beside", False, {}, marks=pytest.mark.long),
+        pytest.param("beside, lazy", True, {"workers": 2}, marks=pytest.mark.long),
+        pytest.param(
+            "beside",
+            True,
+            {"kv.dir": "${SWEEP_DATA}", "interleave": True, "repeat": 5, "duration": 0.2},
+            marks=pytest.mark.long,
+        ),
+    ],
+)
+def test_each_version_finds_the_modules_beside_it(tmp_path, monkeypatch, write_versions, imports, is_installed, more):
+    write_versions(imports)
+    if is_installed:
+        (tmp_path / "site-packages").mkdir()
+        (tmp_path / "site-packages/engine.py").write_text("SIDE = 'installed'")
+        monkeypatch.syspath_prepend(tmp_path / "site-packages")
+    for name in ("main/main.py", "main/csv.py", "pr/json.py"):  # its own package and the standard library come first
+        (tmp_path / name).write_text("raise SystemExit(9)")
+    result = ycsbpy.sweep("workloadc", vary=BOTH, **SMALL, **more)
+    assert (result.exit_code, warnings_of(result).count("hides the installed engine")) == (0, 2 * is_installed)
+    assert_each_ran_only_its_own_code(tmp_path)
+
+
+def test_a_plugins_own_file_and_a_folder_of_data_hide_no_library(tmp_path):
+    (tmp_path / "click").mkdir()
+    (tmp_path / "pytest.py").touch()
+    (tmp_path / "engine.py").touch()
+    folder = PluginFolder("drivers.pytest", str(tmp_path))
+    assert [bool(folder.find_spec(name)) for name in ("click", "pytest", "engine")] == [False, False, True]
+    assert folder.list_hidden_modules() == []
+
+
+def test_other_commands_do_not_look_beside_a_plugin(write_versions):
+    write_versions("beside")
+    with pytest.raises(UsageError, match="engine"):
+        ycsbpy.sweep("workloadc", database="pr.store:Kv", repeat=2, **SMALL)
+
+
+def test_class_objects_run_in_the_callers_process_with_a_warning(tmp_path, write_versions):
+    write_versions()
+    modules = [importlib.import_module(f"{side}.store") for side in ("main", "pr")]
+    sys.modules["engine"].SIDE = "set-up"
+    result = ycsbpy.sweep("workloadc", vary={"database": [module.Kv for module in modules]}, **SMALL)
+    assert (result.exit_code, "share a process" in warnings_of(result)) == (0, True)
+    assert {(engine, int(pid)) for _, engine, pid in openings(tmp_path)} == {("set-up", os.getpid())}
+
+
 @pytest.mark.long
-def test_classes_that_the_program_has_imported_are_isolated_too(tmp_path, write_versions):
+@pytest.mark.parametrize("is_named", [False, True])
+def test_modules_that_workers_import_anew_get_a_warning(tmp_path, write_versions, is_named):
     write_versions()
     classes = [importlib.import_module(f"{side}.store").Kv for side in ("main", "pr")]
-    assert ycsbpy.sweep("workloadc", vary={"database": classes}, **SMALL).exit_code == 0
+    arguments = {"vary": BOTH} if is_named else {"vary": {"database": classes}, "workers": 2, "threadcount": 2}
+    result = ycsbpy.sweep("workloadc", **arguments, **SMALL)
+    assert (result.exit_code, warnings_of(result).count("anew")) == (0, 2)
     assert_each_ran_only_its_own_code(tmp_path)
 
 

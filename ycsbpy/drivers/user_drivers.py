@@ -22,6 +22,7 @@ __all__ = [
     "IsolatedPlugin",
     "import_class",
     "is_class_name",
+    "is_installed",
     "locate_mistake",
     "mistakes_as_driver_errors",
     "name_of_class",
@@ -40,18 +41,23 @@ class IsolatedPlugin(str):
     """The name of a plugin that only processes of its own may import. Those get the name as plain text.
 
     - ``import_path``: their ``sys.path``.
+    - ``folder``: the arguments of their ``PluginFolder``.
+    - ``warning``: how these processes differ from what the user may expect; empty if they do not.
     - ``stand_in``: a class with the plugin's declarations, for this process.
     - ``files``: the plugin's ``source_files``.
     """
 
-    __slots__ = ("files", "import_path", "stand_in")
+    __slots__ = ("files", "folder", "import_path", "stand_in", "warning")
     import_path: list[str]
+    folder: tuple[str, str]
+    warning: str
     stand_in: type[DriverBase]
     files: dict[str, str]
 
-    def __new__(cls, name: str, import_path: list[str]) -> Self:
+    def __new__(cls, name: str, import_path: list[str], folder: tuple[str, str]) -> Self:
         made = super().__new__(cls, name)
         made.import_path = import_path
+        made.folder = folder
         return made
 
     def __reduce__(self) -> tuple[type[str], tuple[str]]:
@@ -114,9 +120,14 @@ def source_files(plugin: type) -> dict[str, str]:
         package, file = name.partition(".")[0], getattr(sys.modules.get(name), "__file__", None)
         if not isinstance(file, str) or package in ("ycsbpy", "__main__") or package in sys.stdlib_module_names:
             continue
-        if package in packages or {"site-packages", "dist-packages"}.isdisjoint(Path(file).parts):
+        if package in packages or not is_installed(file):
             files[name] = str(Path(file).absolute())
     return files
+
+
+def is_installed(file: str) -> bool:
+    """Return whether a module's file belongs to an installed package."""
+    return not {"site-packages", "dist-packages"}.isdisjoint(Path(file).parts)
 
 
 def locate_mistake(error: BaseException) -> str:

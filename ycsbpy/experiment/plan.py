@@ -27,7 +27,7 @@ from ycsbpy.drivers.registry import declared_capabilities, driver_properties, wi
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.drivers.user_drivers import IsolatedPlugin
 from ycsbpy.errors import PropertyError, UsageError
-from ycsbpy.experiment.plugins import check_isolated_jobs, describe_shared_process, isolate_plugins
+from ycsbpy.experiment.plugins import check_isolated_jobs, describe_plugin_processes, isolate_plugins
 from ycsbpy.experiment.sides import can_give_sides, choose_sides
 from ycsbpy.experiment.store_rules import check_can_interleave, config_for_turns, has_own_store, store_variables
 from ycsbpy.fleet.launcher import make_launcher
@@ -43,6 +43,7 @@ from ycsbpy.report.named_document import NamedReport, differing_settings
 from ycsbpy.report.sweep.comparability import (
     ADDRESS_PROPERTY_SUFFIXES,
     describe_sides,
+    describe_uncompared_servers,
     pair_values,
 )
 from ycsbpy.report.sweep.gate import Gate
@@ -170,6 +171,11 @@ class SweepOptions:
             raise UsageError(f"--interleave: needs at least --repeat {MIN_PAIRS}, because each pair is one sample")
         if self.interleave and (self.capacity or self.workers not in (None, "1")):
             raise UsageError(f"--interleave: cannot be combined with {'--capacity' if self.capacity else '--workers'}")
+
+    @property
+    def has_workers(self) -> bool:
+        """Whether the jobs run in other processes than the sweep's."""
+        return self.interleave or self.workers not in (None, "1")
 
     def make_job(self, database: str, config: Config) -> Job:
         """Build the job for one run. Raises ``UsageError``."""
@@ -425,9 +431,13 @@ class SweepPlan:
         return replace(self, side_setting=setting, warnings=(*self.warnings, warning))
 
     @cached_property
-    def shared_process_warning(self) -> str:
-        """The warning for plugins that share a process, if any do. With turns, each side has a worker of its own."""
-        return "" if self.options.interleave else describe_shared_process([case.job for case in self.cases])
+    def plugin_warning(self) -> str:
+        """The warning for plugins that may run other code than the user expects, if any may."""
+        return describe_plugin_processes([case.job for case in self.cases], is_interleaved=self.options.interleave)
+
+    def _side_warning(self) -> str:
+        settings = [case.redacted_settings for case in self.cases]
+        return describe_uncompared_servers(settings, self.side_setting) if self.options.gate.conditions else ""
 
     @cached_property
     def runs(self) -> list[SweepRun]:
@@ -491,7 +501,7 @@ class SweepPlan:
             yield f"  {name}: {', '.join(dict.fromkeys(case.redacted_settings[name] for case in self.cases))}"
         if self.side_setting:
             yield describe_sides(self.side_setting, (case.redacted_settings[self.side_setting] for case in self.cases))
-        yield from map(WarningLine, filter(None, (*self.warnings, self.shared_process_warning)))
+        yield from map(WarningLine, filter(None, (*self.warnings, self._side_warning(), self.plugin_warning)))
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(
             file.file_description for file, count in writers.items() if count * self.options.repeat > 1
@@ -628,7 +638,8 @@ def _with_isolated_plugins(
 ) -> Mapping[str, Sequence[Any]]:
     if _DATABASE_SETTING_NAME not in variables or "://" in (options.workers or ""):  # Dask's processes are not ours
         return variables
-    return {**variables, _DATABASE_SETTING_NAME: isolate_plugins(variables[_DATABASE_SETTING_NAME])}
+    databases = isolate_plugins(variables[_DATABASE_SETTING_NAME], has_workers=options.has_workers)
+    return {**variables, _DATABASE_SETTING_NAME: databases}
 
 
 def _combinations(variables: Mapping[str, Sequence[Any]]) -> Iterator[dict[str, Any]]:

@@ -5,31 +5,38 @@ The sweep's process never imports them. It has a stand-in with each class's decl
 
 from __future__ import annotations
 
+import importlib.util
 import sys
+from contextlib import suppress
 from dataclasses import replace
+from importlib.machinery import PathFinder
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
+from ycsbpy.config.origins import Origin
+from ycsbpy.config.user_code import import_path_for
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import database_as_text
+from ycsbpy.drivers.plugin_folder import PluginFolder
 from ycsbpy.drivers.registry import driver_class, plugin_module
-from ycsbpy.drivers.user_drivers import IsolatedPlugin, is_class_name, source_files, unimportable_classes
+from ycsbpy.drivers.user_drivers import IsolatedPlugin, is_class_name, is_installed, source_files, unimportable_classes
 from ycsbpy.errors import DriverError, YcsbpyError
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plugin_process import CannotIsolateError, call_where_driver_runs
+from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.scenario.module_isolation import ScenarioModules
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ycsbpy.config import Config, Property
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities
 
-__all__ = ["StandInDatabase", "check_isolated_jobs", "describe_shared_process", "isolate_plugins"]
+__all__ = ["StandInDatabase", "check_isolated_jobs", "describe_plugin_processes", "isolate_plugins"]
 
 
 class _Declarations(NamedTuple):
@@ -40,6 +47,7 @@ class _Declarations(NamedTuple):
     properties: list[Property]
     capabilities: Capabilities
     files: dict[str, str]
+    hidden_modules: list[str]
 
 
 class StandInDatabase(DatabaseUnderTest):
@@ -49,16 +57,22 @@ class StandInDatabase(DatabaseUnderTest):
         return None
 
 
-def isolate_plugins(databases: Sequence[object]) -> list[object]:
+def isolate_plugins(databases: Sequence[object], *, has_workers: bool) -> list[object]:
     """Return a sweep's databases with each plugin isolated, if there are plugins of several modules.
 
-    Raises the errors of ``driver_class``.
+    A class object stays in this process, where the program may have set up its module, unless workers run the jobs
+    anyway. Raises the errors of ``driver_class``.
     """
     names = [database_as_text(each) if isinstance(each, type) else str(each) for each in databases]
     modules = {name: module for name in names if (module := plugin_module(name))}
     if len(set(modules.values())) < 2:
         return list(databases)
-    isolated = {name: _isolate(name, module, set(modules.values()) - {module}) for name, module in modules.items()}
+    staying = {plugin_module(database_as_text(one)) for one in databases if isinstance(one, type) and not has_workers}
+    isolated = {
+        name: _isolate(name, module, set(modules.values()) - {module})
+        for name, module in modules.items()
+        if module not in staying
+    }
     return [isolated.get(name) or database for name, database in zip(names, databases, strict=True)]
 
 
@@ -71,7 +85,15 @@ def check_isolated_jobs(jobs: Iterable[Job]) -> None:
         call_where_driver_runs(job.database, _validate_run, job.database, job.config)
 
 
-def describe_shared_process(jobs: Sequence[Job]) -> str:
+def describe_plugin_processes(jobs: Sequence[Job], *, is_interleaved: bool) -> str:
+    """Return a warning if a plugin may run other code than the user expects. With turns, none share a process."""
+    texts = [job.database.warning for job in jobs if isinstance(job.database, IsolatedPlugin)]
+    if not is_interleaved:
+        texts.append(_describe_shared_process(jobs))
+    return "; ".join(filter(None, dict.fromkeys(texts)))
+
+
+def _describe_shared_process(jobs: Sequence[Job]) -> str:
     """Return a warning if drivers of several modules, or versions of a workload class, share the sweep's process."""
     drivers = {
         plugin_module(job.database): job.database for job in jobs if not isinstance(job.database, IsolatedPlugin)
@@ -90,9 +112,9 @@ def _isolate(name: str, module: str, other_modules: Iterable[str]) -> IsolatedPl
     """Return ``None`` for a class that has to stay in this process, such as one that no other can import."""
     if name in unimportable_classes or module == "__main__":
         return None
-    plugin = IsolatedPlugin(name, _import_path_with_others_last(other_modules))
+    plugin = IsolatedPlugin(name, _import_path_with_others_last(other_modules), (module, _find_folder(module)))
     try:
-        declared = call_where_driver_runs(plugin, _read_declarations, name)
+        declared = call_where_driver_runs(plugin, _read_declarations, name, plugin.folder)
     except YcsbpyError:
         if module in sys.modules:  # the program has imported it in a way of its own
             return None
@@ -102,7 +124,28 @@ def _isolate(name: str, module: str, other_modules: Iterable[str]) -> IsolatedPl
     if (file := _file_of_imported(module)) and module in declared.files and file != Path(declared.files[module]):
         return None
     plugin.stand_in, plugin.files = _make_stand_in(declared), declared.files
+    plugin.warning = "; ".join(_list_warnings(module, declared))
     return plugin
+
+
+def _list_warnings(module: str, declared: _Declarations) -> Iterator[str]:
+    if declared.hidden_modules:
+        yield f"the folder of {module} hides the installed {format_truncated_list(declared.hidden_modules)}"
+    if module in sys.modules:
+        yield f"other processes import {module} anew, without any change that your program has made to it"
+
+
+def _find_folder(module: str) -> str:
+    """Return the folder of a module's file, without importing it. Empty if it is installed, or is not found."""
+    top, *inner = module.split(".")
+    spec = None
+    with import_path_for(Origin.VARY_FLAG), suppress(ValueError):  # a module that the program has made has no spec
+        spec = importlib.util.find_spec(top)
+        for name in inner:
+            spec = spec and PathFinder.find_spec(name, list(spec.submodule_search_locations or ()))
+    if spec is None or spec.origin is None or is_installed(spec.origin):
+        return ""
+    return str(Path(spec.origin).absolute().parent)
 
 
 def _file_of_imported(module: str) -> Path | None:
@@ -117,10 +160,11 @@ def _import_path_with_others_last(other_modules: Iterable[str]) -> list[str]:
         return sorted(map(str, sys.path), key=lambda entry: any(map(Path(entry).resolve().is_relative_to, folders)))
 
 
-def _read_declarations(name: str) -> _Declarations:
+def _read_declarations(name: str, folder: tuple[str, str]) -> _Declarations:
     real = driver_class(name)
+    hidden = PluginFolder(*folder).list_hidden_modules()
     return _Declarations(
-        real.name, issubclass(real, Driver), list(real.properties), capabilities_of(real), source_files(real)
+        real.name, issubclass(real, Driver), list(real.properties), capabilities_of(real), source_files(real), hidden
     )
 
 

@@ -153,8 +153,8 @@ class _WorkerLauncher:
             running.driver_info = build.driver_info  # in case of a crash
             packed = _pack_job(replace(job, database=build.database))
         if not self.uses_remote_workers:
-            import_path = job.database.import_path if isinstance(job.database, IsolatedPlugin) else ()
-            starting = start_local_workers(count, job.database if is_isolated else "", import_path)
+            plugin = job.database if isinstance(job.database, IsolatedPlugin) else None
+            starting = start_local_workers(count, job.database if is_isolated else "", plugin)
             links = await stack.enter_async_context(starting)
         pool_class = IsolatedWorker if is_isolated or self.on_ready else WorkerPool
         pool = self.pool = pool_class(links[:count], running, partial(self._notify_once, running))

@@ -27,6 +27,8 @@ from ycsbpy.scenario.module_isolation import ScenarioModules
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Sequence
 
+    from ycsbpy.drivers.user_drivers import IsolatedPlugin
+
 __all__ = ["start_local_workers"]
 
 _EXIT_TIMEOUT_S = 5.0
@@ -41,12 +43,12 @@ _PRELOAD_PACKAGES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.",
 
 @asynccontextmanager
 async def start_local_workers(
-    count: int, isolated_name: str = "", import_path: Sequence[str] = ()
+    count: int, isolated_name: str = "", plugin: IsolatedPlugin | None = None
 ) -> AsyncIterator[Sequence[WorkerLink]]:
     """Start local worker processes and stop them on exit. Raises ``ClusterError`` if they cannot start.
 
     With ``isolated_name``, the only worker has that name, and its standard error is watched for the cause of a crash.
-    ``import_path`` replaces this process's ``sys.path`` in the workers.
+    With ``plugin``, the workers find modules where that plugin's processes do.
     """
     raise_file_limit()
     links: list[_SocketLink] = []
@@ -60,7 +62,7 @@ async def start_local_workers(
                 output = ErrorOutput() if isolated_name else None
                 sockets = [worker_end.fileno() for _, worker_end in pairs]
                 stderr = None if output is None else worker_ends.enter_context(output.pipe)
-                first = _start_worker_that_forks_others(sockets, stderr, import_path)
+                first = _start_worker_that_forks_others(sockets, stderr, plugin)
         except OSError as error:
             raise ClusterError(f"--workers {count}: they cannot be started: {error}") from error
         stack.push_async_callback(_stop_workers, first, links)
@@ -73,7 +75,7 @@ async def start_local_workers(
 
 
 def _start_worker_that_forks_others(
-    sockets: Sequence[int], stderr: IO[bytes] | None, import_path: Sequence[str]
+    sockets: Sequence[int], stderr: IO[bytes] | None, plugin: IsolatedPlugin | None
 ) -> subprocess.Popen[bytes]:
     """Start the first worker process, which forks the others.
 
@@ -82,7 +84,8 @@ def _start_worker_that_forks_others(
     """
     imported = [name for name in list(sys.modules) if name.startswith(_PRELOAD_PACKAGES)]
     with ScenarioModules.temporarily_deactivate():
-        start = [[str(entry) for entry in import_path or sys.path], sys.argv, sockets, [*imported, *_PRELOAD_MODULES]]
+        import_path = plugin.import_path if plugin else [str(entry) for entry in sys.path]
+    start = [import_path, sys.argv, sockets, [*imported, *_PRELOAD_MODULES], plugin.folder if plugin else None]
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
     try:
         process = subprocess.Popen(

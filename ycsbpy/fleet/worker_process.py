@@ -17,6 +17,7 @@ from contextlib import suppress
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.plugin_folder import PluginFolder
 from ycsbpy.fleet.worker import Worker
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop
 
@@ -31,10 +32,12 @@ FRAME_HEADER = struct.Struct("!Q")
 _SIGTERM_GRACE_S = 1.0
 
 
-def main(sockets: Sequence[int], modules: Sequence[str]) -> None:
+def main(sockets: Sequence[int], modules: Sequence[str], plugin_folder: Sequence[str] | None) -> None:
     """Preload the modules, then run one worker process for each inherited socket."""
     for number in (signal.SIGINT, signal.SIGHUP):  # a terminal sends them to all, and the parent handles them
         signal.signal(number, signal.SIG_IGN)
+    if plugin_folder:
+        PluginFolder(*plugin_folder).install()
     for module in modules:
         with suppress(ImportError):  # the job reports missing modules later
             import_module(module)

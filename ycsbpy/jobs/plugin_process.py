@@ -12,6 +12,7 @@ import sys
 from contextlib import suppress
 from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
+from ycsbpy.drivers.plugin_folder import PluginFolder
 from ycsbpy.drivers.user_drivers import IsolatedPlugin
 from ycsbpy.errors import DriverError, Interrupted, YcsbpyError, of_exit_code
 
@@ -24,8 +25,8 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 _BOOTSTRAP_CODE = """\
-import pickle, sys; sys.path[:], sys.argv[:] = pickle.load(sys.stdin.buffer); \
-from ycsbpy.jobs.plugin_process import serve; serve()"""
+import pickle, sys; sys.path[:], sys.argv[:], folder = pickle.load(sys.stdin.buffer); \
+from ycsbpy.jobs.plugin_process import serve; serve(folder)"""
 
 
 class CannotIsolateError(DriverError):
@@ -43,7 +44,8 @@ def call_where_driver_runs(database: str, function: Callable[P, T], *arguments: 
     import cloudpickle
 
     try:
-        request = pickle.dumps((database.import_path, sys.argv)) + cloudpickle.dumps((function, arguments, keywords))
+        request = pickle.dumps((database.import_path, sys.argv, database.folder))
+        request += cloudpickle.dumps((function, arguments, keywords))
         command = [sys.executable, "-P", "-c", _BOOTSTRAP_CODE]
         process = subprocess.run(command, input=request, stdout=subprocess.PIPE, check=False)
     except Exception as error:  # pickling a user's object can raise anything
@@ -56,10 +58,11 @@ def call_where_driver_runs(database: str, function: Callable[P, T], *arguments: 
     return result
 
 
-def serve() -> None:
+def serve(plugin_folder: tuple[str, str]) -> None:
     """Make the call that arrives on standard input, write its result to standard output, and end the process."""
     import cloudpickle
 
+    PluginFolder(*plugin_folder).install()
     with os.fdopen(os.dup(sys.stdout.fileno()), "wb") as results:
         os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # the plugin may print
         results.write(cloudpickle.dumps(_make_requested_call()))

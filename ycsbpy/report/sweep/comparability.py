@@ -45,6 +45,7 @@ __all__ = [
     "compare_clients",
     "compare_work",
     "describe_sides",
+    "describe_uncompared_servers",
     "find_equivalent_variants",
     "find_side_setting",
     "find_varied_server_setting",
@@ -140,6 +141,17 @@ def describe_sides(setting: str, values: Iterable[str]) -> str:
     """Say what a sweep compares, as in ``comparing by env.build: new against old``."""
     baseline, *others = dict.fromkeys(values)
     return f"comparing by {setting}: {format_truncated_list(others)} against {baseline}"
+
+
+def describe_uncompared_servers(values: Sequence[Mapping[str, str]], side: str) -> str:
+    """Return a warning for a gate if a varied address or database only adds rows; empty if none does."""
+    name = next((name for name in differing_settings(values) if _is_address(name) and name != side), "")
+    if not name:
+        return ""
+    order = list(values[0])
+    can_lead = side != CHECKOUT_SETTING_NAME and order.index(name) > order.index(side)
+    advice = f"put --vary {name} first" if can_lead else f"do not vary {side}"
+    return f"the gates compare the values of {side}, not those of {name}; to compare those, {advice}"
 
 
 def find_varied_server_setting(values: Sequence[Mapping[str, str]]) -> str:
