@@ -249,3 +249,23 @@ def test_no_rate_that_includes_the_pauses_is_saved(planted, tmp_path):
     assert (saved["phases"], saved["events"]) == ([], [])
     assert [invoke(words).exit_code for words in (f"compare {old} {new}", f"report {old} -o {tmp_path}/a")] == [2, 2]
     assert invoke(f"report {planted.folder} -o {tmp_path}/again.html").exit_code == 0
+
+
+@pytest.mark.parametrize("fail_inconclusive", [False, True])
+def test_the_first_line_names_the_gates_that_are_not_proven(planted, fail_inconclusive):
+    planted.client_load = ClientLoad(1, 1.0, 0.0)
+    gates = ["cpu +5%", "rate -1%", "p99 +20%"]
+    result = planted.sweep(fail_on=gates, fail_inconclusive=fail_inconclusive)
+    assert result.exit_code == 5 * fail_inconclusive
+    for text in (str(result), result.to_markdown()):
+        assert [gate in text.splitlines()[0] for gate in gates] == [False, True, True]
+
+
+def test_a_folder_keeps_the_gates_of_its_latest_command(planted):
+    planted.new["cpu"] = 1.2
+    for gate, state in (("cpu +0.00001%", "failed"), ("cpu +50%", "passed")):
+        planted.sweep(fail_on=gate)
+        page = planted.page
+        (planted.folder / "sweep.html").unlink()
+        report = invoke(f"report {planted.folder}")
+        assert (report.exit_code, f"gate '{gate}': {state}" in report.output, planted.page) == (0, True, page)

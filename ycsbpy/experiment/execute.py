@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import AsyncExitStack
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.html_report import read_sweep, write_functions_csv, write_sweep_reports
@@ -74,7 +73,7 @@ async def run_sweep(
         folder.save()
         for table in map(folder.state.table_name, folder.state.tables.values()):
             notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
-        result = replace(read_sweep(path, folder.state), _gate=plan.options.gate)
+        result = read_sweep(path, folder.state)
         write_sweep_reports(result, str(path / HTML_REPORT_FILE), str(path / CSV_FILE))
         if plan.options.functions:
             write_functions_csv(result, str(path / FUNCTIONS_FILE))

@@ -87,6 +87,8 @@ class SweepFolder:
         state.checksums |= checksums
         state.failures = {}
         state.is_interleaved = plan.options.interleave
+        state.fail_on = tuple(map(str, plan.options.gate.conditions))
+        state.fail_inconclusive = plan.options.gate.fail_inconclusive
         self.remaining_runs = [run for run in plan.runs if run.report_file_name not in files]
         if plan.options.interleave:  # half a pair is worth nothing
             blocks = {run.block for run in self.remaining_runs}

@@ -16,9 +16,9 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, quote_problem, worst_first
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison.rows import OVERALL_METRICS, format_percent_change
+from ycsbpy.report.comparison.rows import OVERALL_METRICS, RegressionThreshold, format_percent_change
 from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings, dataset_mismatch_warnings
 from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.document import read_document
@@ -44,6 +44,7 @@ from ycsbpy.report.sweep.comparability import (
     compare_clients,
     compare_work,
     describe_sides,
+    describe_uncompared_servers,
     find_equivalent_variants,
     group_by_workload_and_size,
     has_one_load_each,
@@ -115,6 +116,8 @@ class SweepResult:
     """The files of the runs that an earlier command has made."""
     _written_side_setting: str = field(default="", kw_only=True)
     """The user's name for the setting that gives the sides, if its column has another."""
+    _side_warning: str = field(default="", kw_only=True)
+    """Which varied servers the gate does not compare, in the user's names."""
 
     @classmethod
     def read(cls, folder: Path, state: SweepState) -> Self:
@@ -128,7 +131,13 @@ class SweepResult:
             ]
             missing = len(planned.files) - len(points)
             variants.append(SweepVariant(planned.values, tuple(points), missing, _side_setting=state.side_setting))
-        return cls(tuple(variants), _earlier_reports=frozenset(str(folder / file) for file in state.earlier_reports))
+        values = [variant.values for variant in variants]
+        return cls(
+            tuple(variants),
+            _gate=Gate(tuple(map(RegressionThreshold.parse, state.fail_on)), state.fail_inconclusive),
+            _earlier_reports=frozenset(str(folder / file) for file in state.earlier_reports),
+            _side_warning=describe_uncompared_servers(values, state.side_setting) if state.fail_on else "",
+        )
 
     @staticmethod
     def _read_run(named: NamedReport) -> SweepRunResult:
@@ -152,7 +161,9 @@ class SweepResult:
     @cached_property
     def problems(self) -> tuple[Problem, ...]:
         """The missing or failed runs, the regressions beyond ``fail_on``, and the warnings, the worst first."""
-        return worst_first([*self._collect_problems(), *self._gate_problems()])
+        of_runs = worst_first(self._collect_problems())
+        failures = [problem for problem in of_runs if problem.exit_code]
+        return worst_first([*failures, *self._gate_problems(), *of_runs])
 
     @cached_property
     def comparisons(self) -> tuple[Comparison, ...]:
@@ -187,9 +198,10 @@ class SweepResult:
         return variant_name(shared) if shared and len(self.comparisons) > 1 else ""
 
     def _gate_problems(self) -> Iterator[Problem]:
-        for comparison in self.comparisons if self._gate.conditions else ():
-            for problem in find_gate_problems(comparison):
-                yield quote_problem(problem, comparison.new[0])
+        if self._gate.conditions:
+            yield from find_gate_problems(self.comparisons, self._gate)
+        if self._side_warning:
+            yield make_problem(ProblemKind.WARNING, self._side_warning)
 
     def _describe_gates(self) -> list[tuple[str, str]]:
         """Return the sentence and the result for each condition of ``--fail-on``, which is the worst of all rows."""
@@ -483,6 +495,8 @@ class SweepResult:
         for record, points in zip(records, groups, strict=True):
             if "baseline" in record and len(self.variants[0].values) > 1:
                 record["side_setting"] = self._side_setting
+            if self._side_warning:
+                record["warning"] = "; ".join(map(str, filter(None, [record.get("warning"), self._side_warning])))
             if self._earlier_reports:
                 record["earlier_runs"] = self._count_earlier_runs(points)
         return records

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from decimal import Decimal
 from itertools import count
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
@@ -145,7 +146,8 @@ class RegressionThreshold:
 
     def __str__(self) -> str:
         sign = "-" if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME) else "+"
-        amount = f"{100 * self.share:g}%" if self.seconds is None else f"{self.seconds:g}s"
+        percent = Decimal(f"{100 * self.share:g}")  # ``parse`` reads no exponent
+        amount = f"{percent:f}%" if self.seconds is None else f"{self.seconds:g}s"
         return f"{self.name} {sign}{amount}"
 
     @property

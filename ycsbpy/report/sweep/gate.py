@@ -7,10 +7,11 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import Interrupted, ObjectiveMissed, UsageError
-from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem, worst_first
+from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem, quote_problem, worst_first
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.compare_documents import Comparison, check_regression_thresholds, without_winner
 from ycsbpy.report.comparison.rows import CAPACITY_METRIC_NAME, CLIENT_LIMITED, STORE_METRIC_NAMES, ComparisonRow
+from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.sweep.comparability import (
     VariantComparer,
     bonferroni_significance_level,
@@ -89,14 +90,28 @@ class Gate:
         return comparison if difference is None else without_winner(comparison, difference)
 
 
-def find_gate_problems(comparison: Comparison) -> Iterator[Problem]:
-    """Yield each condition that a row of a sweep fails or cannot rule out. Its failed runs are problems already."""
-    yield from check_regression_thresholds(comparison, comparison.conditions)
-    checked = [check.condition for check in comparison.checks]
-    for condition in comparison.conditions:
-        if comparison.rows and condition not in checked:
-            text = f"'{condition}' cannot be ruled out, because a run had no such operation"
-            yield make_problem(ProblemKind.INCONCLUSIVE, text, ObjectiveMissed.exit_code * comparison.fail_inconclusive)
+def find_gate_problems(comparisons: Sequence[Comparison], gate: Gate) -> Iterator[Problem]:
+    """Yield each regression of a sweep's rows, and one problem for all gates that are not proven.
+
+    Failed runs are problems already.
+    """
+    rows_by_condition: dict[RegressionThreshold, list[str]] = {condition: [] for condition in gate.conditions}
+    for comparison in comparisons:
+        for problem in check_regression_thresholds(comparison, gate.conditions):
+            if problem.kind != ProblemKind.INCONCLUSIVE:
+                yield quote_problem(problem, comparison.new[0])
+        for condition, rows in rows_by_condition.items():
+            results = [check.result for check in comparison.checks if check.condition == condition]
+            if comparison.rows and ("inconclusive" in results or not results):  # a run may lack its operation
+                rows.append(comparison.new[0])
+    unproven = [
+        f"'{condition}'" if len(rows) == len(comparisons) else f"'{condition}' for {format_truncated_list(rows)}"
+        for condition, rows in rows_by_condition.items()
+        if rows
+    ]
+    if unproven:
+        text = f"{'gates' if unproven[1:] else 'gate'} not proven: {', '.join(unproven)}"
+        yield make_problem(ProblemKind.INCONCLUSIVE, text, ObjectiveMissed.exit_code * gate.fail_inconclusive)
 
 
 def _has_missed_target(variant: SweepVariant) -> bool:

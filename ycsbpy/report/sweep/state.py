@@ -69,6 +69,7 @@ class SweepState:
     - ``loads``: the number of tables created so far, used to give each new table a unique name.
     - ``side_setting``: the varied setting whose values are compared; empty if there is none.
     - ``earlier_reports``: the reports that the latest command found in the folder, and did not make again.
+    - ``fail_on``, ``fail_inconclusive``: the gates of the latest command.
     """
 
     identity: int
@@ -80,6 +81,8 @@ class SweepState:
     is_interleaved: bool = False
     side_setting: str = ""
     earlier_reports: tuple[str, ...] = ()
+    fail_on: tuple[str, ...] = ()
+    fail_inconclusive: bool = False
 
     @classmethod
     def read(cls, folder: Path) -> SweepState:
