@@ -94,8 +94,8 @@ def test_the_early_warning_is_shown_once_and_leaves_the_cause_to_the_result(caus
     printer = MachineReadablePrinter(
         Job.from_config("run", "memory", make_config({"recordcount": 1, "operationcount": 1})), None, verbose=False
     )
-    printer.problem(Problem("Too few clients", "need 8"))
-    printer.problem(Problem("Too few clients", "need 9"))
+    printer.problem(Problem("Target out of reach", "need 8", kind="too_few_clients"))
+    printer.problem(Problem("Target out of reach", "need 9", kind="too_few_clients"))
     document, missed = recorded("light"), Problem("Target missed", "1 of 2 per second", cause=cause)
     phase = replace(document.phases[-1], problems=(missed,))
     printer.print_warnings(replace(document, phases=(phase,), problems=(), warnings=(str(missed),)))

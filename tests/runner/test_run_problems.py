@@ -261,7 +261,7 @@ def test_too_few_clients_are_reported_after_two_seconds() -> None:
     go(clock, plan, taking(clock, 2 * MS), observer=told)
     assert told.lines == [
         (
-            "Too few clients: 4 clients at 2.0 ms per operation can reach 2,000 per second; "
+            "Target out of reach: 4 clients at 2.0 ms per operation can reach 2,000 per second; "
             "6,000 per second need 25 (--threads)"
         )
     ]

@@ -225,7 +225,7 @@ class TooFewClientsDetector:
         )
         if rate * service_ns > plan.clients * NS_PER_SECOND:
             reach = _format_max_rate(plan.clients * shards, service_ns, batch)
-            return make_problem(ProblemKind.TOO_FEW_CLIENTS, f"{reach}; {enough}")
+            return Problem("Target out of reach", f"{reach}; {enough}", kind=ProblemKind.TOO_FEW_CLIENTS)
         if plan.arrival_seed is not None and plan.clients < clients_needed(rate, service_ns):
             text = (
                 f"at {format_latency(service_ns)} per operation, "

@@ -131,8 +131,6 @@ class ResultPrinter(ABC):
             if self._has_warned_of_few_clients:  # the warm-up and each worker report this separately
                 return
             self._has_warned_of_few_clients = True
-        if problem.kind == ProblemKind.TOO_FEW_CLIENTS:  # only the result names the cause, which may be another
-            problem = replace(problem, title="Target out of reach")
         self.notify(WarningLine(str(problem)))
 
     def print_warnings(self, document: Document) -> None:
