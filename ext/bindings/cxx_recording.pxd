@@ -89,7 +89,7 @@ cdef extern from "common/recording/recorder.hpp" namespace "ycsbpy" nogil:
         void record_unsent_operation(size_t, int64_t, int64_t) except +
         void flush_samples() except +
         unique_ptr[HdrCounts] take_histogram(size_t, size_t, bool)
-        uint64_t take_success_slots(size_t)
+        uint64_t take_slots(size_t, size_t)
         uint64_t operation_count()
 
-    const uint64_t kSuccessSlotNs "ycsbpy::LatencyRecorder::kSuccessSlotNs"
+    const uint64_t kSlotNs "ycsbpy::LatencyRecorder::kSlotNs"

@@ -39,7 +39,7 @@ from cxx_recording cimport (
     kMaxTrackableNs,
     kMinTrackableNs,
     kSignificantDigits,
-    kSuccessSlotNs,
+    kSlotNs,
 )
 
 
@@ -342,7 +342,7 @@ cdef class LatencySampleQueue:
         return PyCapsule_New(self._queue.get(), "ycsbpy.SampleQueue", NULL)
 
 
-SUCCESS_SLOT_NS = kSuccessSlotNs
+SLOT_NS = kSlotNs
 
 
 @cython.final
@@ -410,8 +410,10 @@ cdef class LatencyRecorder:
                         taken_counts[kind, outcome, response] = counts
         return taken_counts
 
-    def take_success_slots(self):
-        return [dereference(self._recorder).take_success_slots(kind) for kind in range(self._kinds)]
+    def take_slots(self, size_t outcome):
+        if outcome >= <size_t>self._outcomes:
+            raise IndexError("no such outcome")
+        return [dereference(self._recorder).take_slots(kind, outcome) for kind in range(self._kinds)]
 
     @property
     def operation_count(self):

@@ -153,7 +153,7 @@ class LatencySampleQueue:
     def producer_wait_ns(self) -> int:
         """The total time for which recorders were blocked because the queue was full."""
 
-SUCCESS_SLOT_NS: int
+SLOT_NS: int
 
 @final
 class LatencyRecorder:
@@ -191,10 +191,10 @@ class LatencyRecorder:
         Each key is (operation type, outcome, whether the histogram holds response times instead of service times).
         """
 
-    def take_success_slots(self) -> list[int]:
-        """Return when each operation type has succeeded since the last call, as a mask of 64 bits.
+    def take_slots(self, outcome: int) -> list[int]:
+        """Return when each operation type has ended with an outcome since the last call, as a mask of 64 bits.
 
-        Bit ``n`` is set if one ended at a time for which ``end_ns // SUCCESS_SLOT_NS % 64 == n``.
+        Bit ``n`` is set if one ended at a time for which ``end_ns // SLOT_NS % 64 == n``.
         """
 
     @property

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.recording import LatencyCounts, LatencyRecorder
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.success_gaps import WindowActivity, success_spans
+from ycsbpy.measure.success_gaps import WindowActivity, slot_times, success_spans
 from ycsbpy.measure.summary import TOTAL, Accounting, ErrorCount, Interval, Series, series_name
 from ycsbpy.measure.window_index import append_window
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
@@ -121,7 +121,7 @@ class LatencyCollector:
         self.windows: WindowLog | list[Window] = WindowLog() if keeps_all_windows else []
         """All windows so far. Without ``keeps_all_windows``, only the earliest and the latest ones."""
         self.activity = WindowActivity()
-        """When operations succeeded in the latest window."""
+        """When operations succeeded and failed in the latest window."""
 
     def close_window(
         self,
@@ -141,7 +141,7 @@ class LatencyCollector:
         for recorder in self._recorders:
             _merge_histograms(fresh, recorder.take_histograms())
             recorder.flush_samples()
-        self.activity = WindowActivity(self._take_success_times(now_ns), is_sending).shifted(-self._phase_start_ns)
+        self.activity = self._take_activity(now_ns, is_sending=is_sending).shifted(-self._phase_start_ns)
         waited = _latencies_of_unsent_operations(dropped, (self._totals, fresh))
         _merge_histograms(fresh, waited)
         _merge_histograms(self._totals, fresh)
@@ -161,15 +161,16 @@ class LatencyCollector:
             append_window(self.windows, window, self.activity)
         return window
 
-    def _take_success_times(self, now_ns: int) -> tuple[tuple[str, int, int], ...]:
+    def _take_activity(self, now_ns: int, *, is_sending: bool) -> WindowActivity:
         start_ns = self._phase_start_ns + self._last_window_end_ns
-        return tuple(
-            (self._names[kind], *span)
-            for recorder in self._recorders
-            for kind, slots in enumerate(recorder.take_success_slots())
-            if slots
-            for span in success_spans(slots, start_ns, now_ns)
-        )
+        successes: list[tuple[str, int, int]] = []
+        failures: list[tuple[str, int]] = []
+        for recorder in self._recorders:
+            masks = map(recorder.take_slots, (Outcome.OK, Outcome.FAILED, Outcome.UNKNOWN))
+            for name, ok, failed, unknown in zip(self._names, *masks, strict=False):
+                successes += ((name, *span) for span in success_spans(ok, start_ns, now_ns))
+                failures += ((name, at_ns) for at_ns in slot_times(failed | unknown, start_ns, now_ns))
+        return WindowActivity(tuple(successes), is_sending, tuple(failures))
 
     def _collect_read_modify_write_steps(self, dropped_operation_waits: HistogramsByKey) -> HistogramsByKey:
         """Collect the newly recorded latencies of the read step and the update step of read-modify-writes.

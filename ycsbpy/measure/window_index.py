@@ -117,20 +117,20 @@ class TimeSeriesCache:
         return self.ends_ns[window] - (self.ends_ns[window - 1] if window else 0) >= _PAUSED_WINDOW_NS
 
     def _add_success_times(self, window: Window, activity: WindowActivity) -> None:
-        counts = {name: part.count for name, part in window.series.items() if denotes_successful_operations(name)}
-        for name, count in {**counts, TOTAL: sum(counts.values())}.items():
-            if count:
-                spans = [(first, last) for each, first, last in activity.successes if name in (each, TOTAL)]
-                gaps = self.success_gaps.setdefault(name, SuccessGaps())
-                gaps.add(len(self.ends_ns), count, spans or [(window.start_ns, window.end_ns)])
-        attempts: dict[str, tuple[int, int]] = {}
+        attempts: dict[str, tuple[int, int, int]] = {}
         for name, part in window.series.items():
+            succeeded = part.count if denotes_successful_operations(name) else 0
             failed = part.count if name.endswith(FAILED_SERIES_SUFFIXES) else 0
             for operation in (operation_name_of(name), TOTAL):
-                failures, longest_ns = attempts.get(operation, (0, 0))
-                attempts[operation] = failures + failed, max(longest_ns, part.service.max_ns)
-        for operation, figures in attempts.items():
-            self.success_gaps.setdefault(operation, SuccessGaps()).add_attempts(len(self.ends_ns), *figures)
+                successes, failures, longest_ns = attempts.get(operation, (0, 0, 0))
+                attempts[operation] = successes + succeeded, failures + failed, max(longest_ns, part.service.max_ns)
+        whole = (window.start_ns, window.end_ns)  # for a window that was too long to give times
+        for operation, (successes, failures, longest_ns) in attempts.items():
+            spans = [(first, last) for name, first, last in activity.successes if operation in (name, TOTAL)]
+            failures_ns = [at_ns for name, at_ns in activity.failures if operation in (name, TOTAL)]
+            gaps = self.success_gaps.setdefault(operation, SuccessGaps())
+            gaps.add(len(self.ends_ns), successes, spans or ([whole] if successes else []), failures_ns)
+            gaps.add_attempts(len(self.ends_ns), failures, longest_ns)
 
     @property
     def whole_window_count(self) -> int:

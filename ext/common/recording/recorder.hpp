@@ -28,10 +28,10 @@ class LatencyRecorder {
           _response(response),
           _samples(samples),
           _histograms(kinds * outcomes * 2),
-          _success_slots(kinds) {}
+          _slots(kinds * outcomes) {}
 
-    /// The length of the time slots of `take_success_slots`: about 34 ms, so that 64 of them cover two seconds.
-    static constexpr std::uint64_t kSuccessSlotNs = std::uint64_t{1} << 25;
+    /// The length of the time slots of `take_slots`: about 34 ms, so that 64 of them cover two seconds.
+    static constexpr std::uint64_t kSlotNs = std::uint64_t{1} << 25;
 
     /// Record one operation's latency. Times are nanoseconds on the same clock, with intended ≤ start ≤ end. Allocates
     /// memory only when a histogram is first used.
@@ -44,9 +44,7 @@ class LatencyRecorder {
         if (_response) {
             histogram(index + 1).record(elapsed(intended, end));
         }
-        if (outcome == 0) {
-            _success_slots[kind] |= std::uint64_t{1} << (static_cast<std::uint64_t>(end) / kSuccessSlotNs % 64);
-        }
+        _slots[index / 2] |= std::uint64_t{1} << (static_cast<std::uint64_t>(end) / kSlotNs % 64);
         ++_recorded;
         if (_samples != nullptr) {
             buffer_sample(
@@ -74,17 +72,17 @@ class LatencyRecorder {
         return std::move(_histograms[histogram_index(kind, outcome) + (response ? 1 : 0)]);
     }
 
-    /// Remove and return the time slots in which an operation type has succeeded. Bit n stands for the slots whose
-    /// number on the clock is n modulo 64. They show gaps that lie within a second, or across its edges.
-    [[nodiscard]] std::uint64_t take_success_slots(std::size_t kind) noexcept {
-        return std::exchange(_success_slots[kind], 0);
+    /// Remove and return the time slots in which an operation type has ended with an outcome. Bit n stands for the
+    /// slots whose number on the clock is n modulo 64. They show gaps that lie within a second, or across its edges.
+    [[nodiscard]] std::uint64_t take_slots(std::size_t kind, std::size_t outcome) noexcept {
+        return std::exchange(_slots[histogram_index(kind, outcome) / 2], 0);
     }
 
     /// Swap all histograms with another recorder, which must have the same numbers of operation types and outcomes. The
     /// lifetime counter `operation_count()` is not swapped.
     void swap(LatencyRecorder& other) noexcept {
         _histograms.swap(other._histograms);
-        _success_slots.swap(other._success_slots);
+        _slots.swap(other._slots);
     }
 
     /// Merge another recorder's histograms into this one. Both must distinguish the same outcomes (success, failure and
@@ -99,8 +97,8 @@ class LatencyRecorder {
                 }
             }
         }
-        for (std::size_t kind = 0; kind < std::min(_kinds, other._kinds); ++kind) {
-            _success_slots[kind] |= other._success_slots[kind];
+        for (std::size_t index = 0; index < both / 2; ++index) {
+            _slots[index] |= other._slots[index];
         }
     }
 
@@ -142,7 +140,7 @@ class LatencyRecorder {
     LatencySampleQueue* _samples;
     LatencySampleQueue::Block _block;
     std::vector<std::unique_ptr<HdrCounts>> _histograms;
-    std::vector<std::uint64_t> _success_slots;
+    std::vector<std::uint64_t> _slots;  // a mask for each pair of histograms
 };
 
 }  // namespace ycsbpy

@@ -17,21 +17,21 @@ from ycsbpy.measure.success_gaps import MIN_GAP_NS
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.success_gaps import SuccessGaps
     from ycsbpy.measure.window_index import TimeSeriesCache
 
-__all__ = ["Downtime", "DowntimeMeter", "shortest_downtime_ns"]
+__all__ = ["MIN_FREQUENT_RATE", "OUTAGE_NS", "Downtime", "DowntimeMeter", "Stretch", "shortest_downtime_ns"]
 
-_MIN_FREQUENT_RATE = 10
+MIN_FREQUENT_RATE = 10
 """An operation is frequent if it succeeded this often per second in the steady period."""
+OUTAGE_NS = NS_PER_SECOND
+"""A shorter downtime is a pause, and no outage."""
+_RARE_OUTAGE_NS = 2 * NS_PER_SECOND
 _MISSED_SUCCESSES = 15
 """A gap counts if so many successes were due in it. Random arrivals leave one such gap in three million."""
 _MIN_RATE_WITHOUT_CHANCE_GAPS = _MISSED_SUCCESSES * NS_PER_SECOND / MIN_DELAY_NS
-"""From this rate on, chance leaves no gap that is long enough for a blocked attempt."""
 _UNCERTAIN_SUCCESSES = 5
 """The usual wait for the next success lengthens a stretch, and rarely by more than the time for so many."""
 _SAME_DOWNTIME_S = 0.1
-_OUTAGE_S, _RARE_OUTAGE_S = 1.0, 2.0
 _NEARBY_WINDOWS = 3
 _MAX_STEADY_GAP_SHARE = 0.1
 """An operation whose gaps fill more of the steady period may succeed in bursts, so only its attempts count."""
@@ -42,11 +42,23 @@ _MIN_WINDOWS_WITH_USUAL_FAILURES = 3
 _CHANCE_OF_USUAL_FAILURES = 1e-4
 
 
+class Stretch(NamedTuple):
+    """A time without a success, in nanoseconds since the phase began."""
+
+    start_ns: int
+    end_ns: int
+
+    @property
+    def length_ns(self) -> int:
+        return self.end_ns - self.start_ns
+
+
 class Downtime(NamedTuple):
     """The seconds without a success of ``operation``, which is ``TOTAL`` if none succeeded. ``None`` is unknown."""
 
     seconds: float | None = None
     operation: str = TOTAL
+    stretches: tuple[Stretch, ...] = ()
 
 
 def shortest_downtime_ns(rate: float) -> float:
@@ -58,6 +70,10 @@ def _shortest_gap_ns(rate: float) -> float:
     return max(MIN_GAP_NS, _MISSED_SUCCESSES * NS_PER_SECOND / rate)
 
 
+def _total_s(stretches: list[Stretch]) -> float:
+    return sum(one.length_ns for one in stretches) / NS_PER_SECOND
+
+
 class DowntimeMeter:
     """Measures the downtime in any windows. The ``steady`` ones, if there are any, show what is usual.
 
@@ -65,67 +81,79 @@ class DowntimeMeter:
     """
 
     def __init__(self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True) -> None:
-        self._index, self._steady = index, steady
-        self._lacks_calm = has_one_rate and not steady
-        """Whether the run was disturbed throughout, so that not even its median second is usual."""
-        self._rates: dict[str, float] = {}
-        """The successes per second of the frequent operations."""
-        for name, gaps in index.success_gaps.items() if steady and has_one_rate else ():
-            seconds = index.seconds(steady)
-            if (rate := sum(gaps.counts[steady.start : steady.stop]) / seconds) >= _MIN_FREQUENT_RATE:
-                self._rates[name] = rate
-                if _total_s(self._gaps(name, steady)) > _MAX_STEADY_GAP_SHARE * seconds:
-                    del self._rates[name]
+        self._index = index
+        self._operations = {name: _Operation(index, name, steady, has_one_rate) for name in index.success_gaps}
+        self._steady = steady
+        self._has_one_rate = has_one_rate
+
+    def _all_operations(self) -> list[_Operation]:
+        """A meter that steers a run also sees the operations that first occur after its steady period."""
+        for name in self._index.success_gaps.keys() - self._operations.keys():
+            self._operations[name] = _Operation(self._index, name, self._steady, self._has_one_rate)
+        return list(self._operations.values())
 
     @property
     def normal_rate(self) -> float:
         """The successes per second of the whole run, while nothing was down; 0 if that is unknown."""
-        sending = range(self._index.sending_window_count)
-        if TOTAL not in self._index.success_gaps:
+        if TOTAL not in self._operations:
             return 0.0
+        sending = range(self._index.sending_window_count)
         end_ns = self._index.ends_ns[sending[-1]]
-        up_s = end_ns / NS_PER_SECOND - _total_s([(a, min(b, end_ns)) for a, b in self._gaps(TOTAL, sending)])
-        return sum(self._index.successes[: sending.stop]) / up_s if up_s > 0 else 0.0
+        down_ns = sum(min(one.end_ns, end_ns) - one.start_ns for one in self._operations[TOTAL].stretches(sending))
+        if down_ns >= end_ns:
+            return 0.0
+        return sum(self._index.successes[: sending.stop]) * NS_PER_SECOND / (end_ns - down_ns)
 
     def measure(self, span: range) -> Downtime:
         """Return the downtime in consecutive windows. One operation is named only if it was clearly down for longer."""
         found = []
-        for name in self._index.success_gaps:
+        for operation in self._all_operations():
             # A stretch of the next period can seem to begin a moment before it.
-            gaps = [gap for gap in self._gaps(name, span) if gap[1] - gap[0] >= MIN_GAP_NS]
-            doubt_s = 0.0 if name == TOTAL else len(gaps) * self._doubt_s(name) + _SAME_DOWNTIME_S
-            found.append((bool(gaps), _total_s(gaps) - doubt_s, Downtime(_total_s(gaps), name)))
+            stretches = [one for one in operation.stretches(span) if one.length_ns >= MIN_GAP_NS]
+            seconds = certain_s = _total_s(stretches)
+            if operation.name != TOTAL:
+                certain_s -= len(stretches) * operation.doubt_s + _SAME_DOWNTIME_S
+            found.append((bool(stretches), certain_s, Downtime(seconds, operation.name, tuple(stretches))))
         return max(found)[-1] if found else Downtime()
 
-    def proves_outage(self, span: range) -> bool:
-        """Whether the downtime is more than a few slow attempts, which are enough to give a rare operation some."""
-        for name in self._index.success_gaps:
-            lengths_s = [_total_s([gap]) for gap in self._gaps(name, span)]
-            if max(lengths_s, default=0) >= _RARE_OUTAGE_S or (name in self._rates and sum(lengths_s) >= _OUTAGE_S):
-                return True
-        return False
+    def stretches(self, span: range) -> list[Stretch]:
+        """Return the times in which any operation was down, in their order and without overlaps."""
+        joined: list[Stretch] = []
+        for one in sorted(one for operation in self._all_operations() for one in operation.stretches(span)):
+            if joined and one.start_ns <= joined[-1].end_ns:
+                joined[-1] = Stretch(joined[-1].start_ns, max(joined[-1].end_ns, one.end_ns))
+            else:
+                joined.append(one)
+        return joined
 
     def down_windows(self, span: range) -> set[int]:
         """Return the numbers of the windows that have any downtime."""
-        gaps = (gap for name in self._index.success_gaps for gap in self._gaps(name, span))
-        return {number for gap in gaps for number in self._index.windows_between(*gap) if number in span}
-
-    def outage_windows(self, span: range, with_errors: set[int]) -> set[int]:
-        """Return those of the ``down_windows`` that a few slow attempts of a rare operation cannot explain."""
-        index, found = self._index, set[int]()
-        for name, gaps in index.success_gaps.items() if span else ():
-            rate = max(1, sum(gaps.counts[span.start : span.stop])) / index.seconds(span)
-            shortest_ns = min(_RARE_OUTAGE_S * NS_PER_SECOND, _shortest_gap_ns(self._rates.get(name, rate)))
-            for first_ns, last_ns in self._gaps(name, span):
-                windows = {number for number in index.windows_between(first_ns, last_ns) if number in span}
-                if last_ns - first_ns >= shortest_ns or windows & with_errors:
-                    found |= windows
-        return found
+        return {number for one in self.stretches(span) for number in self._windows_of(one, span)}
 
     def start_ns(self, span: range) -> int:
         """Return when the downtime in a span's first window began, or else the start of that window."""
-        starts = (first for name in self._index.success_gaps for first, _ in self._gaps(name, span[:1]))
-        return min(starts, default=self._index.starts_ns[span.start])
+        stretches = self.stretches(span[:1])
+        return stretches[0].start_ns if stretches else self._index.starts_ns[span.start]
+
+    def proves_outage(self, span: range) -> bool:
+        """Whether the downtime is more than a few slow attempts, which are enough to give a rare operation some."""
+        for operation in self._all_operations():
+            lengths_ns = [one.length_ns for one in operation.stretches(span)]
+            if max(lengths_ns, default=0) >= _RARE_OUTAGE_NS or (operation.rate and sum(lengths_ns) >= OUTAGE_NS):
+                return True
+        return False
+
+    def outage_windows(self, span: range, with_errors: set[int]) -> set[int]:
+        """Return those of the ``down_windows`` that a few slow attempts of a rare operation cannot explain."""
+        found: set[int] = set()
+        for operation in self._all_operations():
+            rate = operation.rate or operation.mean_rate(span)
+            shortest_ns = min(_RARE_OUTAGE_NS, _shortest_gap_ns(rate)) if rate else _RARE_OUTAGE_NS
+            for stretch in operation.stretches(span):
+                windows = self._windows_of(stretch, span)
+                if stretch.length_ns >= shortest_ns or windows & with_errors:
+                    found |= windows
+        return found
 
     def ongoing(self) -> Downtime:
         """Return how long the worst operation has been down, when the last operation was sent.
@@ -133,111 +161,165 @@ class DowntimeMeter:
         An attempt that is still blocked shows only when it ends, so any time without a success of a frequent operation
         counts, and any time without a response at all.
         """
-        index = self._index
-        if not index.success_gaps:
+        operations = {one.name: one for one in self._all_operations()}
+        if not operations:
             return Downtime()
-        end_ns = index.ends_ns[index.sending_window_count - 1]
-        waits = {TOTAL: (end_ns - index.response_gaps.last_success_ns) / NS_PER_SECOND}
-        for name, gaps in index.success_gaps.items():
-            since_ns: int | None = gaps.last_success_ns
-            if name not in self._rates:
-                since_ns = self._first_vain_attempt_ns(name, gaps.last_success_ns, end_ns)
+        end_ns = self._index.ends_ns[self._index.sending_window_count - 1]
+        waits_s = {TOTAL: (end_ns - self._index.response_gaps.last_success_ns) / NS_PER_SECOND}
+        for name, operation in operations.items():
+            since_ns = operation.down_since_ns(end_ns)
             if since_ns is not None:
-                waits[name] = (end_ns - since_ns) / NS_PER_SECOND
-        name = max(waits, key=lambda each: waits[each] - self._doubt_s(each))
-        return Downtime(waits[name], TOTAL if waits[name] - waits[TOTAL] < _SAME_DOWNTIME_S else name)
+                waits_s[name] = (end_ns - since_ns) / NS_PER_SECOND
+        worst = max(waits_s, key=lambda name: waits_s[name] - operations[name].doubt_s)
+        is_worse_than_all = waits_s[worst] - waits_s[TOTAL] >= _SAME_DOWNTIME_S
+        return Downtime(waits_s[worst], worst if is_worse_than_all else TOTAL)
 
-    def _doubt_s(self, name: str) -> float:
-        return _UNCERTAIN_SUCCESSES / self._rates.get(name, _MIN_FREQUENT_RATE)
+    def ends_with_failures(self) -> bool:
+        """Whether the last attempt of all has failed, or an operation was failing for some time until the end."""
+        return any(operation.ends_with_failures() for operation in self._all_operations())
 
-    def _gaps(self, name: str, span: range) -> list[tuple[int, int]]:
+    def _windows_of(self, stretch: Stretch, span: range) -> set[int]:
+        return {number for number in self._index.windows_between(*stretch) if number in span}
+
+
+class _Operation:
+    """Decides which part of each gap between the successes of one operation, or of ``TOTAL``, is downtime."""
+
+    def __init__(self, index: TimeSeriesCache, name: str, steady: range, has_one_rate: bool) -> None:
+        self.name = name
+        self._index = index
+        self._gaps = index.success_gaps[name]
+        self._steady = slice(steady.start, steady.stop)
+        self._lacks_calm = has_one_rate and not steady
+        self.rate = self.mean_rate(steady) if has_one_rate else 0.0
+        """The successes per second in the steady period, if the operation is frequent; else 0."""
+        if self.rate < MIN_FREQUENT_RATE:
+            self.rate = 0.0
+        elif _total_s(self.stretches(steady)) > _MAX_STEADY_GAP_SHARE * index.seconds(steady):
+            self.rate = 0.0
+
+    @property
+    def doubt_s(self) -> float:
+        return _UNCERTAIN_SUCCESSES / (self.rate or MIN_FREQUENT_RATE)
+
+    def mean_rate(self, span: range) -> float:
+        return sum(self._gaps.counts[span.start : span.stop]) / (self._index.seconds(span) or 1)
+
+    def stretches(self, span: range) -> list[Stretch]:
+        """Return the downtime in consecutive windows."""
         if not span:
             return []
-        index, found = self._index, []
-        start_ns, end_ns = index.starts_ns[span[0]], index.ends_ns[span[-1]]
-        is_last = span.stop == index.sending_window_count
-        for first_ns, last_ns in index.success_gaps[name].overlapping(start_ns, end_ns):
-            is_open = first_ns == index.success_gaps[name].last_success_ns
-            since_ns: int | None = first_ns
-            if not self._were_successes_due(name, first_ns, min(end_ns, last_ns) if is_last else last_ns):
-                since_ns = self._first_vain_attempt_ns(name, first_ns, index.ends_ns[-1] if is_open else last_ns)
-            if since_ns is None or min(end_ns if is_last else last_ns, last_ns) - since_ns < MIN_GAP_NS:
+        start_ns = self._index.starts_ns[span[0]]
+        end_ns = self._index.ends_ns[span[-1]]
+        is_last_span = span.stop == self._index.sending_window_count
+        found = []
+        for gap in map(Stretch._make, self._gaps.overlapping(start_ns, end_ns)):
+            # After the run has stopped sending, no more successes are due.
+            due_until_ns = min(end_ns, gap.end_ns) if is_last_span else gap.end_ns
+            since_ns = self._start_of_downtime_ns(gap, due_until_ns)
+            if since_ns is None or due_until_ns - since_ns < MIN_GAP_NS:
                 continue
-            # A stretch that began while the run was sending lasts until its waiting operations succeed.
-            until_ns = last_ns if is_last else min(end_ns, last_ns)
+            # But a stretch that began before lasts until its waiting operations succeed.
+            until_ns = gap.end_ns if is_last_span else min(end_ns, gap.end_ns)
             if since_ns < until_ns:
-                found.append((max(start_ns, since_ns), until_ns))
+                found.append(Stretch(max(start_ns, since_ns), until_ns))
         return found
 
-    def _were_successes_due(self, name: str, first_ns: int, last_ns: int) -> bool:
+    def down_since_ns(self, now_ns: int) -> int | None:
+        """Return when the downtime began that is under way; ``None`` if there is none."""
+        if self.rate:
+            return self._gaps.last_success_ns
+        return self._first_vain_attempt_ns(Stretch(self._gaps.last_success_ns, now_ns))
+
+    def ends_with_failures(self) -> bool:
+        gap = Stretch(self._gaps.last_success_ns, self._index.ends_ns[-1])
+        if self.name == TOTAL:
+            return gap.start_ns in self._gaps.failures_by_gap
+        return self._first_failure_ns(gap) is not None
+
+    def _start_of_downtime_ns(self, gap: Stretch, due_until_ns: int) -> int | None:
+        if self._were_successes_due(Stretch(gap.start_ns, due_until_ns)):
+            return gap.start_ns
+        if gap.start_ns == self._gaps.last_success_ns:  # it never ends, so all later attempts belong to it
+            gap = Stretch(gap.start_ns, self._index.ends_ns[-1])
+        return self._first_vain_attempt_ns(gap)
+
+    def _were_successes_due(self, gap: Stretch) -> bool:
         """Whether a gap is too long for the operation's rate beside it. A slower server is not down."""
-        if name not in self._rates:
+        if not self.rate:
             return False
-        index, counts = self._index, self._index.success_gaps[name].counts
-        first, last = (index.window_at(at_ns / NS_PER_SECOND) for at_ns in (first_ns, last_ns))
-        sides = (range(max(0, first - _NEARBY_WINDOWS), first), range(last + 1, len(counts))[:_NEARBY_WINDOWS])
-        nearby = (sum(counts[side.start : side.stop]) / index.seconds(side) for side in sides if side)
-        return last_ns - first_ns >= _shortest_gap_ns(min(self._rates[name], max([_MIN_FREQUENT_RATE, *nearby])))
+        first = self._index.window_at(gap.start_ns / NS_PER_SECOND)
+        last = self._index.window_at(gap.end_ns / NS_PER_SECOND)
+        before = range(first)[-_NEARBY_WINDOWS:]
+        after = range(last + 1, len(self._gaps.counts))[:_NEARBY_WINDOWS]
+        nearby_rate = max(MIN_FREQUENT_RATE, self.mean_rate(before), self.mean_rate(after))
+        return gap.length_ns >= _shortest_gap_ns(min(self.rate, nearby_rate))
 
-    def _first_vain_attempt_ns(self, name: str, first_ns: int, last_ns: int) -> int | None:
-        """Return when the first attempt in a gap was sent that failed or was blocked; ``None`` if there is none."""
-        index, gaps = self._index, self._index.success_gaps[name]
-        windows = index.windows_between(first_ns, last_ns + 1)
-        windows = range(windows.start, min(windows.stop, len(gaps.failures)))
-        failed = [one for one in windows if gaps.failures[one] and self._is_longest(gaps, one, last_ns - first_ns)]
-        sent_ns = []
-        if failed and self._are_failures_unusual(gaps, sum(gaps.failures[one] for one in failed)):
-            sent_ns.append(index.starts_ns[failed[0]] - gaps.max_service_ns[failed[0]])
-        blocked = self._blocked_windows(name, windows, last_ns - first_ns)
-        sent_ns += [min(last_ns, index.ends_ns[one]) - gaps.max_service_ns[one] for one in blocked]
-        if blocked and windows.stop < len(gaps.max_service_ns):  # the first to be blocked may be the last to end
-            sent_ns.append(index.starts_ns[windows.stop] - gaps.max_service_ns[windows.stop])
-        return max(first_ns, round(min(sent_ns))) if sent_ns else None
+    def _first_vain_attempt_ns(self, gap: Stretch) -> int | None:
+        """Return the time of the first attempt in a gap that failed or was blocked; ``None`` if there is none."""
+        times_ns = (self._first_failure_ns(gap), self._first_blocked_ns(gap))
+        return min((at_ns for at_ns in times_ns if at_ns is not None), default=None)
 
-    def _blocked_windows(self, name: str, windows: range, gap_ns: int) -> list[int]:
-        """Return those windows of a gap whose slowest attempt was blocked in it."""
-        if gap_ns < MIN_DELAY_NS:  # no attempt can have been blocked for long in it
-            return []
-        longest_ns = self._index.success_gaps[name].max_service_ns
+    def _first_failure_ns(self, gap: Stretch) -> int | None:
+        failures = self._gaps.failures_by_gap.get(gap.start_ns)
+        if failures is None or self._are_failures_usual(failures.slots):
+            return None
+        is_single = failures.last_ns - failures.first_ns < MIN_GAP_NS
+        if is_single and gap.end_ns - failures.first_ns < OUTAGE_NS:  # the very next attempt has soon succeeded
+            return None
+        return failures.first_ns
+
+    def _are_failures_usual(self, in_a_row: int) -> bool:
+        """Whether chance explains so many failures, if an operation can fail at any time, as by conflicts."""
+        failures = self._gaps.failures[self._steady]
+        successes = self._gaps.counts[self._steady]
+        if any(failures) and not any(successes):  # one that has never worked is not down
+            return True
+        windows_with_both = sum(map(all, zip(failures, successes, strict=True)))
+        if windows_with_both < _MIN_WINDOWS_WITH_USUAL_FAILURES:
+            return False
+        failed_share = sum(failures) / (sum(failures) + sum(successes))
+        return failed_share**in_a_row >= _CHANCE_OF_USUAL_FAILURES
+
+    def _first_blocked_ns(self, gap: Stretch) -> int | None:
+        """Return when the first blocked attempt of a gap was sent. Each window tells only its longest latency."""
+        if gap.length_ns < MIN_DELAY_NS:  # no attempt can have been blocked for long in it
+            return None
+        longest_ns = self._gaps.max_service_ns
+        windows = self._index.windows_between(gap.start_ns, gap.end_ns + 1)
+        windows = range(windows.start, min(windows.stop, len(longest_ns)))
         # A slow attempt in the first of several windows has probably ended before the gap.
-        if not (slow := [one for one in windows[1:] or windows if longest_ns[one] > MIN_DELAY_NS]):
-            return []
-        usual_ns = self._usual_latency_ns(name)
-        # In a queue, an attempt is sent long before the previous success, and takes about as long as that did.
-        queued_ns = (gap_ns + usual_ns + MIN_GAP_NS, longest_ns[windows[0]] + MIN_DELAY_NS + gap_ns / 2)
-        return [
-            one
-            for one in slow
-            if longest_ns[one] > usual_ns + MIN_DELAY_NS and not queued_ns[0] < longest_ns[one] < queued_ns[1]
-        ]
-
-    def _is_longest(self, gaps: SuccessGaps, window: int, length_ns: int) -> bool:
-        """Whether no other gap in a window is longer. The times of its failures are unknown, so that one gets them."""
-        others = gaps.overlapping(self._index.starts_ns[window], self._index.ends_ns[window])
-        return all(last_ns - first_ns <= length_ns for first_ns, last_ns in others)
-
-    def _are_failures_unusual(self, gaps: SuccessGaps, in_a_row: float) -> bool:
-        """Whether so many failures are more than chance, if an operation can fail at any time, as by conflicts."""
-        steady = slice(self._steady.start, self._steady.stop)
-        failures, successes = gaps.failures[steady], gaps.counts[steady]
-        if sum(map(all, zip(failures, successes, strict=False))) < _MIN_WINDOWS_WITH_USUAL_FAILURES:
-            return any(successes) or not any(failures)  # one that has never worked is not down
-        return bool((sum(failures) / (sum(failures) + sum(successes))) ** in_a_row < _CHANCE_OF_USUAL_FAILURES)
-
-    def _usual_latency_ns(self, name: str) -> float:
-        """Return how long an operation takes at most in a usual second. Medians keep a stall from becoming usual."""
-        gaps, steady = self._index.success_gaps[name], slice(self._steady.start, self._steady.stop)
-        seen = [ns for ns in gaps.max_service_ns[steady] if ns]
-        if len(seen) < 2:
-            seen = list(islice(filter(None, gaps.max_service_ns), _SAMPLED_WINDOWS))
-        if self._lacks_calm and median_low(gaps.counts[:_SAMPLED_WINDOWS] or [0]) >= _MIN_RATE_WITHOUT_CHANCE_GAPS:
-            return min(seen, default=0)
-        spreads = _USUAL_SPREADS / math.sqrt(max(1, median_low(gaps.counts[steady] or [1])))  # a few show no tail
-        usual_ns = median_low(seen) + spreads * (median_low(seen) - min(seen)) if len(seen) > 1 else 0
-        if name == TOTAL:
-            return max([usual_ns, *(self._usual_latency_ns(one) for one in self._index.success_gaps if one != TOTAL)])
-        return max(usual_ns, median_low(self._index.max_service_ns[steady] or [0]))
+        slow = [one for one in windows[1:] or windows if longest_ns[one] > MIN_DELAY_NS]
+        if not slow:
+            return None
+        usual_ns = _usual_latency_ns(self._index, self.name, self._steady, lacks_calm=self._lacks_calm)
+        sent_ns = []
+        for window in slow:
+            # In a queue, an attempt is sent long before the previous success, and takes about as long as that did.
+            was_sent_earlier = longest_ns[window] > gap.length_ns + usual_ns + MIN_GAP_NS
+            is_like_previous = longest_ns[window] < longest_ns[windows[0]] + MIN_DELAY_NS + gap.length_ns / 2
+            if longest_ns[window] > usual_ns + MIN_DELAY_NS and not (was_sent_earlier and is_like_previous):
+                sent_ns.append(min(gap.end_ns, self._index.ends_ns[window]) - longest_ns[window])
+        if not sent_ns:
+            return None
+        if windows.stop < len(longest_ns):  # the first to be blocked may be the last to end
+            sent_ns.append(self._index.starts_ns[windows.stop] - longest_ns[windows.stop])
+        return max(gap.start_ns, round(min(sent_ns)))
 
 
-def _total_s(gaps: list[tuple[int, int]]) -> float:
-    return sum(last_ns - first_ns for first_ns, last_ns in gaps) / NS_PER_SECOND
+def _usual_latency_ns(index: TimeSeriesCache, name: str, steady: slice, *, lacks_calm: bool) -> float:
+    """Return how long an operation takes at most in a usual second. Medians keep a stall from becoming usual."""
+    if name == TOTAL:
+        kinds = index.success_gaps.keys() - {TOTAL}
+        return max(_usual_latency_ns(index, kind, steady, lacks_calm=lacks_calm) for kind in kinds)
+    gaps = index.success_gaps[name]
+    seen_ns = [ns for ns in gaps.max_service_ns[steady] if ns]
+    if len(seen_ns) < 2:
+        seen_ns = list(islice(filter(None, gaps.max_service_ns), _SAMPLED_WINDOWS))
+    if lacks_calm and median_low(gaps.counts[:_SAMPLED_WINDOWS] or [0]) >= _MIN_RATE_WITHOUT_CHANCE_GAPS:
+        return min(seen_ns, default=0)
+    if len(seen_ns) < 2:
+        return 0
+    per_window = max(1, median_low(gaps.counts[steady] or [1]))
+    spread_ns = median_low(seen_ns) - min(seen_ns)
+    return median_low(seen_ns) + _USUAL_SPREADS * spread_ns / math.sqrt(per_window)  # a few show no tail
