@@ -66,6 +66,7 @@ class DuringRun:
         self._in_flight: list[int] = []
         """How many operations were in flight at the end of each window."""
         self._usually_in_flight = 0
+        self._target_rate: float | None = None
         self._change = watcher.begin_change() if watcher else None
         self._steps, self._awaited, self._shown_s = self._run_steps(), "the first steady period was not over", 0.0
 
@@ -111,6 +112,7 @@ class DuringRun:
                 self._running.stop.request(MEASURED)  # a second request abandons the operations in flight
             return
         self._index.add(progress.window, progress._activity)  # noqa: SLF001  ours
+        self._target_rate = progress.target and progress.target / progress.batch
         self._in_flight.append(progress.begun - progress.ended)
         self._awaited = "" if self._gives_up() else next(self._steps, "")
         if not self._awaited:
@@ -135,7 +137,7 @@ class DuringRun:
         returned_s = self._commands[-1].returned_s if self._commands else None
         if returned_s is None or not self._plan.give_up_s:
             return False
-        seconds, operation = self._normal.downtime.ongoing()
+        seconds, operation, _ = self._normal.downtime.ongoing()
         since_return_s = self._origin_wall_ns / NS_PER_SECOND + self._now_s - returned_s
         if min(seconds or 0, since_return_s) < self._plan.give_up_s:
             return False
@@ -174,7 +176,7 @@ class DuringRun:
         """Start a command, and wait until it has returned and the cluster has settled. Return whether it succeeded."""
         change, note = self._begin_cluster_change()
         before = steady_windows_before(self._index, len(self._index.ends_ns), self._plan.steady_s)
-        self._normal = NormalLevel(self._index, before)
+        self._normal = NormalLevel(self._index, before, target_rate=self._target_rate)
         self._usually_in_flight = median_high(self._in_flight[before.start : before.stop] or [0])
         self._period = "during"
         command = UserCommand(action)

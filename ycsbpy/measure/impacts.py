@@ -51,6 +51,8 @@ class Period:
     - ``downtime_s``: the sum of the stretches from a failed or blocked attempt to the next success, for the worst
       operation; ``None`` if it is unknown. ``down_operation`` names that operation, or is ``TOTAL`` for all.
     - ``lowest_rate``: the rate in the worst second; ``None`` in reports before version 0.12.0.
+    - ``downtime_count``, ``longest_downtime_s``: the number of stretches in ``downtime_s``, and the longest of them;
+      0 in reports before version 0.14.0.
     """
 
     start_s: float
@@ -67,6 +69,8 @@ class Period:
     downtime_s: float | None = None
     down_operation: str = TOTAL
     lowest_rate: float | None = None
+    downtime_count: int = 0
+    longest_downtime_s: float = 0.0
 
     @property
     def seconds(self) -> float:
@@ -95,6 +99,8 @@ class Impact:
     - ``client_limit``: how the number or the timeout of the clients has shaped the downtime, if it has.
     - ``servers``: which servers were affected and what they did, as far as that is known.
     - ``has_one_rate``: false if the rate changes on purpose, as with stages, so that the periods cannot be compared.
+    - ``normal_rate``: the throughput with which the later periods are compared. It is that of "before", but without
+      its downtime, and at most the target rate. It is ``None`` without "before", and in reports before version 0.14.0.
     """
 
     kind: str
@@ -117,6 +123,7 @@ class Impact:
     client_limit: str = ""
     servers: str = ""
     has_one_rate: bool = True
+    normal_rate: float | None = None
 
     @property
     def periods(self) -> dict[str, Period]:

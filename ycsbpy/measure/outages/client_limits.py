@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.window_index import get_time_series_cache
-from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -58,9 +57,10 @@ def _describe_limit(summary: Summary, impact: Impact, timeouts: Mapping[str, flo
     clients = "the only client was" if summary.clients == 1 else f"all {summary.clients:,} clients were"
     remedy = _describe_remedy(summary, timeouts)
     if have_all_waited:
-        part = _describe_hung_stores(summary, impact, span) or _describe_silent_servers(summary, during)
-        if part:
-            return f"{clients} waiting for {part}, so they sent nothing to the rest of the cluster; {remedy}"
+        if stores := _describe_hung_stores(summary, impact, span):
+            return f"{clients} waiting for {stores}, so they sent nothing to the rest of the cluster; {remedy}"
+        if servers := _describe_live_servers(summary, during):
+            return f"{clients} waiting while {servers} responded, so the database may have been down for less time; {remedy}"
     expired = _find_expired_timeouts(summary, during.downtime_s, timeouts) if during.errors and hung else []
     if expired and impact.has_ended:
         waits = " and then ".join(f"{name} ({timeouts[name]:g} s)" for name in expired)
@@ -110,14 +110,16 @@ def _describe_hung_stores(summary: Summary, impact: Impact, span: range) -> str:
     return f"{names}, which had {sum(shares.get(store, 0) for store in hung):.0%} of the requests"
 
 
-def _describe_silent_servers(summary: Summary, during: Period) -> str:
-    """Name the servers that did not answer our pings during a downtime, if others did."""
+def _describe_live_servers(summary: Summary, during: Period) -> str:
+    """Count the servers that answered our pings during a downtime, if others did not.
+
+    That does not show for which of them the clients waited: the live members of a group can wait for an election.
+    """
     counters = get_server_counters(summary.diagnosis) if summary.diagnosis else None
     for probe in counters.probes if counters else ():
         asked_s = (probe.asked_wall_ns - summary.started_wall_ns) / NS_PER_SECOND
         if during.start_s <= asked_s <= during.end_s and 0 < len(probe.silent) < probe.servers:
-            others = format_count(probe.servers - len(probe.silent), "other server")
-            return f"{' and '.join(probe.silent)}, while {others} responded"
+            return f"{probe.servers - len(probe.silent)} of {probe.servers} servers"
     return ""
 
 

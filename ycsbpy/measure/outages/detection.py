@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.impacts import MIN_DELAY_NS, Impact
-from ycsbpy.measure.outages.disturbance import CALM_S, find_outages
-from ycsbpy.measure.outages.period_metrics import has_one_rate, measure_impacts
+from ycsbpy.measure.outages.disturbance import CALM_S, NormalLevel, find_outages
+from ycsbpy.measure.outages.period_metrics import has_one_rate, measure_impacts, windows_of_period
 from ycsbpy.measure.outages.stalls import find_stalls, has_slow_scenario_code
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.window_index import get_time_series_cache
@@ -43,7 +43,9 @@ def with_impacts(summary: Summary, events: Sequence[ClusterEvent], *, has_confli
         return summary
     commands = [(impact, 0.0) for impact in summary.impacts if impact.kind == "command"]
     signs = _signs_of_outages(summary, events, has_conflicts=has_conflicts)
-    signs = [one for one in signs if not (commands and _is_accounted_for(one, summary.impacts))]
+    if commands:
+        signs = [one for one in signs if not _is_accounted_for(one, summary.impacts)]
+        signs = _without_usual_pauses(summary, signs, commands[0][0])
     operations = _as_operations(summary, _join_outages(summary, signs), events)
     if not commands:
         changes = [(impact, 0.0) for impact in summary.impacts if impact.kind == "stores"]
@@ -60,6 +62,16 @@ def with_impacts(summary: Summary, events: Sequence[ClusterEvent], *, has_confli
 def _is_accounted_for(outage: _Outage, impacts: Sequence[Impact]) -> bool:
     start_s, end_s = outage.start_ns / NS_PER_SECOND, outage.end_ns / NS_PER_SECOND
     return any(one.during and one.during.start_s <= end_s and start_s <= one.during.end_s for one in impacts)
+
+
+def _without_usual_pauses(summary: Summary, signs: list[_Outage], command: Impact) -> list[_Outage]:
+    """Leave out the pauses that are usual for the steady period before a command. Its periods show their downtime."""
+    if command.before is None or not signs:
+        return signs
+    index = get_time_series_cache(summary.windows)
+    normal = NormalLevel(index, windows_of_period(index, command.before))
+    usual = normal.find_usual_pauses(range(index.sending_window_count))
+    return [one for one in signs if one.stores or not usual.issuperset(index.windows_between(one.start_ns, one.end_ns))]
 
 
 def _as_operations(

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.impacts import DEFAULT_STEADY_S, LOW_SHARE, MIN_DELAY_NS
 from ycsbpy.measure.outages.downtime import DowntimeMeter
+from ycsbpy.measure.outages.usual_pauses import UsualPauses
+from ycsbpy.measure.success_gaps import MIN_GAP_NS
 from ycsbpy.statistics.noise import MIN_SECONDS_FOR_NOISE, Noise
 
 if TYPE_CHECKING:
@@ -55,15 +57,19 @@ class NormalLevel:
 
     Without such windows, as when an outage begins in the first seconds, the run's first quiet stretch serves.
     Without ``has_one_rate``, the run changes its rate on purpose, and only a standstill in a downtime counts as a dip.
+    A throughput above the ``target_rate`` is catching up, and not normal.
     """
 
-    def __init__(self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True) -> None:
+    def __init__(
+        self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True, target_rate: float | None = None
+    ) -> None:
         self._index = index
         steady = steady or _find_quiet_windows(index)
         self.downtime = DowntimeMeter(index, steady, has_one_rate=has_one_rate)
+        self._usual_pauses = UsualPauses(self.downtime.stretches(steady))
         calm = self._without_stalls(steady)
         rates = [index.rate(number) for number in calm]
-        self.rate = fmean(rates or [0])
+        self.rate = min(fmean(rates or [0]), target_rate or math.inf)
         """The normal number of successful operations per second; 0 if it is unknown."""
         self._noise = Noise.of(rates if has_one_rate else ())
         self._has_one_rate = has_one_rate
@@ -131,12 +137,32 @@ class NormalLevel:
     def find_spans(self, searched: range, calm_s: float) -> list[range]:
         """Return the disturbed spans: low throughput, downtime, a backlog, new errors, or operations that stalled."""
         low = {number for dip in self._find_dips(searched) for number in dip} | self.downtime.down_windows(searched)
+        paused = self.find_usual_pauses(searched)
         spans: list[range] = []
         for number in searched:
-            if number in low or self._is_delayed(number) or self.has_new_errors(number):
+            is_slow = number in low or self._is_delayed(number)
+            if (is_slow and number not in paused) or self.has_new_errors(number):
                 is_continued = spans and self._index.seconds(range(spans[-1].stop, number)) < calm_s
                 spans.append(range(spans.pop().start if is_continued else number, number + 1))
         return spans
+
+    def find_usual_pauses(self, searched: range) -> set[int]:
+        """Return the windows of the pauses that the steady period had too, and of catching up after them."""
+        index, pauses = self._index, self._usual_pauses
+        if not searched or not pauses.longest_ns:
+            return set()
+        # A neighbour before the searched windows counts too.
+        first = index.window_at((index.starts_ns[searched.start] - pauses.half_spacing_ns) / NS_PER_SECOND)
+        found: set[int] = set()
+        for pause in pauses.among(self.downtime.stretches(range(first, searched.stop))):
+            windows = index.windows_between(pause.start_ns, pause.end_ns + MIN_GAP_NS)
+            if any(map(self.has_new_errors, windows)):
+                continue
+            found.update(windows)
+            for number in index.windows_between(pause.end_ns, pause.start_ns + pauses.half_spacing_ns)[1:]:
+                if self.has_backlog(number - 1) or self.has_backlog(number):
+                    found.add(number)
+        return found
 
     def is_blip(self, span: range) -> bool:
         """Whether a disturbed span was short or only had brief gaps, and had no errors and no second of standstill."""

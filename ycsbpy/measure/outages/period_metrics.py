@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.window_index import TimeSeriesCache
 
-__all__ = ["has_one_rate", "judge_period", "measure_impacts", "windows_of_operation"]
+__all__ = ["has_one_rate", "judge_period", "measure_impacts", "windows_of_operation", "windows_of_period"]
 
 _WORST_S = 10
 _MIN_RATE_CHANGE = 0.01
@@ -102,7 +102,13 @@ class _ImpactMeter:
     def __init__(self, summary: Summary, before: range, steady_s: float) -> None:
         self._summary, self._before, self._steady_s = summary, before, steady_s
         self._index = get_time_series_cache(summary.windows)
-        self._normal = NormalLevel(self._index, before, has_one_rate=has_one_rate(summary))
+        self._target = summary.target if has_one_rate(summary) else None
+        self._normal = NormalLevel(
+            self._index,
+            before,
+            has_one_rate=has_one_rate(summary),
+            target_rate=self._target and self._target / summary.batch,
+        )
 
     def measure(self, impact: Impact, span: range, limit: int) -> tuple[Impact, DisturbanceEnd]:
         """Add the periods to an operation that lasted for ``span``. They end before the window ``limit``."""
@@ -153,13 +159,19 @@ class _ImpactMeter:
         before, *others = map(periods.get, PERIOD_NAMES)
         if before and has_one_rate(summary):
             for other in filter(None, others):
-                other.compare_with(before, periods.get("after", before), has_fixed_rate=summary.target is not None)
+                other.compare_with(before, periods.get("after", before), self._target)
         first, second, third = (one.period if one else None for one in (before, *others))
         requests = {}
         if before and (latest := periods.get("after") or periods.get("during")) and before.store_shares:
             stores = sorted({*impact.replicas, *before.store_shares, *latest.store_shares})
             requests = {one: (before.store_shares.get(one, 0.0), latest.store_shares.get(one, 0.0)) for one in stores}
-        return replace(impact, before=first, during=second, after=third, requests=requests)
+        normal_rate = self._undisturbed_rate(first) if first else None
+        return replace(impact, before=first, during=second, after=third, requests=requests, normal_rate=normal_rate)
+
+    def _undisturbed_rate(self, before: Period) -> float:
+        """Return the throughput of a steady period without stalls, which would excuse a loss, or catching up."""
+        calm_rate = self._summary.batch * self._normal.rate if before.downtime_s else 0.0
+        return min(max(before.rate, calm_rate), self._target or math.inf)
 
     def _worst_rate(self, span: range, name: str) -> float:
         """Return the lowest rate of the ten seconds that end in a period.
@@ -228,9 +240,11 @@ class _MeasuredPeriod:
             downtime_s=downtime.seconds,
             down_operation=downtime.operation,
             lowest_rate=min(self.values["rate"]),
+            downtime_count=len(downtime.stretches),
+            longest_downtime_s=max((one.length_ns for one in downtime.stretches), default=0) / NS_PER_SECOND,
         )
 
-    def compare_with(self, before: _MeasuredPeriod, after: _MeasuredPeriod, *, has_fixed_rate: bool) -> None:
+    def compare_with(self, before: _MeasuredPeriod, after: _MeasuredPeriod, target: float | None) -> None:
         """Add the changes from ``before`` to this period. The seconds of ``before`` and ``after`` show the noise."""
         changes, length = {}, len(self.values["rate"])
         stood_still = bool(self.period.downtime_s) or (before.period.worst_rate >= 1 and 0 in self.values["rate"])
@@ -239,6 +253,8 @@ class _MeasuredPeriod:
             first, second = (Noise.of(one.values[metric]).margin(seconds, length) for one in (before, after))
             margin = math.sqrt(fmean((first**2, min(second, 2 * first) ** 2)))  # the operation may have added noise
             old, new = getattr(before.period, name), getattr(self.period, name)
+            if metric == "rate" and target:  # more was catching up, and is no level to lose
+                old = min(old, target)
             if metric == "rate" and stood_still and new < LOW_SHARE * old:  # a standstill is never noise
                 changes[name] = new / old - 1
                 continue
@@ -246,13 +262,11 @@ class _MeasuredPeriod:
                 continue
             if metric == "rate":
                 is_real = abs(new - old) > max(margin, _MIN_RATE_CHANGE * old)
-                if is_real and has_fixed_rate and new > old:  # catching up is no gain
+                if is_real and target and new > old:  # catching up is no gain
                     continue
             else:
                 is_real = abs(math.log(new / old)) > max(margin, BUCKET_WIDTH)
-                if (
-                    not is_real and stood_still and not has_fixed_rate
-                ):  # a closed loop's percentiles omit the standstill
+                if not is_real and stood_still and not target:  # a closed loop's percentiles omit the standstill
                     continue
             changes[name] = new / old - 1 if is_real else 0.0
         self.period = replace(self.period, changes=changes)
@@ -272,10 +286,10 @@ def judge_period(slo: PeriodObjective, impact: Impact | None, summary: Summary) 
         verdict = _judge_downtime(slo, period, impact.before.rate / summary.batch)
     elif slo.figure == "rate":
         rate = period.worst_rate if slo.period == "during" else period.rate
-        verdict = slo.judge_value(100 * rate / _undisturbed_rate(impact.before, summary) if slo.of_target else rate)
+        verdict = slo.judge_value(100 * rate / (impact.normal_rate or math.inf) if slo.of_target else rate)
     else:
         index = get_time_series_cache(summary.windows)
-        span = _with_last_responses(index, _windows_of_period(index, period))
+        span = _with_last_responses(index, windows_of_period(index, period))
         whole = _add_windows(summary.windows[number] for number in span)
         series = {**whole.series, **({TOTAL: total} if (total := whole.get()) else {})}
         verdict = slo.judge(TimeSpanMetrics(series, period.rate, None))
@@ -289,15 +303,9 @@ def judge_period(slo: PeriodObjective, impact: Impact | None, summary: Summary) 
     return verdict
 
 
-def _windows_of_period(index: TimeSeriesCache, period: Period) -> range:
+def windows_of_period(index: TimeSeriesCache, period: Period) -> range:
+    """Return the windows of which a period consists."""
     return range(index.window_at(period.start_s + 1e-6), index.window_at(period.end_s - 1e-6) + 1)
-
-
-def _undisturbed_rate(before: Period, summary: Summary) -> float:
-    """Return the throughput of a steady period without its stalls, which would excuse a later loss; never 0."""
-    index = get_time_series_cache(summary.windows)
-    calm = summary.batch * NormalLevel(index, _windows_of_period(index, before)).rate if before.downtime_s else 0.0
-    return max(before.rate, min(calm, summary.target or math.inf)) or math.inf
 
 
 def _judge_downtime(slo: PeriodObjective, period: Period, rate_before: float) -> Verdict:

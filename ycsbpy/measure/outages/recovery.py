@@ -30,7 +30,7 @@ def measure_recovery(
     conflicts: int = 0,
     *,
     is_steady: bool = True,
-    impacts: Iterable[Impact] = (),
+    impacts: Sequence[Impact] = (),
 ) -> Recovery | None:
     """Measure how the throughput recovered from a phase's first fault. Return ``None`` if no fault is found.
 
@@ -70,6 +70,8 @@ def measure_recovery(
         if normal.low_seconds(range(first, last)[:_WINDOWS_UNTIL_SLOWDOWN]):
             end = find_end_of_disturbance(index, normal, range(first, last), first, DEFAULT_STEADY_S)
             end_ns = None if end.recovered is None else index.starts_ns[end.recovered]
+        if not impacts and normal.downtime.ends_with_failures():  # too late in the run to show as a dip
+            end_ns = None
     during = index.windows_between(fault_ns, index.ends_ns[-1] if end_ns is None else max(end_ns, fault_ns + 1))
     candidates = [*range(during.start, min(during.stop, last)), *range(last if is_steady else 0)]
     worst = min(candidates, key=index.rate, default=first)
