@@ -52,7 +52,7 @@ class Store(ycsbpy.Driver):
     """A store that admits ``capacity`` requests a second, in their order. Times are seconds since the phase began.
 
     A request's work takes ``latency`` on average, of which the share ``jitter`` is exponentially distributed. A
-    random ``tail`` of (share, seconds) takes that long instead.
+    random ``tail`` of (share, seconds) takes that long instead. Reads may have a ``read_latency`` of their own.
     """
 
     capacity: float = 1e6
@@ -63,6 +63,7 @@ class Store(ycsbpy.Driver):
     seed: int = 0
     tail: tuple = (0.0, 0.0)
     slowdown: Slowdown | None = None
+    read_latency: float | None = None
     log: list = field(default_factory=list, repr=False)
 
     name = "simulated"
@@ -102,6 +103,8 @@ class Store(ycsbpy.Driver):
         capacity, latency = self.capacity, self.latency
         if self.slowdown and arrived >= self.slowdown.start:
             capacity, latency = self.slowdown.capacity or capacity, self.slowdown.latency or latency
+        if self.read_latency and not is_write:
+            latency = self.read_latency
         work = latency * (1 - self.jitter + self.jitter * self._random.expovariate(1))
         if self.tail[0] and self._random.random() < self.tail[0]:
             work = self.tail[1]
