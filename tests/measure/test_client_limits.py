@@ -49,12 +49,13 @@ def test_all_clients_wait_for_one_store(is_killed):
     assert not limit_of(on_stores([0, 1, 2], is_killed=is_killed))
 
 
-@pytest.mark.parametrize(("silent", "is_named"), [(("b:1",), True), (("a:1", "b:1", "c:1"), False), ((), False)])
-def test_all_clients_wait_for_one_server(silent, is_named):
+@pytest.mark.parametrize(("silent", "is_told"), [(("b:1",), True), (("a:1", "b:1", "c:1"), False), ((), False)])
+def test_a_silent_server_is_no_proof_that_the_clients_waited_for_it(silent, is_told):
+    """The live members of an etcd cluster hold the requests while they elect a leader."""
     asked_ns = (ORIGIN_S + 14) * SECOND
     counters = ServerCounters(probes=(LivenessProbe(asked_ns, asked_ns, False, 3, silent),))
     limit = limit_of(replace(queue(40, [(12, 6)]), diagnosis=Diagnosis(100, _counters=counters)))
-    assert ("b:1" in limit, "pg.timeout" in limit) == (is_named, is_named)
+    assert ("b:1" in limit, "2 of 3" in limit, "pg.timeout" in limit) == (False, is_told, is_told)
 
 
 @pytest.mark.parametrize("probes_succeeded", [True, False, None])

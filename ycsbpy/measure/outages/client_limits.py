@@ -60,7 +60,7 @@ def _describe_limit(summary: Summary, impact: Impact, timeouts: Mapping[str, flo
         if stores := _describe_hung_stores(summary, impact, span):
             return f"{clients} waiting for {stores}, so they sent nothing to the rest of the cluster; {remedy}"
         if servers := _describe_live_servers(summary, during):
-            return f"{clients} waiting while {servers} responded, so the database may have been down for less time; {remedy}"
+            return f"{clients} waiting while {servers} responded, so the database may have been back earlier; {remedy}"
     expired = _find_expired_timeouts(summary, during.downtime_s, timeouts) if during.errors and hung else []
     if expired and impact.has_ended:
         waits = " and then ".join(f"{name} ({timeouts[name]:g} s)" for name in expired)

@@ -193,10 +193,11 @@ class _Operation:
         self._lacks_calm = has_one_rate and not steady
         self.rate = self.mean_rate(steady) if has_one_rate else 0.0
         """The successes per second in the steady period, if the operation is frequent; else 0."""
-        if self.rate < MIN_FREQUENT_RATE:
+        if self.rate < MIN_FREQUENT_RATE or self._succeeds_in_bursts(steady):
             self.rate = 0.0
-        elif _total_s(self.stretches(steady)) > _MAX_STEADY_GAP_SHARE * index.seconds(steady):
-            self.rate = 0.0
+
+    def _succeeds_in_bursts(self, steady: range) -> bool:
+        return _total_s(self.stretches(steady)) > _MAX_STEADY_GAP_SHARE * self._index.seconds(steady)
 
     @property
     def doubt_s(self) -> float:

@@ -92,7 +92,7 @@ def describe_cost(impact: Impact) -> str:
     down_s = (during and during.downtime_s) or 0.0
     if during and down_s:
         subject = "nothing" if during.down_operation == TOTAL else f"no {during.down_operation}"
-        parts.append(f"{subject} succeeded for {format_seconds(down_s)}")
+        parts.append(f"{subject} succeeded for {_describe_downtime(during, down_s)}")
     if dip := _describe_dip(impact, down_s):
         parts.append(dip)
     if during and during.errors:
@@ -104,6 +104,13 @@ def describe_cost(impact: Impact) -> str:
     parts.append(_describe_recovery(impact))
     text = f"{', '.join(parts[:-1])}, and {parts[-1]}" if parts[1:] else parts[0]
     return " ".join(f"{sentence[0].upper()}{sentence[1:]}." for sentence in (impact.client_limit, text) if sentence)
+
+
+def _describe_downtime(period: Period, down_s: float) -> str:
+    if period.downtime_count <= 1:
+        return format_seconds(down_s)
+    longest = format_seconds(period.longest_downtime_s)
+    return f"a total of {format_seconds(down_s)} ({period.downtime_count:,} times, at most {longest})"
 
 
 def _describe_dip(impact: Impact, down_s: float) -> str:
@@ -250,10 +257,11 @@ def _describe_lower_level(impact: Impact) -> str:
     before, after = impact.before, impact.after
     if not (before and after and impact.has_one_rate):
         return ""
-    is_lower = after.rate < LOW_SHARE * before.rate
+    rate_before = min(before.rate, impact.normal_rate or before.rate)
+    is_lower = after.rate < LOW_SHARE * rate_before
     is_slower = after.p50_ns > 2 * before.p50_ns + _MIN_LASTING_DELAY_NS
     if is_lower and not _is_noise(after, "rate"):
-        return f"the throughput afterwards was {after.rate / before.rate:.0%} of that before"
+        return f"the throughput afterwards was {after.rate / rate_before:.0%} of that before"
     if is_slower and not _is_noise(after, "p50_ns"):
         return f"the p50 afterwards was {format_latency(after.p50_ns)} instead of {format_latency(before.p50_ns)}"
     if is_lower or is_slower:
