@@ -5,15 +5,27 @@ from __future__ import annotations
 import sys
 from abc import abstractmethod
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.transient_errors import DatabaseCallError
+from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-__all__ = ["UNLIMITED_LENGTH", "ColumnCatalog", "LockWaitError", "TableColumns", "WorkloadColumns"]
+__all__ = [
+    "UNLIMITED_LENGTH",
+    "ColumnCatalog",
+    "Emptying",
+    "LockWaitError",
+    "TableColumns",
+    "WorkloadColumns",
+    "describe_columns",
+    "view_error",
+]
 
 UNLIMITED_LENGTH = sys.maxsize
 
@@ -24,6 +36,14 @@ class LockWaitError(DatabaseCallError):
     def __init__(self, seconds: float) -> None:
         text = f"another session has held a lock on the table for {seconds:g} s, as an open transaction does"
         super().__init__(text, "table_locked")
+
+
+class Emptying(Enum):
+    """When ``dropdata`` deletes the rows of a table that the user has created. The load may add columns to it."""
+
+    AT_ONCE = auto()
+    AFTER_FIRST_OPERATIONS = auto()
+    """The class declares no fields, so only its first operations show whether the table can hold its records."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +68,8 @@ class WorkloadColumns:
     """Whether later operations may need more, because the class has not declared its fields."""
     report_missing: Callable[[Sequence[str]], None]
     """Gets the fields that a read names and the table lacks, on any thread. The read's result omits them."""
+    emptying: Emptying | None = None
+    """Is set if this is a load with ``dropdata`` into a table of the user's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +84,10 @@ class TableColumns:
     is_created_by_ycsbpy: bool = False
     has_legacy_definition: bool = False
     """Whether the columns are defined as by the releases that stored no list of a table's fields."""
+    belongs_to_user: bool = False
+    """Whether ``dropdata`` must keep the table's definition, because nothing shows that ycsbpy has written it."""
+    has_column_attributes: bool = False
+    """Whether a column other than the key has a default, ``NOT NULL`` or the like."""
 
 
 class ColumnCatalog(Catalog):
@@ -82,8 +108,12 @@ class ColumnCatalog(Catalog):
 
     @abstractmethod
     async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
-        """Drop an empty table that does not suit the expected columns, but only if this catalog has just created it,
-        or has emptied it for ``dropdata``. Return warnings about what is lost with it."""
+        """Drop an empty table of ycsbpy's that does not suit the expected columns, but only if this catalog has just
+        created it, or has emptied it for ``dropdata``. Return warnings about what is lost with it."""
+
+    @abstractmethod
+    async def empty(self, table: str) -> Sequence[str]:
+        """Delete all rows of a table, and keep its definition. Return remarks for the user."""
 
     @abstractmethod
     async def drop_if_just_created(self, table: str) -> None:
@@ -95,3 +125,13 @@ class ColumnCatalog(Catalog):
 
     async def widen_columns(self, table: str, names: Sequence[str]) -> None:
         """Give columns at least the expected length. This must never undo a greater widening by another process."""
+
+
+def describe_columns(names: Sequence[str]) -> str:
+    noun = "column" if len(names) == 1 else "columns"
+    return f"the {noun} {printable(', '.join(names), 200)}"
+
+
+def view_error(name: str) -> UsageError:
+    """Return the refusal to drop or empty a view."""
+    return UsageError(f"{printable(name)} is a view, so it stays; name its table with --table, or drop it with SQL")

@@ -72,7 +72,7 @@ class JobSpec:
     reads_per_batch: int
     is_capacity_search: bool
     job_fields: Mapping[str, Any]
-    """Further fields of the ``Job``, for what only a sole worker can do, such as logging each operation."""
+    """Further fields of the ``Job``, such as the outputs of a sole worker that logs each operation."""
 
 
 # ---- to a worker

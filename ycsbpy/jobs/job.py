@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.drivers.capabilities import Capabilities
+    from ycsbpy.drivers.columns import Emptying
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.measure.events import ClusterEvent
@@ -125,6 +126,8 @@ class Job:
     """The records that a verification skips, because their inserts were never acknowledged."""
     reads_per_batch: int = 1
     """How many reads a verification sends together; see ``PhasePlan.reads_per_batch``."""
+    parents_emptying: Emptying | None = None
+    """For a worker: how its parent's ``dropdata`` treats a table of the user's."""
 
     @classmethod
     def from_config(

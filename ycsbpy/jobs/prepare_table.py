@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.columns import Emptying
 from ycsbpy.jobs.offline_checks import to_job_to_validate
 from ycsbpy.jobs.ordered_load import check_end_of_load, finish_load
 from ycsbpy.jobs.server_checks import make_heartbeat_info
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.jobs.database import DatabaseUnderTest
-    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import JobConnection
 
@@ -59,7 +59,7 @@ async def _prepare_table(
     job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
     lifecycle = make_data_lifecycle(job.workload)
     if table is not None and job.drops_table:
-        await drop_data(job, table, running.notify)
+        await drop_data(running, table)
     if table is not None and job.may_write:
         stack.push_async_callback(lifecycle.save_table_metadata_at_job_end, table)
         heartbeat = await stack.enter_async_context(
@@ -84,7 +84,7 @@ async def _repeat_server_checks(running: RunningJob, database: DatabaseUnderTest
         await database.capabilities.check_server_can_run_job(resources.driver, replace(intent, drops_table=False))
 
 
-async def drop_data(job: Job, table: BenchmarkTable, notify: Notify) -> None:
+async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
     from ycsbpy.tables.actions.drop import TableDropper
 
@@ -92,10 +92,11 @@ async def drop_data(job: Job, table: BenchmarkTable, notify: Notify) -> None:
     with_metadata = BenchmarkTable(table.driver, table.catalog, table.name)
     with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh_metadata()
-    dropped = await TableDropper(with_metadata, job.config, notify).run(job.workload)
-    first, *others = dropped._lines() or [""]  # noqa: SLF001  not for users
-    for line in (f"dropdata: {first}", *others):
-        notify(line)
+    dropped = await TableDropper(with_metadata, running.job.config, running.notify).run(running.job.workload)
+    if running.columns is None or running.columns.manager.emptying is not Emptying.AFTER_FIRST_OPERATIONS:
+        first, *others = dropped._lines() or [""]  # noqa: SLF001  not for users
+        for line in (f"dropdata: {first}", *others):
+            running.notify(line)
     await table.refresh_metadata()
 
 

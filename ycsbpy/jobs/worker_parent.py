@@ -105,7 +105,7 @@ async def set_up_database_for_workers(
     job = running.job
     if job.drops_table and resources.table is not None:
         await validate_job_against_server(running, database, resources, stack)
-        await drop_data(job, resources.table, running.notify)
+        await drop_data(running, resources.table)
         if running.columns is not None:
             await running.columns.restore_users_columns()
     elif job.command == "load" and resources.table is not None and database.capabilities.has_server:

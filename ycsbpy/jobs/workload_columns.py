@@ -46,6 +46,7 @@ class JobColumns:
         self.manager = ColumnManager(
             table, catalog, job.config, declared, is_run=job.command == "run", notify=notify, warn=warn
         )
+        self.manager.emptying = job.parents_emptying
         self._job = job
         self._table = table
         self._catalog = catalog
@@ -127,6 +128,7 @@ class JobColumns:
         """Alter the table. The first worker goes ahead, because the others would wait in vain for its lock."""
         if self._job.settings.shard.index == 0:
             await self.manager.alter_before_phase()
+            await self.manager.empty_if_postponed()
         if start is not None:
             await start.wait_for_all_workers_ready()
         if self._job.settings.shard.index != 0:

@@ -10,7 +10,15 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.columns import UNLIMITED_LENGTH, ColumnCatalog, LockWaitError, TableColumns, WorkloadColumns
+from ycsbpy.drivers.columns import (
+    UNLIMITED_LENGTH,
+    ColumnCatalog,
+    Emptying,
+    LockWaitError,
+    TableColumns,
+    WorkloadColumns,
+    describe_columns,
+)
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.statement_progress import report_elapsed_time
@@ -71,7 +79,9 @@ class ColumnManager:
         """The columns, besides YCSB's, that count as the workload's although the metadata may not list them."""
         self._columns_before_drop: set[str] = set()
         self.users_columns: Sequence[str] = ()
-        """Those adopted columns that the user has defined. They stay whenever ``dropdata`` replaces the table."""
+        """The columns that ycsbpy's table has taken over from an earlier one. They stay if it is replaced again."""
+        self.emptying: Emptying | None = None
+        """Is set if ``dropdata`` empties a table of the user's, in this process or in a worker's parent."""
         self._missing_fields: set[str] = set()
         self._missing_field_warnings = 0
         self._existing = TableColumns({})
@@ -104,7 +114,7 @@ class ColumnManager:
         if new:
             self._missing_fields.update(new)
             self._missing_field_warnings += 1
-            warning = f"reads name {_describe_columns(new)}, which {self._table} lacks, and get no value there"
+            warning = f"reads name {describe_columns(new)}, which {self._table} lacks, and get no value there"
             self._loop.call_soon_threadsafe(self._warn, warning)
 
     def require(self, name: object, length: int) -> None:
@@ -139,10 +149,20 @@ class ColumnManager:
             self._adopted_columns = [spellings.get(name.lower(), name) for name in own_names]
         if drops_table:
             self._columns_before_drop = set(existing.lengths)
-            is_ours = existing.is_created_by_ycsbpy or existing.has_legacy_definition
             taken_over = {name.lower() for name in recorded_fields(self._table, "columns")}
-            self.users_columns = [name for name in self._adopted_columns if not is_ours or name.lower() in taken_over]
+            self.users_columns = [name for name in self._adopted_columns if name.lower() in taken_over]
+            if existing.belongs_to_user:
+                self.emptying = await self._choose_emptying()
         self.update_driver()
+
+    async def _choose_emptying(self) -> Emptying:
+        """A class may expect an empty table at its first ``draw``, so wait for that only if a refusal would hurt."""
+        if self._declared is not None or await self._table.is_empty():
+            return Emptying.AT_ONCE
+        was_loaded_by_class = bool(self._earlier_fields) and all(map(self._has_column, self._earlier_fields))
+        if was_loaded_by_class and not self._existing.has_column_attributes:
+            return Emptying.AT_ONCE
+        return Emptying.AFTER_FIRST_OPERATIONS
 
     async def refresh(self) -> None:
         """Read the table's columns, and update the driver."""
@@ -167,6 +187,7 @@ class ColumnManager:
             reads_whole_rows=not has_declared_names,
             may_grow=self._declared is None,
             report_missing=self.report_missing,
+            emptying=self.emptying,
         )
         self._catalog.expect_columns(self._table.name, columns)
 
@@ -191,7 +212,7 @@ class ColumnManager:
     def check_may_alter(self) -> None:
         """Raise ``UsageError`` if the table lacks something, and is not known to be ycsbpy's."""
         unmet = self._unmet_needs()
-        if unmet and not self._existing.is_created_by_ycsbpy:
+        if unmet and not self._existing.is_created_by_ycsbpy and self.emptying is None:
             raise UsageError(
                 f"{self._describe_lack(unmet)}; ycsbpy alters only tables that it has marked as its own, so alter or "
                 "drop it yourself, or choose another with --table"
@@ -214,7 +235,7 @@ class ColumnManager:
         try:
             with report_elapsed_time(self._notify, f"replacing {self._table}:", _SHOW_PROGRESS_AFTER_S):
                 for warning in await self._catalog.drop_if_unsuitable(self._table.name):
-                    self._warn(warning)
+                    self._notify(warning)
         except ClusterError as error:
             await self.refresh()
             unmet = self._unmet_needs()
@@ -239,11 +260,20 @@ class ColumnManager:
         """Add and widen columns before the clock starts. Raises ``UsageError`` or ``ClusterError``."""
         if not self._has_given_up:
             await self.record_columns()
-            is_new = bool(self._unmet_needs()) and await self._table.is_empty()
+            is_new = bool(self._unmet_needs()) and self.emptying is None and await self._table.is_empty()
             when = "before the clock started"
             if self._declared is None and self._is_run:
                 when += "; if the class declares Fields, its load creates all columns"
             await self._alter(when, self._notify if is_new else self._warn)
+
+    async def empty_if_postponed(self) -> None:
+        """Finish ``dropdata`` on a table of the user's, now that it is known to hold the records."""
+        if self.emptying is Emptying.AFTER_FIRST_OPERATIONS:
+            self.emptying = Emptying.AT_ONCE
+            with report_elapsed_time(self._notify, f"emptying {self._table}:", _SHOW_PROGRESS_AFTER_S):
+                remarks = await self._catalog.empty(self._table.name)
+            for line in (f"dropdata: emptied {self._table}", *remarks):
+                self._notify(line)
 
     async def alter_during_phase(self) -> None:
         """Add and widen columns while the clients wait. If that fails, warn, and let their operations fail."""
@@ -296,7 +326,7 @@ class ColumnManager:
         if self._existing == before:
             raise self._make_error(unmet, f"cannot be altered: {failure or 'nothing changed'}")
         if not failure:
-            announce(f"{verb} {_describe_columns(names)} in {self._table} {when}")
+            announce(f"{verb} {describe_columns(names)} in {self._table} {when}")
             self._warn_if_row_was_full(names, before)
 
     def _warn_if_row_was_full(self, names: Sequence[str], before: TableColumns) -> None:
@@ -307,7 +337,7 @@ class ColumnManager:
         unlimited = [name for name in names if self._length_of(name) == UNLIMITED_LENGTH]
         if unused and unlimited:
             self._warn(
-                f"{self._table} has a type like LONGTEXT for {_describe_columns(unlimited)}, which may be slower than "
+                f"{self._table} has a type like LONGTEXT for {describe_columns(unlimited)}, which may be slower than "
                 f"VARCHAR; {format_count(len(unused), 'column')} such as {printable(unused[0])} take up room in its "
                 "rows; to leave those out, declare the class's Fields, and load a new table"
             )
@@ -320,8 +350,3 @@ class ColumnManager:
 def are_all_columns_ours(table: BenchmarkTable, columns: TableColumns) -> bool:
     """Return whether ycsbpy has created a table without listing its fields, so that all count as a workload's."""
     return columns.has_legacy_definition or (columns.is_created_by_ycsbpy and not table.metadata)
-
-
-def _describe_columns(names: Sequence[str]) -> str:
-    noun = "column" if len(names) == 1 else "columns"
-    return f"the {noun} {printable(', '.join(names), 200)}"

@@ -133,6 +133,7 @@ class _MysqlDialect(Dialect):
     analyze_table_sql = "ANALYZE TABLE"
     long_text_column_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
     schema_exists_query = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
+    current_schema_sql = "DATABASE()"
     session_setup_statements = DEFAULT_SESSION_SETUP
     is_tidb = False
     """Whether the server is TiDB. Set by ``detect_server``."""
@@ -543,11 +544,16 @@ class _MysqlDialect(Dialect):
         """Widen the columns in place, which cannot shrink them except on TiDB, or else make them LONGTEXT."""
         actions = dict.fromkeys(names, "MODIFY")
         count = len(table.columns) - 1
+        make_sql = partial(self.alter_table_sql, table.name, actions)
 
         def in_place(value_type: str) -> str:
-            return self.alter_table_sql(table.name, actions, value_type) + ", ALGORITHM=INPLACE"
+            return make_sql(value_type) + ", ALGORITHM=INPLACE"
 
-        if self.is_tidb or not await self._try_varchar(connection, in_place, count, length):
+        if table.belongs_to_user:  # as close to the user's type as possible, even if that copies the table
+            is_done = await self._try_varchar(connection, make_sql, count, length)
+        else:
+            is_done = not self.is_tidb and await self._try_varchar(connection, in_place, count, length)
+        if not is_done:
             await self._alter_to_longtext(connection, table, actions, count, length)
 
     async def _alter_to_longtext(
@@ -561,6 +567,9 @@ class _MysqlDialect(Dialect):
             for name, column in table.columns.items()
             if column.type.startswith("varchar") and not column.is_required and name not in changed
         }
+        if table.belongs_to_user:  # its other columns must stay as they are
+            await connection.execute_unprepared(self.alter_table_sql(table.name, actions, "LONGTEXT"))
+            return
         inline = [size + 1 for size in others.values() if size <= _INNODB_INLINE_VARCHAR_BYTES]
         row_bytes = sum(inline) + (count - len(inline)) * (_INNODB_ALWAYS_INLINE_BYTES + 1)
         has_room = self._fields_fit_in_innodb_row(count, row_bytes // count + 1)

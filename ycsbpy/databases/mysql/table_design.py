@@ -21,6 +21,11 @@ _FREE_TEXT_OPTION_PATTERN = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_STRI
 _VERSION_COMMENT_PATTERN = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
 _IGNORED_TABLE_OPTIONS_PATTERN = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
 _SECONDARY_INDEX_PATTERN = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MULTILINE)
+_COLUMN_ATTRIBUTES_PATTERN = re.compile(
+    r"^\s+[`\"](?!YCSB_KEY[`\"]).*?[`\"] \S+?( .*?)?,?$", re.MULTILINE | re.IGNORECASE
+)
+"""Matches the definition of each column but the key. The group is all that follows its type."""
+_USUAL_ATTRIBUTES_PATTERN = re.compile(r" DEFAULT NULL| CHARACTER SET utf16( COLLATE \w+)?")
 
 
 def parse_table_ddl_options(definition: str, default_engine: str) -> TableDdlOptions:
@@ -55,7 +60,17 @@ def parse_table_ddl_options(definition: str, default_engine: str) -> TableDdlOpt
         why_not_emptied,
         has_owner_comment=OWNER_CLAUSE in definition,
         has_bytewise_key="utf8mb4_bin" in (first_column if "COLLATE" in first_column else options),
+        can_be_emptied=not why_not_emptied,
+        has_column_attributes=_has_column_attributes(definition, options),
     )
+
+
+def _has_column_attributes(definition: str, table_options: str) -> bool:
+    """Return whether a column has more than its type. Some servers repeat the table's collation for each column."""
+    collation = re.search(r"\bCOLLATE=(\w+)", table_options)
+    repeated = f" COLLATE {collation[1]}" if collation else ""
+    attributes = _COLUMN_ATTRIBUTES_PATTERN.findall(definition)
+    return any(_USUAL_ATTRIBUTES_PATTERN.sub("", text).replace(repeated, "") for text in attributes)
 
 
 def _describe_partitions(clause: str) -> str:

@@ -176,6 +176,7 @@ class PostgresDialect(Dialect):
     long_text_column_type = "TEXT"
     _primary_query = "SELECT 1 WHERE current_setting('transaction_read_only') = 'off'"
     schema_exists_query = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
+    current_schema_sql = "current_schema()"
 
     def __init__(self, config: Config) -> None:
         self.settings = PostgresSettings.from_config(config)

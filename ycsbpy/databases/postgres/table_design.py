@@ -44,6 +44,9 @@ obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments",
 EXISTS (SELECT FROM pg_catalog.pg_depend JOIN pg_catalog.pg_rewrite AS r ON r.oid = objid
     WHERE classid = 'pg_catalog.pg_rewrite'::regclass AND refclassid = 'pg_catalog.pg_class'::regclass
     AND refobjid = t.oid AND ev_class <> t.oid) AS "views",
+(SELECT count(*) FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_type AS y ON y.oid = atttypid
+    WHERE attrelid = t.oid AND attnum > 0 AND attname <> 'ycsb_key' AND (attnotnull OR atthasdef
+    OR attcollation <> typcollation OR col_description(t.oid, attnum) IS NOT NULL)) AS columns_with_attributes,
 col_description(t.oid, 1) AS key_comment,
 (SELECT collname FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_collation AS c ON c.oid = attcollation
     WHERE attrelid = t.oid AND attnum = 1) AS key_collation
@@ -64,6 +67,7 @@ async def read_table_ddl_options(connection: SqlConnection, table: str) -> Table
         reports_inserted_rows_reliably=bool(info["partitioning"]) or not info["children"],
         has_owner_comment=info["key_comment"] == OWNER_COMMENT,
         has_bytewise_key=info["key_collation"] == "C",
+        has_column_attributes=bool(info["columns_with_attributes"]),
     )
 
 

@@ -14,7 +14,16 @@ from ycsbpy.databases.sql.layout import KeyIndexInfo, TableDdlOptions, TableLayo
 from ycsbpy.databases.sql.optional_queries import BestEffortQueryRunner
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.drivers.catalog import UNMEASURED_S
-from ycsbpy.drivers.columns import UNLIMITED_LENGTH, ColumnCatalog, LockWaitError, TableColumns, WorkloadColumns
+from ycsbpy.drivers.columns import (
+    UNLIMITED_LENGTH,
+    ColumnCatalog,
+    Emptying,
+    LockWaitError,
+    TableColumns,
+    WorkloadColumns,
+    describe_columns,
+    view_error,
+)
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import UsageError
@@ -77,6 +86,8 @@ class SqlTableAdmin(ColumnCatalog):
         self._recreate_reasons: dict[str, str] = {}
         """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only
         truncated."""
+        self.reloads_users_table = False
+        """Whether ``dropdata`` empties a table of the user's. It then gets the columns that the records need."""
         self._created: dict[str, TableLayout] = {}
         """The tables that this object has created, as they were then. The server's defaults may have added grants."""
         self.optional_queries = BestEffortQueryRunner(dialect, calls, admin_pool)
@@ -162,18 +173,42 @@ class SqlTableAdmin(ColumnCatalog):
         layout = await self.refresh_table_definition(table)
         if not layout.exists:
             return []
+        await self._refuse_view(layout.name)
         if not layout.is_key_value_table:
             fields = self._statements.fields if self._workload_columns is None else self._workload_columns.fields
             _check_is_ycsb_table(layout, selection, set(map(self._dialect.fold_column_case, fields)))
-        children = await self.child_tables([self._dialect.qualified_name(layout.name)])
-        remarks = (
-            [f"that includes the rows of {', '.join(printable(name, 300) for name in children)}"] if children else []
-        )
-        if table in self._recreate_reasons:
-            return remarks + await self._truncate_or_drop_before_load(table, selection, self._recreate_reasons[table])
+        why_replaced = self._recreate_reasons.get(table)
+        if why_replaced == "":
+            return await self._empty_before_load(table, selection)
+        remarks = await self._name_child_tables(layout)
         await self._run_command_on_table("DROP TABLE IF EXISTS", table)
         selection.dropped_whole()
+        if why_replaced:
+            remarks += _warn_of_lost_customisations(layout, why_replaced) + self._name_what_goes_with_rows()
         return remarks
+
+    async def _refuse_view(self, name: TableName) -> None:
+        """Raise ``UsageError`` for a view, which MySQL's ``DROP TABLE IF EXISTS`` would skip without an error."""
+        dialect = self._dialect
+        schema = f"COALESCE({dialect.placeholder(1)}, {dialect.current_schema_sql})"
+        sql = (
+            f"SELECT 1 FROM information_schema.views WHERE table_schema = {schema} "
+            f"AND table_name = {dialect.placeholder(2)}"
+        )
+        names = [dialect.fold_case(name.schema) or None, dialect.fold_case(name.name)]
+        rows = await self.optional_queries.try_query("the views", lambda connection: connection.fetch_rows(sql, names))
+        if rows and not isinstance(rows, Result):
+            raise view_error(name.name)
+
+    async def _name_child_tables(self, layout: TableLayout) -> list[str]:
+        children = await self.child_tables([self._dialect.qualified_name(layout.name)])
+        if not children:
+            return []
+        return [f"that includes the rows of {', '.join(printable(name, 300) for name in children)}"]
+
+    def _name_what_goes_with_rows(self) -> list[str]:
+        lost = self._dialect.what_truncate_also_discards
+        return [f"if it had {lost}, they are lost"] if lost else []
 
     async def child_tables(self, references: Sequence[str]) -> list[str]:
         """Return the partitions and inheriting tables whose rows PostgreSQL deletes together with these tables."""
@@ -184,28 +219,43 @@ class SqlTableAdmin(ColumnCatalog):
         )
         return [] if isinstance(rows, Result) else [row[0].decode(errors="replace") for row in rows]
 
-    async def _truncate_or_drop_before_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
-        """Truncate the table before a load, or drop it if ``why_replaced`` gives a reason. Return messages about the
-        indexes, partitions and other options that are kept or lost."""
-        layout, lost_with_rows = self._statements.layout(table), self._dialect.what_truncate_also_discards
-        parts = _describe_customisations(layout)
-        remarks: list[str] = []
-        if why_replaced:
-            await self._run_command_on_table("DROP TABLE IF EXISTS", table)
-            selection.dropped_whole()
-            if parts:
-                remarks.append(WarningLine(f"lost with the table: {parts}; it could not stay, because {why_replaced}"))
-        elif lost_with_rows and await self.is_empty(table):
-            selection.emptied_whole()
+    async def _empty_before_load(self, table: str, selection: Selection) -> list[str]:
+        """Empty a table that stays. A user's table is altered first, so that it keeps its rows if that fails."""
+        workload = self._workload_columns
+        if workload is not None and workload.emptying is Emptying.AFTER_FIRST_OPERATIONS:
             return []
-        else:
-            await self._run_command_on_table("TRUNCATE TABLE", table)
-            selection.emptied_whole()
-            if parts:
-                remarks.append(f"it keeps {parts}")
-        if lost_with_rows:
-            remarks.append(f"if it had {lost_with_rows}, they are lost")
-        return remarks
+        warnings = await self._fit_columns(table) if self.reloads_users_table else []
+        remarks = await self.empty(table)
+        selection.emptied_whole()
+        return [*remarks, *warnings]
+
+    async def empty(self, table: str) -> Sequence[str]:
+        layout = self._statements.layout(table)
+        remarks = await self._name_child_tables(layout)
+        if self._dialect.what_truncate_also_discards and await self.is_empty(table):
+            return remarks
+        await self._run_command_on_table("TRUNCATE TABLE", table)
+        if layout.customisations:
+            remarks.append(f"it keeps {_describe_customisations(layout)}")
+        return remarks + self._name_what_goes_with_rows()
+
+    async def _fit_columns(self, table: str) -> list[str]:
+        """Widen and add the columns that the records are known to need. Return a warning for each change."""
+        columns = self._statements.layout(table).columns
+        short, missing = [], []
+        for name, needed in self._needed_lengths().items():
+            column = columns.get(self._dialect.fold_column_case(name))
+            if column is None:
+                missing.append(name)
+            elif column.max_length is not None and column.max_length < needed:
+                short.append(name)
+        warnings: list[str] = []
+        for verb, change, names in (("widened", self.widen_columns, short), ("added", self.add_columns, missing)):
+            if names:
+                await change(table, names)
+                await self.refresh_table_definition(table)
+                warnings.append(WarningLine(f"{verb} {describe_columns(names)} in the table {printable(table)}"))
+        return warnings
 
     # -- the columns of a user's workload
 
@@ -213,6 +263,7 @@ class SqlTableAdmin(ColumnCatalog):
         self._workload_columns = columns
         self.fields_of_new_table = (*columns.fields, *columns.spare_fields)
         self.value_length = max(self.value_length, columns.length)
+        self.reloads_users_table = columns.emptying is not None
         self._use_layout(table, self._statements.layout(table))
 
     async def read_columns(self, table: str) -> TableColumns:
@@ -220,18 +271,15 @@ class SqlTableAdmin(ColumnCatalog):
         layout = await self._fetch_layout(await self._resolve_name_cached(table))
         self._use_layout(table, replace(layout, can_upsert=layout.can_upsert and before.can_upsert))
         columns = dict(layout.columns)
-        key = columns.pop(KEY_COLUMN.lower(), None)
-        if key is None:
+        if columns.pop(KEY_COLUMN.lower(), None) is None:
             return TableColumns({})
-        options = layout.ddl_options
-        has_legacy_key = key.max_length == MAX_KEY_LENGTH and options.has_bytewise_key and not options.has_owner_comment
-        are_optional_texts = all(column.holds_text and not column.is_required for column in columns.values())
-        have_one_type = len({column.type for column in columns.values()}) == 1
         return TableColumns(
             {name.lower(): column.max_length or UNLIMITED_LENGTH for name, column in columns.items()},
             fields=list(self._text_columns(layout).values()),
-            is_created_by_ycsbpy=options.has_owner_comment,
-            has_legacy_definition=has_legacy_key and are_optional_texts and have_one_type,
+            is_created_by_ycsbpy=layout.ddl_options.has_owner_comment,
+            has_legacy_definition=layout.has_legacy_definition,
+            belongs_to_user=layout.belongs_to_user,
+            has_column_attributes=layout.ddl_options.has_column_attributes,
         )
 
     async def may_correct_new_table(self, table: str, *, by_dropping: bool) -> bool:
@@ -249,11 +297,7 @@ class SqlTableAdmin(ColumnCatalog):
         if not was_truncated or self.decide_whether_to_truncate(table, max_key_bytes=0):
             return []
         await self._run_command_on_table("DROP TABLE IF EXISTS", table)
-        if parts := _describe_customisations(layout):
-            return [
-                WarningLine(f"lost with the table: {parts}; it could not stay, because {self._recreate_reasons[table]}")
-            ]
-        return []
+        return _warn_of_lost_customisations(layout, self._recreate_reasons[table])
 
     async def drop_if_just_created(self, table: str) -> None:
         layout = await self.refresh_table_definition(table)
@@ -264,6 +308,12 @@ class SqlTableAdmin(ColumnCatalog):
         await self._alter(self._dialect.add_columns, table, names)
 
     async def widen_columns(self, table: str, names: Sequence[str]) -> None:
+        layout = self._statements.layout(table)
+        if layout.belongs_to_user and layout.ddl_options.has_column_attributes:
+            raise UsageError(
+                f"the table {printable(table)} needs more room in {describe_columns(names)}; widen it yourself, "
+                "because ycsbpy's statement could reset a default, NOT NULL or a collation"
+            )
         await self._alter(self._dialect.widen_columns, table, names)
 
     async def _alter(self, change: Callable[..., Awaitable[None]], table: str, names: Sequence[str]) -> None:
@@ -283,21 +333,23 @@ class SqlTableAdmin(ColumnCatalog):
     def decide_whether_to_truncate(self, table: str, max_key_bytes: int) -> bool:
         """Decide how to clear a table before a load. Return true to truncate it, or false to drop and recreate it.
 
-        Truncating is preferred, because it keeps all indexes, grants and options. The table is recreated if:
+        Truncating is preferred, because it keeps all indexes, grants and options. A table of the user's is never
+        recreated, and raises ``UsageError`` if it cannot be emptied. One of ycsbpy's is recreated if:
 
         - the records do not fit its columns;
         - it contradicts a setting, such as the requested type of primary key; or
         - its columns differ from the workload's, and it has no custom indexes, grants or options to lose.
         """
         layout = self._statements.layout(table)
+        if layout.belongs_to_user:
+            if not layout.ddl_options.can_be_emptied:
+                raise UsageError(f"the table {printable(table)} cannot be emptied, because it keeps a history; drop it")
+            self._recreate_reasons[table] = ""
+            self.reloads_users_table = True
+            return True
         reason = self._why_table_is_unusable(layout, writes=True) or self.why_inserts_would_fail(layout, max_key_bytes)
         why_replaced = f"it {reason}" if reason else layout.ddl_options.why_table_must_be_recreated
-        if not (
-            why_replaced
-            or layout.non_default_ddl_options
-            or layout.ddl_options.privileges_and_comments
-            or self._columns_match_workload(layout)
-        ):
+        if not (why_replaced or layout.customisations or self._columns_match_workload(layout)):
             why_replaced = "it has other columns"
         self._recreate_reasons[table] = why_replaced
         return not why_replaced
@@ -359,17 +411,18 @@ class SqlTableAdmin(ColumnCatalog):
         """Raise ``UsageError`` if the table cannot hold the workload's records, for example because a column is missing
         or too short."""
         layout = self._statements.layout(table)
-        if problem := self._why_table_is_unusable(layout, writes=writes):
+        if problem := self._why_table_is_unusable(layout, writes=writes, may_alter=self.reloads_users_table):
             advice = "choose another with --table"
-            if KEY_COLUMN.lower() in layout.columns:
+            is_hopeless = layout.belongs_to_user and self._why_table_is_unusable(layout, writes=True, may_alter=True)
+            if KEY_COLUMN.lower() in layout.columns and not is_hopeless:
                 advice += ", or load it again with -p dropdata=true"
-                if self._workload_columns is not None and self._workload_columns.may_grow:
-                    advice += " in one process"  # workers learn the columns when it is too late to replace the table
             raise UsageError(f"the table {printable(table)} {problem}; {advice}")
 
     def why_inserts_would_fail(self, layout: TableLayout, max_key_bytes: int) -> str:
         """Return why inserts would fail although the table has all columns, or an empty string if they would work."""
-        written = {self._dialect.fold_column_case(name) for name in (KEY_COLUMN, *self._statements.fields)}
+        is_reloading = self.reloads_users_table or bool(self._recreate_reasons)
+        fields = self._needed_lengths() if is_reloading else self._statements.fields
+        written = {self._dialect.fold_column_case(name) for name in (KEY_COLUMN, *fields)}
         for name, column in layout.columns.items():
             if column.is_required and name not in written and self.knows_fields:
                 return f"needs a value for {printable(name)}, which records lack"
@@ -407,21 +460,25 @@ class SqlTableAdmin(ColumnCatalog):
         explain = partial(self._dialect.check_privileges_via_explain, sql=sql, parameters=parameters)
         return await self.optional_queries.try_query("the user's privileges", explain)
 
-    def _why_table_is_unusable(self, layout: TableLayout, *, writes: bool) -> str:
+    def _why_table_is_unusable(self, layout: TableLayout, *, writes: bool, may_alter: bool = False) -> str:
         if not layout.columns:
             return ""
         if KEY_COLUMN.lower() not in layout.columns:
             return f"has no column {KEY_COLUMN}, so it is not a benchmark table"
         if writes and layout.ddl_options.storage_engine == "BLACKHOLE":
             return "has the engine BLACKHOLE, which stores nothing"
-        return self._why_columns_are_unusable(layout, writes=writes)
+        may_alter = may_alter or (self._workload_columns is not None and layout.ddl_options.has_owner_comment)
+        return self._why_columns_are_unusable(layout, writes=writes, may_alter=may_alter)
 
-    def _why_columns_are_unusable(self, layout: TableLayout, *, writes: bool) -> str:
-        lengths: Mapping[str, int] = dict.fromkeys(self._statements.fields, self.value_length)
+    def _needed_lengths(self) -> Mapping[str, int]:
         if self._workload_columns is not None:
-            lengths = self._workload_columns.needed_lengths
-            if writes and layout.ddl_options.has_owner_comment:  # the job will add and widen columns
-                lengths = {name: 0 for name in lengths if self._dialect.fold_column_case(name) in layout.columns}
+            return self._workload_columns.needed_lengths
+        return dict.fromkeys(self._statements.fields, self.value_length)
+
+    def _why_columns_are_unusable(self, layout: TableLayout, *, writes: bool, may_alter: bool) -> str:
+        lengths = self._needed_lengths()
+        if writes and may_alter:  # the job will add and widen columns
+            lengths = {name: 0 for name in lengths if self._dialect.fold_column_case(name) in layout.columns}
         for name, needed in {KEY_COLUMN: 0, **lengths}.items():
             column = layout.columns.get(self._dialect.fold_column_case(name))
             if column is None:
@@ -537,7 +594,15 @@ class SqlTableAdmin(ColumnCatalog):
 
 
 def _describe_customisations(layout: TableLayout) -> str:
-    return printable(", ".join((*layout.non_default_ddl_options, *layout.ddl_options.privileges_and_comments)), 400)
+    return printable(", ".join(layout.customisations), 400)
+
+
+def _warn_of_lost_customisations(layout: TableLayout, reason: str) -> list[str]:
+    if not layout.customisations:
+        return []
+    return [
+        WarningLine(f"lost with the table: {_describe_customisations(layout)}; it could not stay, because {reason}")
+    ]
 
 
 def _check_is_ycsb_table(layout: TableLayout, selection: Selection, workload_fields: set[str]) -> None:

@@ -162,6 +162,8 @@ class Dialect(Connector[SqlConnection]):
     """The column type for long metadata texts."""
     schema_exists_query: ClassVar[str]
     """A query that returns a row if the schema named by its parameter exists."""
+    current_schema_sql: ClassVar[str]
+    """The expression for the schema of an unqualified table."""
     session_setup_statements: Sequence[str] = ()
     """The statements to run after each login."""
     what_truncate_also_discards = ""

@@ -185,10 +185,11 @@ class SqlPreflightChecker:
             if (
                 self.planned_job.loads_records
                 and not self.planned_job.drops_table
+                and not catalog.reloads_users_table
                 and not self.planned_job.config.value("shard")
                 and not await catalog.is_empty(self.planned_job.table)
             ):
-                raise UsageError(f"{problem}; add the key, or load it again with -p dropdata=true")
+                raise UsageError(f"{problem}; add the key, or empty the table with -p dropdata=true")
             self.planned_job.warn(problem)
             return
         await catalog.choose_insert_or_upsert(self.planned_job.table)

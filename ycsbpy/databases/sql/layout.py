@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -64,6 +66,9 @@ class TableDdlOptions:
     has_owner_comment: bool = False
     has_bytewise_key: bool = False
     """Whether the key column has the collation that ycsbpy gives it."""
+    can_be_emptied: bool = True
+    has_column_attributes: bool = False
+    """Whether a column other than the key has a default, ``NOT NULL``, a comment or a collation of its own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +89,32 @@ class TableLayout:
     def is_key_value_table(self) -> bool:
         """Whether ycsbpy created this table to store the data of key-value calls, such as ``db.put``."""
         return self.columns.keys() == {"k", "v", VERSION_COLUMN}
+
+    @property
+    def has_legacy_definition(self) -> bool:
+        """Whether the columns are defined as by the releases that did not mark their tables."""
+        fields = dict(self.columns)
+        key = fields.pop(KEY_COLUMN.lower(), None)
+        options = self.ddl_options
+        if key is None or key.max_length != MAX_KEY_LENGTH or not options.has_bytewise_key or options.has_owner_comment:
+            return False
+        are_optional_texts = all(column.holds_text and not column.is_required for column in fields.values())
+        return are_optional_texts and len({column.type for column in fields.values()}) == 1
+
+    @property
+    def customisations(self) -> tuple[str, ...]:
+        """Descriptions of all that a new table of ycsbpy's would lack."""
+        found = (*self.non_default_ddl_options, *self.ddl_options.privileges_and_comments)
+        if self.ddl_options.has_column_attributes and not self.is_key_value_table:
+            return (*found, "the attributes of its columns")
+        return found
+
+    @property
+    def belongs_to_user(self) -> bool:
+        """Whether the table exists, and nothing shows that ycsbpy has created it."""
+        if not self.exists or self.ddl_options.has_owner_comment or self.is_key_value_table:
+            return False
+        return not self.has_legacy_definition or bool(self.customisations)
 
     @property
     def non_default_ddl_options(self) -> tuple[str, ...]:

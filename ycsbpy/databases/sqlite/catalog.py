@@ -7,19 +7,32 @@ import asyncio
 import re
 import sqlite3
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import NOTES, Selection
-from ycsbpy.drivers.columns import UNLIMITED_LENGTH, ColumnCatalog, TableColumns, WorkloadColumns
+from ycsbpy.drivers.columns import (
+    UNLIMITED_LENGTH,
+    ColumnCatalog,
+    Emptying,
+    TableColumns,
+    WorkloadColumns,
+    describe_columns,
+    view_error,
+)
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import UsageError
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ycsbpy.databases.sqlite.pool import ConnectionPool
+    from ycsbpy.drivers.capabilities import JobToValidate
 
 __all__ = ["SqliteCatalog", "error_name", "quote"]
+
+T = TypeVar("T")
 
 _KEY_DEFINITION = "`YCSB_KEY` VARCHAR(64) PRIMARY KEY"
 """SQLite stores a table's definition as it was written, so this spelling marks the tables that ycsbpy has created."""
@@ -57,6 +70,8 @@ class SqliteCatalog(ColumnCatalog):
         """The names that a query may select from each table of a user's workload, in lower case."""
         self._created: dict[str, str] = {}
         """The schema of each table that this object has created."""
+        self._is_reloading = False
+        """Whether the job is a load with ``dropdata``."""
         self._stored_spelling = _SPELLING_OF_GO_YCSB
         self._spellings = {"YCSB_KEY": ""} | {name.upper(): name for name in fields}
         self.field_names = lru_cache(lambda columns: [self._field_of(name) for name, *_ in columns])
@@ -111,7 +126,28 @@ class SqliteCatalog(ColumnCatalog):
             fields=[self._unconverted_name(name) for name in fields if _TEXT_TYPE_PATTERN.fullmatch(columns[name])],
             is_created_by_ycsbpy=bool(key),
             has_legacy_definition=_FIELD_DEFINITIONS_PATTERN.fullmatch(definitions) is not None,
+            belongs_to_user=not key,
+            has_column_attributes=bool(await self._required_columns(table)),
         )
+
+    async def check_job(self, job: JobToValidate) -> None:
+        """Raise ``UsageError`` if ``dropdata`` would empty a table of the user's that rejects the records."""
+        workload = self._workload_columns
+        self._is_reloading = job.drops_table
+        if not job.drops_table and (workload is None or workload.emptying is None):
+            return
+        if workload is not None and workload.may_grow and not workload.needed_lengths:  # its fields are not known yet
+            return
+        written = {name.lower() for name in self._fields}
+        if unwritten := [name for name in await self._required_columns(job.table) if name.lower() not in written]:
+            raise UsageError(
+                f"the table {printable(job.table)} needs a value for {printable(unwritten[0])}, which records lack; "
+                "change that column, or choose another table with --table"
+            )
+
+    async def _required_columns(self, table: str) -> list[str]:
+        sql = 'SELECT name FROM pragma_table_info(?) WHERE "notnull" AND dflt_value IS NULL AND NOT pk'
+        return [name.decode() for (name,) in await self._query(sql, table) if name.upper() != b"YCSB_KEY"]
 
     async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
         if not self._created.get(table, "").endswith(self._definition_of_table()):
@@ -161,25 +197,66 @@ class SqliteCatalog(ColumnCatalog):
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         if not (columns := await self._columns(table)):
             return []
+        if await self._query("SELECT 1 FROM sqlite_master WHERE type = 'view' AND name = ? COLLATE NOCASE", table):
+            raise view_error(table)
         if "ycsb_key" not in columns:
             selection.refuse("it has no column YCSB_KEY")
         configured = {name.lower() for name in ("YCSB_KEY", *self._fields)}
         selection.check_fields(name for name in columns if name not in configured)
+        if self._is_reloading and (await self._attachments(table) or (await self.read_columns(table)).belongs_to_user):
+            return await self._empty_before_load(table, selection, columns)
         await self._query(f"DROP TABLE {quote(table)}")
         selection.dropped_whole()
         return []
+
+    async def _empty_before_load(self, table: str, selection: Selection, columns: Sequence[str]) -> list[str]:
+        workload = self._workload_columns
+        if workload is not None and workload.emptying is Emptying.AFTER_FIRST_OPERATIONS:
+            return []
+        missing = [name for name in self._required_fields if name.lower() not in columns]
+        await self.add_columns(table, missing)
+        remarks = [*await self.empty(table)]
+        selection.emptied_whole()
+        if missing:
+            remarks.append(WarningLine(f"added {describe_columns(missing)} in the table {printable(table)}"))
+        return remarks
+
+    async def _attachments(self, table: str) -> list[tuple[str, str, str]]:
+        """Return the kind, name and statement of each index and trigger that was created for a table."""
+        sql = "SELECT type, name, sql FROM sqlite_master WHERE tbl_name = ? COLLATE NOCASE AND type <> 'table'"
+        rows = await self._query(f"{sql} AND sql IS NOT NULL ORDER BY rowid", table)
+        return [(kind.decode(), name.decode(), statement.decode()) for kind, name, statement in rows]
+
+    async def empty(self, table: str) -> Sequence[str]:
+        """Delete the rows without firing a trigger, which could change other tables. ``TRUNCATE`` fires none either."""
+        attachments = await self._attachments(table)
+        triggers = {name: statement for kind, name, statement in attachments if kind == "trigger"}
+        statements = [f"DROP TRIGGER {quote(name)}" for name in triggers]
+        statements += [f"DELETE FROM {quote(table)}", *triggers.values()]
+
+        def in_one_transaction(connection: sqlite3.Connection) -> None:
+            with connection:
+                for statement in ("BEGIN IMMEDIATE", *statements):
+                    connection.execute(statement)
+
+        await self._call(in_one_transaction)
+        kept = ", ".join(f"the {kind} {name}" for kind, name, _ in attachments)
+        return [f"it keeps {printable(kept, 400)}"] if kept else []
 
     async def _columns(self, table: str) -> list[str]:
         return [name.decode().lower() for (name,) in await self._query("SELECT name FROM pragma_table_info(?)", table)]
 
     async def _query(self, sql: str, *arguments: str) -> list[Any]:
-        def query() -> list[Any]:
+        return await self._call(lambda connection: connection.execute(sql, arguments).fetchall())
+
+    async def _call(self, work: Callable[[sqlite3.Connection], T]) -> T:
+        def call() -> T:
             connection = self._pool.acquire()
             try:
-                return connection.execute(sql, arguments).fetchall()
+                return work(connection)
             except sqlite3.Error as error:
                 raise DatabaseCallError(f"{self._pool.file}: {error}", error_name(error)) from error
             finally:
                 self._pool.release(connection)
 
-        return await asyncio.to_thread(query)
+        return await asyncio.to_thread(call)

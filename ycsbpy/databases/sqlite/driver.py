@@ -33,7 +33,9 @@ _DELETE = f"DELETE FROM {{table}} WHERE YCSB_KEY = {_KEY}"
 class SqliteDriver(SyncDriver):
     """Runs each operation, and each batch, as one transaction on a SQLite file."""
 
-    _ycsbpy_capabilities = Capabilities(skips_noop_updates=True)
+    _ycsbpy_capabilities = Capabilities(
+        skips_noop_updates=True, check_server_can_run_job=lambda driver, intent: driver.catalog().check_job(intent)
+    )
     name = "sqlite"
     batches = True
     properties = PROPERTIES

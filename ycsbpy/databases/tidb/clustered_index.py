@@ -57,18 +57,15 @@ class ClusteredIndexSetting:
         table."""
         if not self.is_set_by_user:
             return ""
+        is_ours = design is None or design.has_owner_comment
+        advice = "load it with dropdata=true" if is_ours else "drop it before the load"
         if self.wants_clustered:
             is_met = design is None or NONCLUSTERED_KEY_LABEL not in design.non_default_options
-            return (
-                ""
-                if is_met
-                else f"tidb.cluster_index=true: the table has {NONCLUSTERED_KEY_LABEL}; load it with dropdata=true"
-            )
+            return "" if is_met else f"tidb.cluster_index=true: the table has {NONCLUSTERED_KEY_LABEL}; {advice}"
         if not (
             self.is_clustered_by_default if design is None else _CLUSTERED_KEY_LABEL in design.default_options_to_report
         ):
             return ""
-        advice = "load it with dropdata=true"
         if self.is_clustered_by_default:
             advice = f"SET GLOBAL tidb_enable_clustered_index = INT_ONLY, and {advice}"
         return f"tidb.cluster_index=false: the table has {_CLUSTERED_KEY_LABEL} all the same, as with true; {advice}"

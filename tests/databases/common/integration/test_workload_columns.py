@@ -351,16 +351,6 @@ def test_dropdata_keeps_the_users_columns_for_any_class(server, table, where, ha
     assert has_column(server, table, "email")
 
 
-def test_workers_keep_a_customised_table_that_lacks_a_column_and_say_how_to_go_on(server, table, where):
-    server.sql(f"CREATE TABLE {table} (YCSB_KEY VARCHAR(64) PRIMARY KEY, email VARCHAR(50), note TEXT)")
-    server.sql(f"CREATE INDEX {table}_email ON {table} (email)")
-    if server.database != "sqlite":  # it always replaces the table
-        with pytest.raises(UsageError, match="dropdata=true in one process"):
-            ycsbpy.load(Writes(owner="v"), dropdata=True, workers=2, **where)
-    ycsbpy.load(Writes(owner="v"), dropdata=True, **where)
-    assert server.sql(f"SELECT count(owner) - count(email) - count(note) FROM {table}") == "20"
-
-
 @pytest.mark.parametrize("rows", [0, 1])
 def test_dropdata_spares_a_table_of_the_user_with_a_number(server, table, where, rows):
     server.sql(f"CREATE TABLE {table} (YCSB_KEY VARCHAR(64) PRIMARY KEY, email VARCHAR(50), visits INTEGER)")
