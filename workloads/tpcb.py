@@ -12,6 +12,7 @@ from ycsbpy import Batch, Db, Draw, Scenario
 from ycsbpy.errors import UsageError
 
 TABLES = ["branches", "tellers", "accounts", "history"]
+TESTS = ("tpcb_like", "select_only", "simple_update")
 TABLE_PREFIX_BY_TOOL = {"ycsbpy": "tpcb_", "pgbench": "pgbench_"}
 
 tpcb = Scenario(
@@ -20,7 +21,7 @@ tpcb = Scenario(
     tables=lambda prefix: [prefix + table for table in TABLES],
     properties={"batch.size": 10_000},
 )
-tpcb.parameter("test", "tpcb_like", "The name of pgbench's script.", choices=("tpcb_like", "select_only"))
+tpcb.parameter("test", "tpcb_like", "The name of pgbench's script.", choices=TESTS)
 tpcb.parameter("prepared_by", "ycsbpy", "The tool that has loaded the tables.", choices=list(TABLE_PREFIX_BY_TOOL))
 tpcb.parameter("index_first", default=False, meaning="PostgreSQL: whether the accounts get their key before the load.")
 tpcb.derive("prefix", lambda prepared_by: TABLE_PREFIX_BY_TOOL[prepared_by])
@@ -105,27 +106,47 @@ async def select_only(db: Db, draw: Draw, prefix: str, recordcount: int) -> None
     assert balance, "an account is missing"
 
 
+@tpcb.operation(weight=lambda test: test == "simple_update", transaction=True)
+async def simple_update(db: Db, draw: Draw, prefix: str, recordcount: int) -> None:
+    """A payment that updates no teller and no branch. Its history row names no teller, so the check can tell."""
+    branch = draw.between(1, math.ceil(recordcount / ACCOUNTS_PER_BRANCH))
+    account, amount = draw.between(1, recordcount), draw.between(-5000, 5000)
+    await db.sql(f"UPDATE {prefix}accounts SET abalance = abalance + $1 WHERE aid = $2", amount, account)
+    balance = await db.sql(f"SELECT abalance FROM {prefix}accounts WHERE aid = $1", account)
+    assert balance, "an account is missing"
+    await db.sql(
+        f"INSERT INTO {prefix}history (tid, bid, aid, delta, mtime) VALUES ($1, $2, $3, $4, CURRENT_TIMESTAMP)",
+        *(None, branch, account, amount),
+    )
+
+
 @tpcb.check
-async def books_agree(db: Db, prefix: str, recordcount: int, prepared_by: str) -> str:
+async def books_agree(db: Db, prefix: str, recordcount: int, prepared_by: str, test: str) -> str:
     """Check that the total balances of accounts, tellers and branches agree with each other and with the history.
 
     A single SELECT reads all totals from a consistent snapshot, so the check works while a benchmark is running.
     """
-    [(accounts, payments, paid, in_accounts, at_tellers, in_branches)] = await db.sql(
+    [(accounts, payments, paid, paid_directly, in_accounts, at_tellers, in_branches)] = await db.sql(
         f"""SELECT (SELECT COUNT(*) FROM {prefix}accounts WHERE aid <= $1), (SELECT COUNT(*) FROM {prefix}history),
-            (SELECT COALESCE(SUM(delta), 0) FROM {prefix}history), (SELECT SUM(abalance) FROM {prefix}accounts),
+            (SELECT COALESCE(SUM(delta), 0) FROM {prefix}history),
+            (SELECT COALESCE(SUM(delta), 0) FROM {prefix}history WHERE tid IS NULL),
+            (SELECT SUM(abalance) FROM {prefix}accounts),
             (SELECT SUM(tbalance) FROM {prefix}tellers), (SELECT SUM(bbalance) FROM {prefix}branches)""",
         recordcount,
     )
     assert accounts == recordcount, f"there are {accounts:,} accounts instead of {recordcount:,}"
     if prepared_by == "pgbench":  # pgbench empties the history before each of its runs
-        assert in_accounts == at_tellers == in_branches, (
-            f"the accounts have {in_accounts}, the tellers {at_tellers}, and the branches {in_branches} "
-            "(pgbench -N causes that too)"
+        assert at_tellers == in_branches, f"the tellers have {at_tellers}, but the branches {in_branches}"
+        if in_accounts == at_tellers + paid_directly:
+            return "accounts, tellers and branches agree"
+        assert test == "simple_update", (
+            f"the accounts have {in_accounts}, but the tellers and the branches {at_tellers} "
+            "(simple updates cause that too; -p test=simple_update allows it)"
         )
-        return "accounts, tellers and branches agree"
-    for holders, total in (("accounts", in_accounts), ("tellers", at_tellers), ("branches", in_branches)):
-        assert total == paid, f"the {holders} have {total}, but the history has {paid}"
+        return "tellers and branches agree; the accounts cannot be checked after pgbench's simple updates"
+    assert in_accounts == paid, f"the accounts have {in_accounts}, but the history has {paid}"
+    for holders, total in (("tellers", at_tellers), ("branches", in_branches)):
+        assert total == paid - paid_directly, f"the {holders} have {total}, but the history has {paid - paid_directly}"
     return f"accounts, tellers and branches agree with {payments:,} payments"
 
 
@@ -142,5 +163,5 @@ tpcb.traits(
     find_size=detect_account_count,
     key_ranges=lambda prefix, recordcount: {f"{prefix}accounts": [recordcount]},
     partial_load={"index_first": True},
-    growing=["pay"],
+    growing=["pay", "simple_update"],
 )

@@ -85,6 +85,7 @@ def test_the_hint_is_our_word_or_nothing(arguments, ending):
         ("tpcc", "--scale=10", "-p warehouses=", "10"),
         ("tpcb", "-s 10", "-p recordcount=", "1000000"),
         ("tpcb", "-S", "-p test=select_only", ""),
+        ("tpcb", "-N", "-p test=simple_update", ""),
         ("tpcc", "--count 5", "-p operationcount=", "5"),
         ("tpcc", "--weight 45,43,4,4,4", "-p weight.", "payment=43"),
         ("oltp", "--tables=2", "-p tables=", "2"),

@@ -52,6 +52,7 @@ _FLAG_SYNONYMS = {
     "-p operationcount=N": "--events --max-requests --count",
     "-p warehouses=N with -P tpcc": "--warehouses",
     "-p test=select_only with -P tpcb": "--select-only",
+    "-p test=simple_update with -P tpcb": "--skip-some-updates",
     "-p weight.OPERATION=N with -P tpcc": "--weight",
     "-p txn.retries=N": "--max-tries",
     _DATABASE_URL_ARGUMENT: "-H -U -db --host --port --user --username --password --db "
@@ -73,6 +74,7 @@ _FLAG_SYNONYMS_BY_SCENARIO = {
         "-p recordcount=N with 100000 times the scale": "-s --scale",
         "-p operationcount=N with the total of all clients": "-t --transactions",
         "-p test=select_only": "-S --select-only",
+        "-p test=simple_update": "-N --skip-some-updates",
     },
 }
 """Flags of other benchmark tools that users may type by habit, as ``{workload: {ycsbpy's flag: other flags}}``.

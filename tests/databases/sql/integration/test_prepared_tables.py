@@ -64,6 +64,16 @@ def test_the_tables_of_another_tool_are_measured_and_used_but_never_loaded_or_dr
     assert app.tables() == tables
 
 
+@pytest.mark.in_ci_with(server=[PostgreSQL])
+def test_simple_updates_on_the_tables_of_pgbench_are_no_damage(app):
+    prepare(app, "tpcb", lambda table: table.replace("tpcb_", "pgbench_"))
+    invoke(app, "run -P tpcb --check", prepared_by="pgbench", test="simple_update", operationcount=9, seed=1)
+    invoke(app, "verify data -P tpcb", prepared_by="pgbench")
+    app.sql("DELETE FROM pgbench_history")  # as pgbench does before a run
+    assert "test=simple_update" in invoke(app, "verify data -P tpcb", 3, prepared_by="pgbench").output
+    invoke(app, "verify data -P tpcb", prepared_by="pgbench", test="simple_update")
+
+
 @pytest.mark.in_ci_with(server=[MariaDB])
 def test_gaps_in_the_ids_of_sysbench_are_no_missing_rows(app):
     prepare(app, "oltp", as_in_sysbench)

@@ -41,7 +41,10 @@ STATEMENTS = {
         "select_random_points": {"SELECT": 1},
         "select_random_ranges": {"SELECT": 1},
     },
-    "tpcb": {"select_only": {"SELECT": 1}},
+    "tpcb": {
+        "select_only": {"SELECT": 1},
+        "simple_update": {"BEGIN": 1, "UPDATE": 1, "SELECT": 1, "INSERT": 1, "COMMIT": 1},
+    },
 }
 """What sysbench 1.0 and pgbench send for one event, by the servers' logs."""
 
@@ -58,6 +61,17 @@ def test_a_model_keeps_its_check_under_contention(server, model):
     answer_of(server, lambda db: db.sql(DAMAGE[model]))
     assert "does not hold" in invoke(server, f"verify data -P {model}", 3).output
     invoke(server, f"drop --yes -P {model}")
+
+
+@on(MariaDB, PostgreSQL)
+def test_the_books_of_tpcb_are_checked_after_simple_updates_and_payments(server):
+    load(server, "tpcb", recordcount=30, dropdata=True)
+    for test in ("simple_update", "tpcb_like"):
+        run(server, "tpcb", test=test, operationcount=10, seed=1)
+    assert "agree with 20 payments" in invoke(server, "verify data -P tpcb").output
+    server.sql("UPDATE tpcb_tellers SET tbalance = 0; UPDATE tpcb_branches SET bbalance = 0")
+    invoke(server, "verify data -P tpcb", 3, test="simple_update")
+    invoke(server, "drop --yes -P tpcb")
 
 
 @on(MariaDB, PostgreSQL)
