@@ -439,7 +439,7 @@ class _BenchmarkRequest:
             raise UsageError(f"a command runs one workload, not {len(workloads)}")
         return workloads[0] if workloads else None
 
-    def build_workload_config(self) -> Config:
+    def build_workload_config(self, *, may_be_endless: bool = False) -> Config:
         values = {**self.property_values, **self._parameters_named_like_arguments()}
         duration, check = values.pop("duration", None), values.pop("check", None)
         flags: dict[str, str] = {}
@@ -448,13 +448,18 @@ class _BenchmarkRequest:
             database, flags = self.database_name, parse_database_name_or_url(database_as_text(self.database))[1]
         if duration is not None:
             flags["maxexecutiontime"] = Placed(to_property_text(duration), "duration")
-        config = read_command_config(database, self._sources, flags=flags, arguments=values)
+        config = read_command_config(
+            database, self._sources, flags=flags, arguments=values, may_be_endless=may_be_endless
+        )
         if self.go_ycsb is not None and (warning := unused_checkout_warning(self.database_name)):
             config = config.with_warning(warning)
         if check is None:
             return config
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter
         return config.with_value(name, str(check).lower(), "check")
+
+    def known_property_names(self) -> set[str]:
+        return set(self.build_workload_config(may_be_endless=True).properties)
 
     def config_without_workload_object(self) -> Config:
         """Build the configuration for a function that would ignore a ``Workload`` object, and its table."""
@@ -470,7 +475,7 @@ class _BenchmarkRequest:
             ("on_progress", self.on_progress, "a function", callable(self.on_progress)),
         ):
             if value is not None and not is_ours:
-                if name not in replace(self, stop=None, on_progress=None).build_workload_config().properties:
+                if name not in replace(self, stop=None, on_progress=None).known_property_names():
                     raise UsageError(f"{name}: pass {wanted}, not {value!r:.80}")
                 values[name] = value
         return values
@@ -490,7 +495,7 @@ class _BenchmarkRequest:
         return build_job(
             command,
             self.database_name,
-            self.build_workload_config(),
+            self.build_workload_config(may_be_endless=command == "run"),
             driver=self.driver,
             workload=self.custom_workload,
             during=during,
@@ -498,7 +503,7 @@ class _BenchmarkRequest:
 
     def build_run_job(self, during: object, steady: object) -> Job:
         given = {name: value for name, value in {"during": during, "steady": steady}.items() if value is not None}
-        declared = self.build_workload_config().properties if given else {}
+        declared = self.known_property_names() if given else set()
         parameters = {name: given.pop(name) for name in list(given) if name in declared}  # a scenario keeps its names
         request = replace(self, property_values={**self.property_values, **parameters})
         return request.build_job("run", plan_during(given.get("during"), given.get("steady")))

@@ -104,7 +104,7 @@ def test_the_hint_for_a_flag_of_a_peer_works_with_the_scenario(scenario, flag, h
 )
 def test_a_duration_of_0_says_how_to_run_longer(flags, warns):
     done = CliRunner().invoke(app, f"run memory -P workloadc {flags}")
-    assert (done.exit_code, "--duration 24h" in done.stderr) == (0, warns)
+    assert (done.exit_code, "--duration inf" in done.stderr) == (0, warns)
 
 
 def test_the_messages_of_a_playground_fit_the_terminal(monkeypatch, capfd):

@@ -39,7 +39,7 @@ from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import ConfigFileLocation, Origin, builtin_workload_name_of, is_setting_source_one_of
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
-from ycsbpy.config.property_class import AUTO_CLIENTS, Property
+from ycsbpy.config.property_class import AUTO_CLIENTS, ENDLESS, Property
 from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_misspelt_kwarg, hint_for_property
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
 from ycsbpy.config.variable_expansion import deferred_variables, expand_references, find_references, substitute
@@ -160,6 +160,8 @@ class Config:
     def number(self, name: str) -> float:
         """Return the value of a numeric property as a float."""
         value = self.value(name)
+        if value == ENDLESS and name == "maxexecutiontime":
+            return 0.0  # no limit
         if type(value) is not int and type(value) is not float:
             raise _wrong_type_error(name, value, "a number")
         return float(value)
@@ -362,6 +364,7 @@ def load_config(
         lenient=lenient,
         extra=extra,
         as_go_ycsb=as_go_ycsb,
+        may_be_endless=True,
     )
 
 
@@ -376,8 +379,10 @@ def read_config(
     extra: Sequence[Property] = (),
     as_go_ycsb: bool = False,
     tolerates: Callable[[str], bool] | None = None,
+    may_be_endless: bool = False,
 ) -> Config:
-    """Implement ``load_config``. ``tolerates`` says whether to ignore an unknown property, named in lower case."""
+    """Implement ``load_config``. ``tolerates`` says whether to ignore an unknown property, named in lower case.
+    ``may_be_endless`` allows the duration ``inf``."""
     warnings: list[str] = []
     hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHostProperty)}
     in_url = {name for name, text in (flags or {}).items() if _setting_source_label(text, "") is Origin.URL}
@@ -399,9 +404,16 @@ def read_config(
     paths = [user_file, *(path for path, _ in _resolve_property_files(files))]
     config = _build_config(raw, warnings, lenient=lenient, extra=extra, tolerates=tolerates)
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
+    if is_endless(config) and not may_be_endless:
+        raise config.error("maxexecutiontime", "is only for run; write a duration such as 1m")
     for host in hosts.values():
         config = host.apply_client_defaults(config, is_url=bool(in_url))
     return _with_go_ycsb_workload_warning(_with_implied_recordcount(config))
+
+
+def is_endless(config: Config) -> bool:
+    """Return whether a run may last until it is stopped."""
+    return config.value("maxexecutiontime") == ENDLESS
 
 
 def make_config(

@@ -574,8 +574,8 @@ _RUN_PROPERTIES = (
         "maxexecutiontime",
         Kind.DURATION,
         "0",
-        "Maximum duration of a load or run; 0 means no limit. The flag also overrides an operationcount from property "
-        "files.",
+        "Maximum duration of a load or run; 0 means no limit, and inf lets a run go on until Ctrl-C. The flag also "
+        "overrides an operationcount from property files.",
         _RUN_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         flag="--duration",

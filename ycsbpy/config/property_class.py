@@ -14,6 +14,8 @@ from ycsbpy.deprecated import resolve_deprecated_driver_name
 
 __all__ = ["Property", "Refusal", "Role", "Section", "Tool"]
 
+ENDLESS = "inf"
+"""The ``maxexecutiontime`` of a run that lasts until it is stopped. It stays a word, because JSON has no infinity."""
 AUTO_CLIENTS = "auto"
 """The value of ``threadcount`` with which clients start on demand."""
 MAX_CLIENTS = 100_000
@@ -142,6 +144,8 @@ class Property:
             text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)
         if self.name == "threadcount" and text.strip().lower() == AUTO_CLIENTS:
             return AUTO_CLIENTS
+        if self.name == "maxexecutiontime" and text.strip().lower() == ENDLESS:
+            return ENDLESS
         if self.name == "target" and text.strip().endswith("%"):
             raise ValueError("is a rate per second, not a share; ycsbpy capacity finds the highest one")
         return parse_value(self.kind, text, Bounds(self.choices, self.minimum, self.maximum))

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from ycsbpy._native.workload import INTEGRITY_HEADER_BYTES
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.config import Rank
+from ycsbpy.config.config import Rank, is_endless
 from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.shard import UNSHARDED, Shard, parse_start_time_ns
@@ -535,7 +535,7 @@ def _operation_count_to_run(config: Config, *, staged: bool) -> int | None:
             "insertstart",
             "recordcount",
         )
-    is_timed = config.number("maxexecutiontime") > 0
+    is_timed = config.number("maxexecutiontime") > 0 or is_endless(config)
     by_flag = config.rank("maxexecutiontime") is Rank.FLAG and config.rank("operationcount") <= Rank.FILE
     only_time = is_timed and (by_flag or config.is_example("operationcount"))
     count = 0 if staged or only_time else config.integer("operationcount")
@@ -776,10 +776,10 @@ def _proportion_sum_warnings(config: Config) -> list[str]:
 
 def _zero_duration_warnings(config: Config, operations: int | None) -> list[str]:
     """Return a warning for ``--duration 0``, which sysbench users expect to run forever."""
-    is_zero = config.rank("maxexecutiontime") is Rank.FLAG and config.number("maxexecutiontime") == 0
+    is_zero = config.rank("maxexecutiontime") is Rank.FLAG and config.value("maxexecutiontime") == 0
     if not is_zero or operations is None or config.rank("operationcount") > Rank.FILE:
         return []
-    advice = "to run until Ctrl-C, set a long duration, such as --duration 24h"
+    advice = "to run until Ctrl-C, write --duration inf"
     return [f"with a duration of 0, the run ends after the workload's operationcount of {operations:,}; {advice}"]
 
 

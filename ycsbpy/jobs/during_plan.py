@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
-from ycsbpy.config.config import to_property_text
+from ycsbpy.config.config import is_endless, to_property_text
 from ycsbpy.config.values import parse_duration
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.impacts import DEFAULT_STEADY_S
@@ -54,6 +54,8 @@ class DuringPlan:
         if config.rank("operationcount") > Rank.FILE and config.integer("operationcount"):
             raise config.error("operationcount", f"cannot be combined with {_FLAG}; --duration sets a time limit")
         limit_s, needed_s = config.number("maxexecutiontime"), (len(self.actions) + 1) * (self.steady_s + 1)
+        if is_endless(config):
+            raise config.error("maxexecutiontime", f"cannot be combined with {_FLAG}, which ends the run; leave it out")
         if not _has_time_limit(config):
             config = config.with_value("maxexecutiontime", _DEFAULT_TIME_LIMIT, _FLAG)
         elif limit_s <= needed_s:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.config import is_endless
 from ycsbpy.config.outages import (
     outage_timeout_s_for_load,
     outage_timeout_s_for_run,
@@ -64,7 +65,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     if job.command == "load":
         measured = with_load_steps(_with_load_retries(measured, job), job.workload)
     else:
-        is_timed = bool(settings.max_seconds or settings.stages)
+        is_timed = bool(settings.max_seconds or settings.stages or is_endless(job.config))
         measured = replace(measured, max_outage_s=outage_timeout_s_for_run(job.config, is_timed=is_timed))
     if settings.stages:
         times = make_send_schedule(measured)

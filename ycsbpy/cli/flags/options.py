@@ -110,6 +110,7 @@ class BenchArguments:
     force_human_readable: bool = False
     go_ycsb_checkout: str | None = None
     _is_load_through_link: bool = field(default=False, kw_only=True)
+    _may_be_endless: bool = field(default=False, kw_only=True)
 
     def config(self, tolerates: Callable[[str], bool] | None = None) -> Config:
         """Read the property files, apply ``-p`` and the flags, and return the configuration. Raises ``UsageError``."""
@@ -124,6 +125,7 @@ class BenchArguments:
             tolerates=tolerates,
             lenient=self.allow_unknown_properties,
             as_go_ycsb=self.go_ycsb_compatibility_mode,
+            may_be_endless=self._may_be_endless,
         )
         return _with_record_range_of_other_tools(config) if self._is_load_through_link else config
 
@@ -227,6 +229,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         context = click.get_current_context()
         as_go_ycsb = context.find_root().info_name == "go-ycsb"
         arguments = replace(arguments, _is_load_through_link=as_go_ycsb and context.command.name == "load")
+        arguments = replace(arguments, _may_be_endless=context.command.name == "run")
         command(replace(arguments, go_ycsb_compatibility_mode=as_go_ycsb, go_ycsb_checkout=checkout), **rest)
 
     return wrapped
@@ -318,7 +321,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--duration",
         cls=OptionWithGlobalEnvVar,
         metavar="TIME",
-        help="Duration of the run, such as 30s or 5m. Overrides the operationcount of a workload file.",
+        help="Duration, such as 30s, 5m, or inf for a run until Ctrl-C. Overrides a workload file's operationcount.",
     )
     @click.option(
         "--stages",

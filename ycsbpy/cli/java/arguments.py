@@ -18,6 +18,7 @@ from ycsbpy.cli.java.flags import DATABASE_KEY
 from ycsbpy.cli.java.translation import Translation
 from ycsbpy.config import Placed, written_value
 from ycsbpy.config.builtin_workloads import is_scenario_script
+from ycsbpy.config.property_class import ENDLESS
 from ycsbpy.config.values import printable
 from ycsbpy.config.variable_expansion import find_references
 from ycsbpy.drivers.registry import driver_class, driver_names
@@ -98,6 +99,8 @@ class JavaArguments(BenchArguments):
 
     def _add_link_defaults(self, translation: Translation) -> None:
         config, defaults = translation.config, dict(_LINK_DEFAULTS)
+        if self.command == "run" and _is_endless_in_java(config):
+            translation.values["maxexecutiontime"] = Placed(ENDLESS, _LINK_ORIGIN)
         if self.command not in ("load", "run") or isinstance(config, ConfigWithWorkload):  # Java has no scenarios
             return
         if not self.force_human_readable and not config.was_set("outputstyle"):
@@ -109,6 +112,14 @@ class JavaArguments(BenchArguments):
                 translation.values[name] = Placed(text, _LINK_ORIGIN)
         if config.text("measurementtype").endswith("raw"):
             translation.warnings.append("measurementtype: the raw lines and their summary are not in Java's format")
+
+
+def _is_endless_in_java(config: Config) -> bool:
+    """Return whether a run has a workload, but nothing that ends it."""
+    if click.get_current_context().params.get("during"):
+        return False
+    has_end = any(config.value(name) for name in ("operationcount", "maxexecutiontime", "stages"))
+    return not has_end and (config.was_set("operationcount") or config.was_set("workload"))
 
 
 def to_java_arguments(arguments: BenchArguments) -> JavaArguments:
