@@ -79,6 +79,16 @@ def test_the_table_is_that_of_go_ycsb(file, on_file):
     assert sql(file, "PRAGMA journal_mode") == [("wal",)]
 
 
+def test_a_loaded_range_is_run_with_a_larger_recordcount(on_file):
+    ycsbpy.load("workloada", recordcount=100, **on_file)
+    part = {"recordcount": 105, "insertcount": 100, "operationcount": 300, **on_file}
+    assert ycsbpy.run("workloadf", insertstart=0, **part).accounting.ok == 300
+    with pytest.raises(UsageError, match="has 100 records"):
+        ycsbpy.run("workloadf", insertstart=1, **part)
+    inserting = ycsbpy.run("workloadd", **part)
+    assert (inserting.accounting.ok, "leave a gap" in str(inserting.problems)) == (300, True)
+
+
 def test_a_load_with_more_fields_needs_dropdata_which_keeps_the_file(file, on_file):
     sql(file, "CREATE TABLE orders AS SELECT 7 AS id")
     ycsbpy.load("workloada", recordcount=20, fieldcount=2, **on_file)

@@ -86,7 +86,7 @@ async def _apply_table_metadata_to_config(driver: Driver | SyncDriver, table: Be
     """Fill in the configuration from the settings that were saved when the table was loaded.
 
     Raises ``PropertyError`` if a user's setting conflicts with them. A larger ``recordcount`` is accepted if the table
-    has since grown to that size.
+    has since grown to that size, or has all records of the user's ``insertstart`` and ``insertcount``.
     """
     text, manifest = table.metadata.get(MANIFEST_METADATA_KEY, ""), table.dataset_manifest
     if manifest is None or not manifest.matches_workload(config) or config.text("workload") not in CORE_WORKLOAD_NAMES:
@@ -97,11 +97,22 @@ async def _apply_table_metadata_to_config(driver: Driver | SyncDriver, table: Be
     keys = _make_key_generating_workload(manifest, table.name)
     known = max(manifest.total_records, await find_end_of_inserted_range(driver, table, keys, manifest.total_records))
     records = await find_end_of_records(driver, keys, known)
+    if has_count and _is_range_within(config, records):
+        wanted = config.integer("recordcount")
+        if wanted > records and config.number("insertproportion"):
+            config = config.with_warning(f"{table} has {records:,} records, so inserts from {wanted:,} on leave a gap")
+        return fill_config_from_dataset_manifest(config, text, wanted)
     config = fill_config_from_dataset_manifest(config, text, records)
     if records > manifest.total_records and not has_count and DELETES_METADATA_KEY not in table.metadata:
         used = f"the first {config.integer('recordcount'):,} are used, and all with -p recordcount={records}"
         return config.with_warning(f"{table} has grown to {records:,} records since its load; {used}")
     return config
+
+
+def _is_range_within(config: Config, records: int) -> bool:
+    """Return whether the user confines a command to a range among the first ``records`` records."""
+    count = config.optional_integer("insertcount")
+    return count is not None and config.integer("insertstart") + count <= records
 
 
 def _make_key_generating_workload(manifest: Manifest, table: str) -> Workload:
