@@ -10,7 +10,6 @@ import ycsbpy
 
 SMALL = {"recordcount": 6, "fieldcount": 1, "dropdata": True}
 COLUMNS = "(YCSB_KEY VARCHAR(64) PRIMARY KEY, FIELD0 VARCHAR(100))"
-INDEXED = f"CREATE TABLE T {COLUMNS}; CREATE INDEX T_index ON T (FIELD0)"
 BY_KEY = f"CREATE TABLE T {COLUMNS} PARTITION BY KEY (YCSB_KEY) PARTITIONS 4"
 BY_HASH = (
     f"CREATE TABLE T {COLUMNS} PARTITION BY HASH (YCSB_KEY);"
@@ -27,6 +26,11 @@ def create(server, table, definition):
 
 def load(server, table, **properties):
     return ycsbpy.load(database=server.database, **{**server.properties, "table": table, **SMALL, **properties})
+
+
+def load_and_index(server, table):
+    load(server, table)
+    server.sql(f"CREATE INDEX {table}_index ON {table} (FIELD0)")
 
 
 @pytest.mark.parametrize(
@@ -60,8 +64,8 @@ def test_dropdata_empties_the_table_and_keeps_its_layout(server, table, definiti
 
 
 @on(MariaDB, PostgreSQL)
-def test_a_table_that_cannot_hold_the_records_is_replaced_with_a_warning(server, table):
-    create(server, table, INDEXED)
+def test_a_table_of_ycsbpy_that_cannot_hold_the_records_is_replaced_with_a_warning(server, table):
+    load_and_index(server, table)
     told = invoke(server, "load", table=table, **SMALL | {"fieldcount": 2}).output
     assert f"warning: lost with the table: the index {table}_index; it could not stay" in told
     assert "because it has no column field1" in told
@@ -71,7 +75,7 @@ def test_a_table_that_cannot_hold_the_records_is_replaced_with_a_warning(server,
 @on(MariaDB, PostgreSQL)
 @pytest.mark.parametrize("workers", [None, 2])
 def test_the_loss_of_an_index_reaches_the_summary_and_the_report(server, table, tmp_path, workers):
-    create(server, table, INDEXED)
+    load_and_index(server, table)
     file = tmp_path / "load.json"
     summary = load(server, table, fieldcount=2, workers=workers, save=file)
     (warning,) = (problem.text for problem in summary.problems if f"{table}_index" in problem.text)
