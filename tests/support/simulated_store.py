@@ -9,6 +9,7 @@ from random import Random
 from typing import NamedTuple
 
 import pytest
+from result_rules import check_result_rules
 
 import ycsbpy
 from ycsbpy.clock import SystemClock
@@ -223,7 +224,9 @@ def simulate(store, command="run", **arguments):
     """Return the summary of ``ycsbpy.run`` or ``ycsbpy.load`` with workload A on a simulated store."""
     job = ycsbpy.load_async if command == "load" else ycsbpy.run_async
     settings = {"recordcount": 1000, "fieldcount": 1, "fieldlength": 1, "seed": store.seed, **arguments}
-    return run_in_virtual_time(job("workloada", driver=store, **settings))
+    summary = run_in_virtual_time(job("workloada", driver=store, **settings))
+    check_result_rules(summary)
+    return summary
 
 
 def exit_code(summary):
