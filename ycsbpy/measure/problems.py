@@ -71,7 +71,7 @@ class ProblemKind(StrEnum):
     TIME_LINE_INCOMPLETE = "time_line_incomplete", "A full temporary folder cut the time line short."
     WARNING = "warning", "A line without a title, mostly about a setting that may not be intended."
     # the client
-    TOO_FEW_CLIENTS = "too_few_clients", "The clients cannot reach the target rate."
+    TOO_FEW_CLIENTS = "too_few_clients", "At their latency, the clients cannot reach the rate.", "Target out of reach"
     FEW_CLIENTS = "few_clients", "Operations do not always find a free client."
     DELAYED_BY_PYTHON = "delayed_by_python", "Operations waited for Python's thread.", "Delayed by Python"
     # connections to a server

@@ -19,7 +19,7 @@ from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.outages.stalls import total_stall_ns
-from ycsbpy.measure.problems import TOO_FEW_CLIENTS, Problem, ProblemKind, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.ops import READING_KINDS, TOTAL
 from ycsbpy.runner.contention import describe_contention
@@ -139,7 +139,7 @@ def diagnose_too_few_clients(
         else _SUGGESTED_CLIENT_COUNT_FACTOR * summary.clients
     )
     evidence = _format_max_rate(summary.clients, mean_ns, records_per_call(summary))
-    return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
+    return Finding(FEW_CLIENTS, "Too few clients", evidence, f"Try --threads {enough}")
 
 
 def is_machine_busy(summary: Summary) -> bool:
@@ -225,7 +225,7 @@ class TooFewClientsDetector:
         )
         if rate * service_ns > plan.clients * NS_PER_SECOND:
             reach = _format_max_rate(plan.clients * shards, service_ns, batch)
-            return Problem("Target out of reach", f"{reach}; {enough}", kind=ProblemKind.TOO_FEW_CLIENTS)
+            return make_problem(ProblemKind.TOO_FEW_CLIENTS, f"{reach}; {enough}")
         if plan.arrival_seed is not None and plan.clients < clients_needed(rate, service_ns):
             text = (
                 f"at {format_latency(service_ns)} per operation, "

@@ -122,8 +122,8 @@ def _describe_dip(impact: Impact, down_s: float) -> str:
         if during and _is_noise(during, "rate", "worst_rate", "lowest_rate"):
             return "the throughput may have dipped"
         facts.append(f"was below {LOW_SHARE:.0%} for {format_seconds(impact.low_s)}")
-    is_partial = impact.low_s and impact.has_one_rate and not is_standstill
-    is_partial = is_partial and during and not _is_noise(during, "lowest_rate")
+    is_worst_second_noise = during is not None and _is_noise(during, "lowest_rate")
+    is_partial = impact.low_s and impact.has_one_rate and not (is_standstill or is_worst_second_noise)
     if is_partial and during and during.lowest_rate is not None and normal and normal.rate > during.lowest_rate:
         facts.append(f"fell to {during.lowest_rate / normal.rate:.0%} in its worst second")
     return f"the throughput {' and '.join(facts)}" if facts else ""
