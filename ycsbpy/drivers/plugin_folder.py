@@ -55,5 +55,5 @@ class PluginFolder:
         return hidden
 
     def _find_elsewhere(self, name: str) -> ModuleSpec | None:
-        specs = (finder.find_spec(name, None) for finder in sys.meta_path if not isinstance(finder, PluginFolder))
-        return next(filter(None, specs), None)
+        others = (one for one in sys.meta_path if hasattr(one, "find_spec") and not isinstance(one, PluginFolder))
+        return next(filter(None, (finder.find_spec(name, None) for finder in others)), None)

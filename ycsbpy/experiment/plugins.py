@@ -112,7 +112,8 @@ def _isolate(name: str, module: str, other_modules: Iterable[str]) -> IsolatedPl
     """Return ``None`` for a class that has to stay in this process, such as one that no other can import."""
     if name in unimportable_classes or module == "__main__":
         return None
-    plugin = IsolatedPlugin(name, _import_path_with_others_last(other_modules), (module, _find_folder(module)))
+    folder = _find_folder(module) if is_class_name(name) else ""  # an entry point is installed, if only by a link
+    plugin = IsolatedPlugin(name, _import_path_with_others_last(other_modules), (module, folder))
     try:
         declared = call_where_driver_runs(plugin, _read_declarations, name, plugin.folder)
     except YcsbpyError:

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from html import escape
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.report.chart import BARS_WIDTH, ChartLine, ChartPanel, render_chart
 from ycsbpy.report.formatting.caveats import format_truncated_list
@@ -79,7 +80,8 @@ def sweep_report(result: SweepResult) -> str:
     size = format_count(len(result.points), "run")
     if not result.is_trend:
         size += f" of {format_count(len(result.variants), 'variant')}"
-    subject, kind = _describe_sweep(result) or size, "bad" if result.exit_code else "good"
+    subject = _describe_sweep(result) or size
+    kind = _choose_heading_class(result)
     lines = list_problems_and_gates(result)
     headline, verdicts = subject, result.verdicts
     if failed := sum(bool(point.failure) for point in result.points):
@@ -128,6 +130,12 @@ def sweep_report(result: SweepResult) -> str:
             parts.append(_render_trend_section(result.variants))
     parts.append(render_environment_section(result))
     return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
+
+
+def _choose_heading_class(result: SweepResult) -> str:
+    if result.exit_code:
+        return "bad"
+    return "warn" if has_problem(result.problems, ProblemKind.INCONCLUSIVE) else "good"
 
 
 def list_problems_and_gates(result: SweepResult) -> list[tuple[str, str]]:
