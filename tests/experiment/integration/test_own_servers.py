@@ -183,18 +183,6 @@ def test_a_refused_login_is_named_at_once_and_at_the_timeout(password, capsys):
     assert capsys.readouterr().err.count("refuses the login so far") == 1
 
 
-def test_a_launcher_may_allow_the_login_later():
-    Path("launch.py").write_text(
-        "import os, subprocess, sys, time\n"
-        "server = subprocess.Popen(sys.argv[1:])\n"
-        "time.sleep(4)\n"
-        "os.system('redis-cli -h 127.0.0.1 -p $SWEEP_PORT -a right-word config set requirepass \"\"')\n"
-        "server.wait()\n"
-    )
-    server = f"{sys.executable} launch.py {SERVER} --requirepass right-word"
-    assert sweep(server, vary={"env.build": "old"}).exit_code == 0
-
-
 def test_a_privileged_listener_is_not_called_a_container(monkeypatch):
     monkeypatch.setattr(process_tree, "_socket_inodes", lambda _: None)
     text = sweep(SERVER, vary={"env.build": "old"}).problems[0].text

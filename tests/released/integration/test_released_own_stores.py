@@ -12,7 +12,7 @@ from releases import unpacked
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.commands.html_report import read_sweep
+from ycsbpy.commands.html_report import read_sweep, write_functions_csv
 from ycsbpy.report.sweep.state import SweepState
 
 needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="it needs Linux")
@@ -125,3 +125,43 @@ def test_a_killed_sweep_without_turns_is_continued(folder, runs):
     assert [[*each.old, *each.new] for each in result.comparisons] == [
         sides for *sides, _ in released_verdicts(folder)["comparisons"]
     ]
+
+
+of_0_13 = pytest.mark.parametrize("in_released_files", ["6ced4072"], indirect=True)
+
+
+@of_0_13
+@pytest.mark.parametrize("folder", ["functions", "turns-killed", "plugins-killed"])
+def test_drained_turns_open_with_the_verdicts_of_their_release(folder):
+    assert verdicts_of(result_in(folder)) == released_verdicts(folder)
+
+
+@of_0_13
+def test_sampled_functions_keep_their_changes():
+    command("report", "functions", "--csv", "now.csv")
+    assert csv_rows("now.csv") == csv_rows("functions/sweep.csv")
+    write_functions_csv(result_in("functions"), "now.csv")
+    released = csv_rows("functions/functions.csv")
+    assert (released[0]["name"], csv_rows("now.csv")[: len(released)]) == ("planted_work", released)
+
+
+@of_0_13
+@needs_linux
+@pytest.mark.long
+@pytest.mark.parametrize(("folder", "runs"), [("turns-killed", 10), ("plugins-killed", 4)])
+def test_a_killed_sweep_is_continued_only_with_the_plugins_that_it_has_executed(folder, runs):
+    reports, source = reports_in(folder), Path("old_store.py").read_text()
+    Path("old_store.py").write_text(f"{source}# edited")
+    assert "old_store.py has changed" in command(*stored_arguments(folder), exit_code=2)
+    Path("old_store.py").write_text(source)
+    command(*stored_arguments(folder))
+    assert (reports.items() <= reports_in(folder).items(), len(result_in(folder).points)) == (True, runs)
+
+
+@of_0_13
+@needs_linux
+def test_a_finished_sweep_keeps_its_gates_result_until_its_server_changes():
+    arguments = ["sh start.sh" if word == INTERLEAVED_SERVER else word for word in stored_arguments("functions")]
+    assert "gate 'cpu +5%': failed" in command(*arguments, exit_code=5)
+    Path("start.sh").write_text("exit 1")
+    assert "start.sh has changed" in command(*arguments, exit_code=2)
