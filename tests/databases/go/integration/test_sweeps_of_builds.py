@@ -53,3 +53,13 @@ def test_a_hook_may_give_each_of_its_values_a_build_but_only_one(loaded, tmp_pat
     a, b = sweep(loaded, repeat=2, **options).variants
     assert (len(a.estimates("rate")), len(b.estimates("rate"))) == (1, 2)
     assert "another --out" in a.failures[0].text
+
+
+def test_a_binding_that_returns_no_records_passes_no_gate(loaded):
+    def before(values):
+        if values["env.build"] == "new":
+            loaded.change_records(dict.clear)
+
+    gate = {"fail_on": "rate -99%", "fail_inconclusive": True, "repeat": 1}
+    result = sweep(loaded, vary={"env.build": "old,new"}, before=before, operationcount=100, **gate)
+    assert (result.exit_code, result.comparisons[0].rows[0].change.speed.value) == (5, "different work")
