@@ -396,6 +396,7 @@ include "clients.pxi"
 include "db.pxi"
 include "batch.pxi"
 include "steps.pxi"
+include "ingest.pxi"
 
 
 def fnv64(uint64_t number):

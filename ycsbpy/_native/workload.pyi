@@ -668,3 +668,32 @@ class DbHandleBase:
     ) -> _Item:
         """Run ``work`` in a transaction, retrying after conflicts. Raises ``AccessError`` if a call or the commit
         fails."""
+
+KEY_POSITION_DIGITS: Final[int]
+"""A key's position is this many digits of its number (``ext/tikv/ingest/key_positions.hpp``). Positions ascend with
+the keys."""
+
+def key_boundaries(source: OperationSource, parts: int) -> list[int]:
+    """Return the positions that divide the table into `parts` ranges of about equal size. They may repeat."""
+
+def collect_records(source: OperationSource, ranges: list[RecordsInRange], first: int, stop: int) -> None:
+    """Add each record from `first` up to `stop` to the range that has its key, if any. The ranges must ascend."""
+
+@final
+class RecordsInRange:
+    """The numbers of the records whose keys have a position from `start` up to `end`. It is empty at first.
+
+    One thread at a time may use it. Its methods, like the two functions above, do their work without the GIL.
+    """
+
+    def __new__(cls, source: OperationSource, table_prefix: bytes, start: int, end: int) -> RecordsInRange: ...
+    def __len__(self) -> int: ...
+    def sort(self) -> None:
+        """Sort the records by key. Of several with the same key, only the one with the highest number stays."""
+
+    def key(self, index: int) -> bytes:
+        """Return the key of the record at this index, with the table's prefix."""
+
+    def batches(self, first: int, stop: int, commit_ts: int, target_bytes: int) -> Iterator[tuple[bytes, int]]:
+        """Generate the records with these indexes as messages for TiKV's ``Write``, or for ``RawWrite`` if `commit_ts`
+        is 0. Yield each message with the index of the record that follows it."""

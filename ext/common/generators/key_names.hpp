@@ -147,7 +147,7 @@ class KeyFormatter {
         return static_cast<std::size_t>(digits.write(out) - start);
     }
 
-  private:
+    /// The number in a record's key.
     [[nodiscard]] std::uint64_t hash_record_number_if_enabled(std::uint64_t record) const noexcept {
         if (_order == KeyOrder::ordered) {
             return record;
@@ -155,6 +155,7 @@ class KeyFormatter {
         return _order == KeyOrder::hashed ? fnv64(record) : fnv64_big_endian(record);
     }
 
+  private:
     static constexpr std::size_t kShortPrefixBytes = 16;
 
     std::string _prefix;
