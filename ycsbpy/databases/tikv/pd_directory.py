@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
 
-__all__ = ["Disk", "PdDirectory", "Peer", "RegionRoute", "accepts_connections"]
+__all__ = ["Disk", "PdDirectory", "Peer", "RegionPeers", "RegionRoute", "accepts_connections", "is_tiflash"]
 
 _STORE_ADDRESS_CACHE_TTL_S = 1.0
 """How long the address of a store is cached. PD is queried for each store at most once in this time, and only during
@@ -83,6 +83,14 @@ class RegionRoute(NamedTuple):
     @property
     def leader(self) -> Peer:
         return next(peer for peer in self.peers if peer.id == self.leader_id)
+
+
+class RegionPeers(NamedTuple):
+    """A Region as PD has it. Unlike a ``RegionRoute``, it has the store of every peer, by ID."""
+
+    region: metapb.Region
+    leader: metapb.Peer
+    stores: dict[int, metapb.Store]
 
 
 class Disk(NamedTuple):
@@ -150,6 +158,15 @@ class PdDirectory:
         if not response.HasField("region") or not response.leader.id:
             return None
         return self._build_region_route(response.region, response.leader, self.address)
+
+    def region_peers(self, key: bytes) -> RegionPeers | None:
+        """Return the Region that holds a key, without using a cache, or ``None`` while it has no leader."""
+        request = pdpb.GetRegionRequest(region_key=self._codec.to_pd_key(key))
+        response = self._call("GetRegion", request, pdpb.GetRegionResponse)
+        if not response.HasField("region") or not response.leader.id:
+            return None
+        stores = {peer.store_id: self._fetch_store(peer.store_id).store for peer in response.region.peers}
+        return RegionPeers(response.region, response.leader, stores)
 
     def regions(self, start: bytes, end: bytes) -> list[RegionRoute]:
         """Return the first page of Regions in a key range, skipping those whose leader is unknown."""
@@ -249,7 +266,7 @@ class PdDirectory:
         """Return all TiKV stores that have not been removed. TiFlash stores get no operations, and are excluded."""
         request = pdpb.GetAllStoresRequest(exclude_tombstone_stores=True)
         stores = self._call("GetAllStores", request, pdpb.GetAllStoresResponse).stores
-        return [store for store in stores if not any(map(_is_tiflash, store.labels))]
+        return [store for store in stores if not is_tiflash(store)]
 
     def unreachable_stores(self) -> list[tuple[int, str]]:
         """Return the ID and address of each store that does not accept connections."""
@@ -347,8 +364,8 @@ class PdDirectory:
         )
 
 
-def _is_tiflash(label: metapb.StoreLabel) -> bool:
-    return label.key == "engine" and label.value.startswith("tiflash")
+def is_tiflash(store: metapb.Store) -> bool:
+    return any(label.key == "engine" and label.value.startswith("tiflash") for label in store.labels)
 
 
 def accepts_connections(address: str) -> bool:

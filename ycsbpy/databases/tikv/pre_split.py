@@ -28,12 +28,13 @@ from ycsbpy.workload.region_boundaries import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
+    from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.keyspace import KeyCodec
     from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionRoute
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.workload.base import Workload
 
-__all__ = ["check_pre_split_supported", "pre_split", "split_and_scatter"]
+__all__ = ["check_pre_split_supported", "pre_split", "split_and_scatter", "split_at_keys"]
 
 _PD_SPLIT_OPERATOR_TIMEOUT_S = 10.0
 _POLL_INTERVAL_S = 0.2
@@ -52,25 +53,34 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
 
     If ``regions`` is 0, the count is chosen from the numbers of records and stores.
     """
-    pd = PdHttp(driver.settings.pd, tls=driver.settings.tls_files)
     directory = driver.directory()
 
     def split() -> str:
-        stores = len(directory.stores())
-        keys = region_boundaries(workload, regions or suggested_region_count(workload, stores))
+        keys = region_boundaries(workload, regions or suggested_region_count(workload, len(directory.stores())))
         first, *boundaries = (driver.codec.add_prefix(record_key(workload.table, key)) for key in (b"", *keys))
-        if stores < (replicas := answer_or(lambda: wanted_voters(pd), 0)):
-            made = format_count(_split_regions_via_pd_operators(directory, pd, driver.codec, boundaries) + 1, "Region")
-            return (
-                f"split the table into {made}; PD moves none, "
-                f"with {format_count(stores, 'store')} for {replicas} replicas"
-            )
-        return split_and_scatter(directory, first, boundaries)
+        return split_at_keys(directory, driver.settings, driver.codec, first, boundaries)
 
     try:
         return await run_in_thread_until_done(split, cancel=directory.close)
     finally:
         directory.close()
+
+
+def split_at_keys(
+    directory: PdDirectory,
+    settings: TikvSettings,
+    codec: KeyCodec,
+    first_key: bytes,
+    boundaries: Sequence[bytes],
+    subject: str = "the table",
+) -> str:
+    """Split and scatter like ``split_and_scatter``, or only split if there are fewer stores than replicas."""
+    pd, stores = PdHttp(settings.pd, tls=settings.tls_files), len(directory.stores())
+    replicas = answer_or(lambda: wanted_voters(pd), 0)
+    if stores >= replicas:
+        return split_and_scatter(directory, first_key, boundaries, subject=subject)
+    made = format_count(_split_regions_via_pd_operators(directory, pd, codec, boundaries) + 1, "Region")
+    return f"split {subject} into {made}; PD moves none, with {format_count(stores, 'store')} for {replicas} replicas"
 
 
 def _regions_of_keys(directory: PdDirectory, keys: Sequence[bytes]) -> Iterator[tuple[bytes, RegionRoute | None]]:
@@ -112,6 +122,7 @@ def split_and_scatter(
     first_key: bytes,
     boundaries: Sequence[bytes],
     *,
+    subject: str = "the table",
     seconds: float = SCATTER_TIMEOUT_S,
     sleep: Callable[[float], object] = time.sleep,
 ) -> str:
@@ -138,9 +149,9 @@ def split_and_scatter(
     moving = regions
     while moving := directory.changing(moving):
         if time.monotonic() > deadline:
-            return f"PD is still distributing {len(moving):,} of {format_count(len(regions), 'Region')} of the table"
+            return f"PD is still distributing {len(moving):,} of {format_count(len(regions), 'Region')} of {subject}"
         sleep(_POLL_INTERVAL_S)
     planned = len(boundaries) + 1
     only = f" instead of {planned:,} (PD does not split Regions that lack replicas)" if len(regions) < planned else ""
     result = "but PD refused to move some of them" if refused else "distributed over the stores"
-    return f"split the table into {format_count(len(regions), 'Region')}{only}, {result}"
+    return f"split {subject} into {format_count(len(regions), 'Region')}{only}, {result}"
