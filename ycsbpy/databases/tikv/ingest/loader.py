@@ -1,0 +1,169 @@
+"""Splits a table into Regions, and ingests several of them at a time. It retries until it is cancelled."""
+
+from __future__ import annotations
+
+import asyncio
+from bisect import bisect_left
+from collections import Counter
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.databases.tikv.errors import PD_UNREACHABLE_FAILURE, Failure, WriteOutcome
+from ycsbpy.databases.tikv.ingest.key_ranges import find_records, first_key_of
+from ycsbpy.databases.tikv.ingest.sst_client import IngestError, SstClient, SstFile, pause_before_retry
+from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.pd_client import credentials
+from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.pre_split import split_at_keys
+from ycsbpy.databases.tikv.region_client import CallFailed
+from ycsbpy.databases.tikv.txn.timestamps import TsoClient
+from ycsbpy.errors import ClusterError
+from ycsbpy.runner.blocking import run_in_thread_until_done
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterator, Sequence
+
+    from ycsbpy._native.workload import RecordsInRange
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.databases.tikv.ingest.key_ranges import KeyRange
+    from ycsbpy.workload.core import CoreWorkload
+
+__all__ = ["MESSAGE_BYTES", "RangeInFlight", "TableLoader"]
+
+MESSAGE_BYTES = 256 << 10
+"""A store buffers 128 messages of each stream, whatever their size."""
+
+
+@dataclass(eq=False, slots=True)
+class RangeInFlight:
+    """The state of a key range that is being loaded. It takes several files if its Region is split meanwhile."""
+
+    size: int = 0
+    ingested: int = 0
+    sent: int = 0
+    """The records that have been sent at least once, including the ingested ones."""
+    in_doubt: int = 0
+    """The records of a file whose ingest has not been answered."""
+    error: IngestError | None = None
+    """Why the last attempt has failed, until the next one makes progress."""
+
+
+class TableLoader:
+    """Loads key ranges. ``on_finished`` gets the bounds of each range that is complete, and its number of records."""
+
+    def __init__(
+        self,
+        settings: TikvSettings,
+        workload: CoreWorkload,
+        notify: Callable[[str], None],
+        on_finished: Callable[[int, int, int], None],
+    ) -> None:
+        self._settings, self._workload = settings, workload
+        self._notify, self._on_finished = notify, on_finished
+        self._codec = KeyCodec(is_txn=settings.type == "txn")
+        self._directory = PdDirectory(settings, self._codec)
+        self._timestamps = TsoClient(self._directory.client, credentials(settings))
+        self._client = SstClient(credentials(settings), self._codec.is_txn, settings.timeout_seconds, self._count_retry)
+        self.finished_records = 0
+        self.in_flight: list[RangeInFlight] = []
+        self.splitting = RangeInFlight()
+        """Has the error that keeps the next ranges from being split."""
+        self.files = 0
+        self.retries = Counter[str]()
+
+    async def load(self, passes: Sequence[Sequence[KeyRange]], concurrency: int) -> None:
+        """Ingest all ranges, ``concurrency`` at a time. Raises ``UnsafeRegionError`` in an exception group."""
+        free_slots = asyncio.Semaphore(concurrency)
+        try:
+            async with asyncio.TaskGroup() as tasks:
+                preparing = [tasks.create_task(self._prepare(passes, 0))] if passes else []
+                for index, ranges in enumerate(passes):
+                    records = await preparing.pop()
+                    if index + 1 < len(passes):
+                        preparing.append(tasks.create_task(self._prepare(passes, index + 1)))
+                    for keys in ranges:
+                        await free_slots.acquire()
+                        task = tasks.create_task(self._load_range(keys, records.pop(0)))  # which frees them at its end
+                        task.add_done_callback(lambda _: free_slots.release())
+        finally:
+            await self._timestamps.close()
+            self._directory.close()
+
+    async def _prepare(self, passes: Sequence[Sequence[KeyRange]], index: int) -> list[RecordsInRange]:
+        """Give the ranges of one pass their Regions, and find their records.
+
+        Regions are made only shortly before they are loaded, because PD merges those that stay empty for an hour.
+        """
+        following = passes[index + 1][:1] if index + 1 < len(passes) else []
+        first, *boundaries = (first_key_of(self._workload, keys) for keys in (*passes[index], *following))
+        subject = "the table" if len(passes) == 1 else f"part {index + 1} of {len(passes)} of the table"
+
+        async def split() -> None:
+            call = partial(split_at_keys, self._directory, self._settings, self._codec, first, boundaries, subject)
+            self._notify(await run_in_thread_until_done(call, cancel=self._directory.close))
+
+        await self._retry(split, self.splitting)
+        return await find_records(self._workload, passes[index])
+
+    async def _load_range(self, keys: KeyRange, records: RecordsInRange) -> None:
+        state = RangeInFlight(size=len(records))
+        self.in_flight.append(state)
+        await run_in_thread_until_done(records.sort)
+        while state.ingested < len(records):  # which is less than the size if hashes collide
+            await self._retry(partial(self._ingest_next_file, records, state), state)
+        self.in_flight.remove(state)
+        self.finished_records += state.size
+        self._on_finished(*keys, state.size)
+
+    async def _ingest_next_file(self, records: RecordsInRange, state: RangeInFlight) -> None:
+        """Ingest the next records of a range, as many as lie in one Region."""
+
+        def key_at(index: int) -> bytes:
+            return self._codec.to_pd_key(records.key(index))
+
+        first, stop, commit_ts = state.ingested, len(records), 0
+        target = await asyncio.to_thread(self._directory.region_peers, records.key(first))
+        if target is None:
+            raise IngestError(Failure("no_region", WriteOutcome.NOT_APPLIED, "PD knows no leader of the Region"))
+        if target.region.end_key:
+            stop = bisect_left(range(stop), target.region.end_key, lo=first + 1, key=key_at)
+        if self._codec.is_txn:
+            commit_ts = await self._timestamps.next(asyncio.get_running_loop().time() + self._settings.timeout_seconds)
+
+        def batches() -> Iterator[bytes]:
+            for message, following in records.batches(first, stop, commit_ts, MESSAGE_BYTES):
+                yield message
+                if following > state.sent:
+                    state.sent, state.error = following, None
+
+        file = SstFile(key_at(first), key_at(stop - 1), batches())
+        try:
+            await self._client.ingest(target, file)
+        finally:
+            if file.may_be_ingested:
+                state.in_doubt = max(state.in_doubt, stop - first)
+        state.ingested, state.in_doubt = stop, max(0, state.in_doubt - (stop - first))
+        self.files += 1
+
+    async def _retry(self, attempt: Callable[[], Awaitable[None]], state: RangeInFlight) -> None:
+        """Repeat an attempt until it succeeds. The phase's monitor decides when to give up."""
+        retries = 0
+        while True:
+            try:
+                await attempt()
+            except IngestError as error:
+                state.error = error
+            except CallFailed as error:
+                state.error = IngestError(error.failures[-1])
+            except ClusterError as error:
+                state.error = IngestError(PD_UNREACHABLE_FAILURE._replace(detail=str(error)))
+            else:
+                state.error = None
+                return
+            self._count_retry(state.error.failure)
+            await pause_before_retry(retries)
+            retries += 1
+
+    def _count_retry(self, failure: Failure) -> None:
+        self.retries[failure.name] += 1
