@@ -67,14 +67,14 @@ class _CallbackObserver(NullObserver):
     def progress(self, progress: PhaseProgress) -> None:
         if progress.window is None:
             return
-        second = progress.window.glance(block_sizes=progress.block_sizes)
-        ns_per_ms = 1e6 if second.count else math.nan
+        second = progress._glance()  # noqa: SLF001  ours
+        ns_per_ms = 1e6 if second.count and second._is_timed else math.nan  # noqa: SLF001  ours
         self._queued += 1
         self._queue.put(
             Progress(
                 phase=progress.phase.name.lower(),
                 seconds=progress.elapsed_ns / NS_PER_SECOND,
-                throughput=second.rate * (1 if progress.block_sizes else progress.batch),
+                throughput=second.rate,
                 errors=second.failed,
                 p50_ms=second.p50_ns / ns_per_ms,
                 p99_ms=second.p99_ns / ns_per_ms,

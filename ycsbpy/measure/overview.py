@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.ops import TOTAL
@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 __all__ = [
+    "INGEST_ENGINE",
     "Glance",
     "HeadlineMetric",
     "ResultColumn",
@@ -20,7 +21,11 @@ __all__ = [
     "format_headline_metrics",
     "in_records",
     "result_columns",
+    "untimed_glance",
 ]
+
+INGEST_ENGINE = "ingest"
+"""``Summary.engine`` of a load with ``--ingest``. Its operations are records, and they have no latencies."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +56,8 @@ class Glance:
     """
     mean_ns: int = 0
     p95_ns: int = 0
+
+    _is_timed: ClassVar[bool] = True
 
     @classmethod
     def of(
@@ -83,8 +90,8 @@ class Glance:
         return cls(name, count, rate, p50, p99, p999, max_ns, failed, missing, (), unit, round(mean_ns), p95)
 
     def time(self, ns: int) -> str:
-        """Format a latency, such as ``4.8 ms``, or a dash if no operation succeeded."""
-        return format_latency(ns) if self.count else "-"
+        """Format a latency, such as ``4.8 ms``, or a dash if there is none."""
+        return format_latency(ns) if self.count and self._is_timed else "-"
 
     def text(self, gap: str = ", ", *, aligned: bool = False) -> str:
         """Format the metrics, as in ``1,900 ops/s, p50 4.8 ms, p99 65 ms, 0 errors``."""
@@ -96,6 +103,17 @@ class Glance:
     def line(self, at_s: float) -> str:
         """Format the metrics as a log line that begins with the elapsed time."""
         return f"{format_elapsed_hms(at_s):>7}  {self.text('   ', aligned=True)}"
+
+
+class _UntimedGlance(Glance):
+    __slots__ = ()
+    _is_timed = False
+
+
+def untimed_glance(name: str, records: int, seconds: float, failed: int = 0) -> Glance:
+    """Return the metrics of an ingest, which has a throughput, but no latencies."""
+    rate = records / seconds if seconds > 0 else 0.0
+    return _UntimedGlance(name, records, rate, 0, 0, 0, 0, failed, 0, unit="records")
 
 
 def in_records(glance: Glance, batch_size: float) -> Glance:
@@ -129,6 +147,8 @@ def format_headline_metrics(key_metrics: Glance) -> list[HeadlineMetric]:
             "", format_count(key_metrics.failed, "error"), style_name="bad" if key_metrics.failed else "plain"
         ),
     ]
+    if not key_metrics._is_timed:  # noqa: SLF001  ours
+        del metrics[1:3]
     if key_metrics.not_found:
         metrics.append(HeadlineMetric("", f"{key_metrics.not_found:,} not found", style_name="warn"))
     return metrics
@@ -154,6 +174,8 @@ def result_columns(rows: Sequence[Glance]) -> list[ResultColumn]:
         ResultColumn("p99.9", [row.time(row.p999_ns) for row in rows], is_hidden_when_narrow=True),
         ResultColumn("max", [row.time(row.max_ns) for row in rows], is_hidden_when_narrow=True),
     ]
+    if not all(row._is_timed for row in rows):  # noqa: SLF001  ours
+        del columns[1:]
     if any(row.failed for row in rows):
         columns.append(ResultColumn("errors", [f"{row.failed:,}" for row in rows], is_error_column=True))
     if any(row.not_found for row in rows):

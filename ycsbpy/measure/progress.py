@@ -15,9 +15,11 @@ from ycsbpy.measure.merge_rules import (
     make_summed_dict_field,
     make_summed_field,
 )
+from ycsbpy.measure.overview import INGEST_ENGINE, Glance, in_records, untimed_glance
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.sql_throughput import count_queries
 from ycsbpy.measure.success_gaps import WindowActivity
+from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -100,6 +102,13 @@ class PhaseProgress:
     def block_sizes(self) -> dict[str, float]:
         """The mean number of records per batch in the latest measurement interval, for each data-loading function."""
         return mean_batch_sizes(self.records_in_window, self.window.series if self.window else {})
+
+    def _glance(self) -> Glance:
+        """Return the metrics of ``window``, in records if the operations are batches."""
+        assert self.window is not None
+        if self.counts.engine == INGEST_ENGINE:
+            return untimed_glance(TOTAL, sum(self.records_in_window.values()), self.window.seconds)
+        return in_records(self.window.glance(block_sizes=self.block_sizes), self.batch)
 
 
 class ProgressObserver(Protocol):

@@ -25,7 +25,7 @@ from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports 
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.impacts import Impact, period_rows
 from ycsbpy.measure.load_steps import mean_batch_sizes
-from ycsbpy.measure.overview import Glance, downsample_max, in_records
+from ycsbpy.measure.overview import INGEST_ENGINE, Glance, downsample_max, in_records, untimed_glance
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.series_names import denotes_successful_operations
@@ -292,7 +292,9 @@ class Summary(_WithReport):
     calls: Mapping[str, CallCounts] = field(default_factory=dict)
     """The statistics of each operation's database calls. Only scenarios have them."""
     engine: str = ""
-    """Where the clients ran: ``native`` or ``python``; ``mixed`` if load generators differ. Old reports have none."""
+    """Where the clients ran: ``native`` or ``python``; ``mixed`` if load generators differ. Old reports have none.
+
+    A load with ``--ingest`` has ``ingest``. It counts records, and has neither ``series`` nor ``windows``."""
     why_python: str = ""
     """The reason why the clients ran in Python, although the native engine supports the database."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
@@ -460,6 +462,8 @@ class Summary(_WithReport):
 
     def _latencies(self, name: str) -> LatencyCounts:
         name = self._match_case(name)
+        if self.engine == INGEST_ENGINE:
+            raise UsageError("this load has ingested files, so it has no latencies")
         if name not in self.series:
             if reason := self._explain_missing_latencies(name):
                 raise UsageError(f'this run has no series "{name}", because no such operation succeeded: {reason}')
@@ -502,6 +506,9 @@ class Summary(_WithReport):
         the count and the rate are those of records instead of batches.
         """
         name = self._match_case(name)
+        if self.engine == INGEST_ENGINE:
+            ended = self.accounting if name == TOTAL else self.by_kind.get(name, Accounting())
+            return untimed_glance(name, ended.ok, self.seconds, ended.failed + ended.unknown)
         series = self.series.get(name)
         stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
         glance = _compute_overview_metrics(name, self.seconds, stats, self.series, self.block_sizes)

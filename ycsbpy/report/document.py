@@ -71,6 +71,7 @@ _ENVIRONMENT_FIELD_TYPES = {
     "unused_settings": dict[str, str],
     "load_parameters": list[str],
     "records_left": list[int],
+    "ingested": bool,
     "sweep_block": str,
     "python": str,
     "system": str | None,
@@ -163,6 +164,11 @@ class Document:
 def job_facts_of(document: Document) -> JobFacts:
     """Return the facts of a report's job. For a report from a file, its problems and proofs stand for them."""
     return document._facts or JobFacts(document.problems, document.proofs)  # noqa: SLF001  this module
+
+
+def is_table_ingested(document: Document) -> bool:
+    """Whether a report's table was loaded with ``--ingest``."""
+    return bool(document.environment.get("ingested"))
 
 
 def deduplicated_warnings(document: Document) -> tuple[str, ...]:

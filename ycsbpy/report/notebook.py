@@ -30,7 +30,7 @@ def html(summary: Summary) -> str:
     """Render a phase as HTML: problems, key metrics, tables and details, in the same order as on a terminal."""
     glances = summary.glances(over_time=True, records=True)
     columns = result_columns(glances)
-    rows = [["", *(column.title for column in columns), "p99 over time"]]
+    rows = [["", *(column.title for column in columns), "p99 over time" if summary.series else ""]]
     for index, glance in enumerate(glances):
         rows.append([escape(glance.name), *(column.cells[index] for column in columns), _p99_sparkline(glance)])
     metrics = (

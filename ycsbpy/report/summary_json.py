@@ -17,6 +17,7 @@ from ycsbpy.measure.dataclass_json import (
 from ycsbpy.measure.facts import ConnectionBreak, facts_of, with_facts
 from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_base64
 from ycsbpy.measure.objectives import Objective, PeriodObjective, Verdict
+from ycsbpy.measure.overview import INGEST_ENGINE
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
 from ycsbpy.measure.window_stats import WindowStats
@@ -92,7 +93,7 @@ def validate_summary(summary: Summary) -> None:
         "target": not summary.target or summary.target > 1e-18,
         "accounting": min(astuple(summary.accounting)) >= 0,
         "impacts": all(one.replicas.keys() == one.leaders.keys() for one in summary.impacts),
-        "series": TOTAL in summary.series or not summary.accounting.ok,
+        "series": TOTAL in summary.series or not summary.accounting.ok or summary.engine == INGEST_ENGINE,
     }
     for name, is_possible in possible.items():
         if not is_possible:

@@ -12,8 +12,14 @@ from ycsbpy.config.masking import replace_control_chars
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.load_steps import mean_batch_sizes
-from ycsbpy.measure.summary import with_inner
-from ycsbpy.report.export.go_ycsb_styles import build_stats_rows, format_rows, regroup_by_go_ycsb_name
+from ycsbpy.measure.overview import INGEST_ENGINE
+from ycsbpy.measure.summary import TOTAL, LatencyStats, with_inner
+from ycsbpy.report.export.go_ycsb_styles import (
+    OperationStatsRow,
+    build_stats_rows,
+    format_rows,
+    regroup_by_go_ycsb_name,
+)
 from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:
@@ -77,6 +83,12 @@ def format_end_of_run_banner(summary: Summary) -> list[str]:
 
 def summary_table(summary: Summary, show: Latency, settings: OutputSettings = _DEFAULT_SETTINGS) -> list[str]:
     """Format a phase's final metrics in the go-ycsb style that ``settings`` selects."""
+    if summary.engine == INGEST_ENGINE:
+        count = LatencyStats(summary.records, 0.0, 0, 0, {})
+        rows = [
+            OperationStatsRow(name, summary.seconds, count, has_latencies=False) for name in (*summary.by_kind, TOTAL)
+        ]
+        return format_rows(settings.style, rows, (), as_go_ycsb=settings.as_go_ycsb, width=settings.width)
     return _format_metrics_table(
         with_inner(summary.series, summary.inner), summary.seconds, show, settings, summary.block_sizes
     )

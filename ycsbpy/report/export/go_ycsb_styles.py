@@ -44,11 +44,18 @@ class OperationStatsRow(NamedTuple):
     name: str
     measured_duration_s: float
     stats: LatencyStats
+    has_latencies: bool = True
 
     @property
     def rate(self) -> float:
         """Operations per second."""
         return self.stats.count / self.measured_duration_s if self.measured_duration_s > 0 else 0.0
+
+    @property
+    def latencies_ns(self) -> tuple[float, ...]:
+        """The values of the columns that follow the rate."""
+        stats = self.stats
+        return (stats.mean_ns, stats.min_ns, stats.max_ns, *stats.percentiles_ns.values()) if self.has_latencies else ()
 
 
 def build_stats_rows(
@@ -121,14 +128,12 @@ def column_titles(percentiles: Sequence[float]) -> list[str]:
 
 def format_cells(row: OperationStatsRow) -> list[str]:
     """Format a row like go-ycsb: latencies in whole microseconds, and rates with one decimal place."""
-    stats = row.stats
-    latencies = (stats.mean_ns, stats.min_ns, stats.max_ns, *stats.percentiles_ns.values())
     return [
         row.name,
         f"{row.measured_duration_s:.1f}",
-        str(stats.count),
+        str(row.stats.count),
         f"{row.rate:.1f}",
-        *(str(to_microseconds(ns)) for ns in latencies),
+        *(str(to_microseconds(ns)) for ns in row.latencies_ns),
     ]
 
 
@@ -141,21 +146,24 @@ def format_rows(
     width: int | None = None,
 ) -> list[str]:
     """Format rows as lines in one of go-ycsb's output styles. A table wider than ``width`` is transposed."""
+    titles = column_titles(percentiles)
+    if not all(row.has_latencies for row in rows):
+        titles = titles[: titles.index("OPS") + 1]
     if style == "json":
-        return [_format_go_ycsb_json(rows, percentiles) if as_go_ycsb else _format_json(rows, percentiles)]
+        return [_format_go_ycsb_json(rows, titles) if as_go_ycsb else _format_json(rows, titles)]
     if style == "table":
-        lines = _format_table([format_cells(row) for row in rows], column_titles(percentiles))
+        lines = _format_table([format_cells(row) for row in rows], titles)
         if width is None or len(lines[0]) <= width:
             return lines
-        titles, *turned = zip(column_titles(percentiles), *map(format_cells, rows), strict=True)
-        return _format_table(turned, titles)
-    return [_format_plain_line(row, percentiles) for row in rows]
+        names, *turned = zip(titles, *map(format_cells, rows), strict=True)
+        return _format_table(turned, names)
+    return [_format_plain_line(row, titles) for row in rows]
 
 
-def _format_plain_line(row: OperationStatsRow, percentiles: Sequence[float]) -> str:
+def _format_plain_line(row: OperationStatsRow, titles: Sequence[str]) -> str:
     """Format a row in go-ycsb's plain style: ``READ   - Takes(s): 1.0, Count: 3468, OPS: 3451.2, …``."""
     name, *values = format_cells(row)
-    pairs = (f"{title}: {value}" for title, value in zip(column_titles(percentiles)[1:], values, strict=True))
+    pairs = (f"{title}: {value}" for title, value in zip(titles[1:], values, strict=True))
     return f"{name:<{_OPERATION_NAME_WIDTH}} - {', '.join(pairs)}"
 
 
@@ -176,25 +184,21 @@ def _format_table(lines: Sequence[Sequence[str]], headings: Sequence[str]) -> li
     return [rule, f"| {' | '.join(head)} |", rule, *(f"| {' | '.join(line)} |" for line in body), rule]
 
 
-def _format_go_ycsb_json(rows: Sequence[OperationStatsRow], percentiles: Sequence[float]) -> str:
-    titles = column_titles(percentiles)
+def _format_go_ycsb_json(rows: Sequence[OperationStatsRow], titles: Sequence[str]) -> str:
     objects = [dict(sorted(zip(titles, format_cells(row), strict=True))) for row in rows]
     return json.dumps(objects, separators=(",", ":"), ensure_ascii=False)
 
 
-def _format_json(rows: Sequence[OperationStatsRow], percentiles: Sequence[float]) -> str:
+def _format_json(rows: Sequence[OperationStatsRow], titles: Sequence[str]) -> str:
     """Format rows as JSON with numeric values, where go-ycsb has strings. Latencies have three decimal places."""
-    titles = column_titles(percentiles)
     objects = []
     for row in rows:
-        stats = row.stats
-        latencies = (stats.mean_ns, stats.min_ns, stats.max_ns, *stats.percentiles_ns.values())
         values = (
             row.name,
             round(row.measured_duration_s, 3),
-            stats.count,
+            row.stats.count,
             round(row.rate, 3),
-            *(round(ns / 1000, 3) for ns in latencies),
+            *(round(ns / 1000, 3) for ns in row.latencies_ns),
         )
         objects.append(dict(zip(titles, values, strict=True)))
     return json.dumps(objects, ensure_ascii=False)

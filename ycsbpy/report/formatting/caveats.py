@@ -27,6 +27,7 @@ __all__ = [
     "native_vs_python_client_warning",
     "too_few_runs_warning",
     "unequal_clients_warning",
+    "unequal_loads_warning",
 ]
 
 _MIN_RUNS_FOR_VARIANCE = 3
@@ -96,6 +97,15 @@ def unequal_clients_warning(runs: Sequence[ClientSize]) -> str:
         if len(distinct := dict.fromkeys(filter(None, counts))) > 1:
             return f"the runs had {' and '.join(map(str, distinct))} {what}, so a change may be the client's"
     return ""
+
+
+def unequal_loads_warning(runs: Iterable[tuple[str, bool]]) -> str:
+    """Return a warning if only some runs had an ingested table. ``runs`` has each one's name, and whether it had."""
+    listed = list(runs)
+    names = [name for name, is_ingested in listed if is_ingested]
+    if not 0 < len(names) < len(listed):
+        return ""
+    return f"only the table of {format_truncated_list(names)} was ingested, so its files and caches differ"
 
 
 def is_limited_by_client(named: NamedReport) -> bool:

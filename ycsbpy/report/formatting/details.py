@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.count_types import format_client_load
+from ycsbpy.measure.overview import INGEST_ENGINE
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, error_text
 from ycsbpy.measure.verdict_lines import stop_reason
-from ycsbpy.report.document import ADDRESS_AT_END
+from ycsbpy.report.document import ADDRESS_AT_END, is_table_ingested
 from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes, describe_hit_ratios_and_data_rates
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
@@ -52,6 +53,8 @@ def phase_details(
     summary: Summary, show: Latency = Latency.BOTH, *, below_table: bool = False
 ) -> list[tuple[str, str]]:
     """Return the (title, sentence) pairs shown below a result table, such as operation counts, errors and CPU usage."""
+    if summary.engine == INGEST_ENGINE:
+        return _ingest_details(summary)
     lines = [("Operations", _format_operation_counts(summary))]
     if summary.records_by_kind or summary.batch > 1:
         lines.insert(0, ("Records", _format_records(summary)))
@@ -70,11 +73,7 @@ def phase_details(
     lines += describe_database_call_outcomes(summary)
     lines.append(("Latency", _describe_latency_definition(summary, show)))
     lines += [(ReportLineTitle.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
-    if summary.attempts is not None and summary.attempts.failed:
-        failed = summary.attempts.failed
-        most_first = sorted(failed, key=lambda name: (-failed[name], name))
-        reasons = ", ".join(f"{failed[name]:,} x {name}" for name in most_first)
-        lines.append(("Requests", f"{summary.attempts.requests:,} including any retries; failed: {reasons}"))
+    lines += _describe_retries(summary, "Requests")
     if recovery := describe_first_recovery(summary):
         lines.append(("Recovery", recovery))
     if summary.write_check is not None and not describe_probes_of_only_impact(summary):
@@ -89,6 +88,27 @@ def phase_details(
     if client := _describe_client_cpu_usage(summary):
         lines.append(("Client", client))
     return lines + _describe_load_generators(summary)
+
+
+def _ingest_details(summary: Summary) -> list[tuple[str, str]]:
+    ended = summary.accounting
+    records = f"{ended.ok:,} ingested as SST files, {format_count(summary.clients, 'Region')} at a time"
+    if ended.ok < ended.planned:
+        records = f"{ended.planned:,} planned: {_format_outcomes(ended, 'dropped')}"
+    lines = [("Records", records), *((ReportLineTitle.ERRORS, error_text(error)) for error in summary.errors)]
+    lines += _describe_retries(summary, "Files")
+    lines += describe_store_cost(summary)
+    if ended.ok:
+        lines.append(("Client", f"{format_latency(summary.cpu_ns / ended.ok)} of CPU time per record"))
+    return lines
+
+
+def _describe_retries(summary: Summary, title: str) -> list[tuple[str, str]]:
+    if summary.attempts is None or not (failed := summary.attempts.failed):
+        return []
+    most_first = sorted(failed, key=lambda name: (-failed[name], name))
+    reasons = ", ".join(f"{failed[name]:,} x {name}" for name in most_first)
+    return [(title, f"{summary.attempts.requests:,} including any retries; failed: {reasons}")]
 
 
 def _describe_load_generators(summary: Summary) -> list[tuple[str, str]]:
@@ -138,6 +158,7 @@ def describe_benchmark_setup(document: Document) -> list[tuple[str, str]]:
     pairs = [
         ("Checks", document.unchecked),
         *describe_measured_server(document),
+        ("Table", "ingested as SST files" if document.command == "run" and is_table_ingested(document) else ""),
         ("Session", document.driver.get("session", "")),
         ("Calls", document.driver.get("remark", "")),
         ("Writes", _describe_durability_of_driver(document)),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
+from ycsbpy.report.document import is_table_ingested
 from ycsbpy.wording import format_count
 from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES
 
@@ -46,6 +47,8 @@ class ReportTitle(NamedTuple):
         texts = (*_describe_workload(document), _describe_database(document))
         work, workload_name, database = (printable(text, _MAX_CHARS_PER_TITLE_PART) for text in texts)
         clients = document.everything.get("threadcount", "")
+        if document.command == "load" and is_table_ingested(document):
+            return cls("an ingest", database, "")
         if document.capacity is not None or not clients.isdecimal():  # a capacity search varies the clients
             return cls(work, database, "", workload_name)
         return cls(work, database, format_count(int(clients), "client"), workload_name)

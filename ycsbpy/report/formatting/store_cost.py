@@ -5,6 +5,7 @@ from __future__ import annotations
 from statistics import fmean
 from typing import TYPE_CHECKING
 
+from ycsbpy.measure.overview import INGEST_ENGINE
 from ycsbpy.measure.store_info import CPU_PER_OPERATION, DATA_GROWTH, DISK_WRITE_RATE, WRITE_AMPLIFICATION
 from ycsbpy.wording import format_latency, format_rate
 
@@ -34,7 +35,8 @@ _MIN_SHOWN_MB_PER_S = 0.1
 def describe_store_cost(summary: Summary) -> list[tuple[str, str]]:
     """Return the (title, text) line of a result; none without figures."""
     texts = {name: _format_figure(name, value) for name, value in _worth_showing(summary.store_cost).items()}
-    return [("Store cost", _join_phrases(texts, summary.batch))] if texts else []
+    unit = "record" if summary.engine == INGEST_ENGINE else _unit(summary.batch)
+    return [("Store cost", _join_phrases(texts, unit))] if texts else []
 
 
 def describe_store_cost_change(old: Mapping[str, float], new: Mapping[str, float], batch: int) -> str:
@@ -45,7 +47,7 @@ def describe_store_cost_change(old: Mapping[str, float], new: Mapping[str, float
         for name in shown
         if name in old and name in new
     }
-    return f"the stores' cost: {_join_phrases(texts, batch)}" if texts else ""
+    return f"the stores' cost: {_join_phrases(texts, _unit(batch))}" if texts else ""
 
 
 def store_cost_table(rows: Sequence[tuple[str, Mapping[str, float]]], batch: int) -> list[list[str]]:
@@ -70,10 +72,8 @@ def _worth_showing(cost: Mapping[str, float]) -> dict[str, float]:
     return {name: value for name, value in known.items() if name != DISK_WRITE_RATE or value >= _MIN_SHOWN_MB_PER_S}
 
 
-def _join_phrases(texts: Mapping[str, str], batch: int) -> str:
-    phrases = (
-        phrase.format(value=texts[name], unit=_unit(batch)) for name, phrase in _PHRASES.items() if name in texts
-    )
+def _join_phrases(texts: Mapping[str, str], unit: str) -> str:
+    phrases = (phrase.format(value=texts[name], unit=unit) for name, phrase in _PHRASES.items() if name in texts)
     return ", ".join(phrases)
 
 

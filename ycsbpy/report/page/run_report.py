@@ -7,7 +7,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.overview import result_columns
+from ycsbpy.measure.overview import INGEST_ENGINE, result_columns
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.verdict_lines import list_verdict_lines, select_problems_to_show
@@ -118,6 +118,8 @@ def format_headline(summary: Summary) -> str:
     glance = summary.glance(records=True)
     if summary.tps:
         return format_overall_metrics(summary)
+    if summary.engine == INGEST_ENGINE:
+        return f"{format_rate(glance.rate)} {glance.unit}/s"
     return (
         f"{format_rate(glance.rate)} {glance.unit}/s, p99 {glance.time(glance.p99_ns)}"
         if glance.count
@@ -164,7 +166,7 @@ def render_verdict_section(document: Document, title: str) -> str:
         lines += [("good", objective.text) for objective in summary.objectives if objective.met]
         ended = summary.accounting
         is_lost = has_problem(summary.problems, ProblemKind.WORKER_LOST)
-        if ended.done and not is_lost and not ended.failed + ended.unknown + ended.dropped:
+        if summary.series and ended.done and not is_lost and not ended.failed + ended.unknown + ended.dropped:
             lines.append(("good", f"All {ended.done:,} operations got a response"))
     return render_verdict_list(lines)
 

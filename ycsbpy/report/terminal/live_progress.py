@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.load_steps import batch_count_to_record_count
-from ycsbpy.measure.overview import in_records
 from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_rate
 
 if TYPE_CHECKING:
@@ -130,9 +129,11 @@ def format_progress(progress: PhaseProgress) -> str:
     done = f"{progress.ended:,} done" if fraction is None else f"{fraction:4.0%}"
     parts = [progress._period or done]  # noqa: SLF001  ours
     if progress.window is not None:
-        now = in_records(progress.window.glance(block_sizes=progress.block_sizes), progress.batch)
+        now = progress._glance()  # noqa: SLF001  ours
         target = f" of {format_rate(progress.target)}" if progress.target is not None else ""
-        parts += [f"{format_rate(now.rate)}{target} {now.unit}/s", f"p99 {now.time(now.p99_ns)}"]
+        parts.append(f"{format_rate(now.rate)}{target} {now.unit}/s")
+        if now._is_timed:  # noqa: SLF001  ours
+            parts.append(f"p99 {now.time(now.p99_ns)}")
         if now.not_found:
             parts.append(f"{now.not_found:,} not found")
     parts.append(format_count(progress.errors, "error"))
