@@ -41,6 +41,8 @@ class Origin(StrEnum):
     commands."""
     TABLES_LOADED_BY_USER = "your tables"
     """The setting was read from tables that the user had loaded before starting ``ycsbpy sweep``."""
+    SWEEP_LOAD = "the sweep"
+    """A value that a sweep has chosen for its loads."""
     RANGE_THROUGH_LINK = "insertstart + recordcount"
     """The total of a load through a link, which writes ``recordcount`` records from ``insertstart`` on."""
     RESUME = "--resume"

@@ -178,6 +178,16 @@ TIKV_PROPERTIES = (
         _applies_to_probes=False,
     ),
     Property(
+        "tikv.ingest",
+        Kind.BOOL,
+        "false",
+        "Whether a load sends each Region's records as one sorted SST file, which is faster and leaves nothing to "
+        "compact. Only for the core workload, an empty table, and TiKV 7.5 or newer without API V2.",
+        _TIKV_DOC_SECTION,
+        flag="--ingest",
+        _role=Role.CLIENT,
+    ),
+    Property(
         "tikv.cf",
         Kind.CHOICE,
         "default",

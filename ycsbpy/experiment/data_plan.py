@@ -290,9 +290,8 @@ def config_for_load(config: Config) -> Config:
     config = config_with_writes_enabled(config).without(
         *(name for name in run_properties if not name.startswith(_LOAD_PHASE_PROPERTY_PREFIXES))
     )
-    return config.with_value("threadcount", _LOAD_THREAD_COUNT, "the sweep").with_value(
-        "diagnosis", "false", "the sweep"
-    )
+    config = config.with_value("threadcount", _LOAD_THREAD_COUNT, Origin.SWEEP_LOAD)
+    return config.with_value("diagnosis", "false", Origin.SWEEP_LOAD)
 
 
 def _make_distinguishing_labels(*cases: SweepCase) -> list[str]:
@@ -319,4 +318,6 @@ def _table_location_settings(case: SweepCase) -> list[object]:
 def _dataset_settings(config: Config) -> tuple[Any, ...]:
     """Return all settings that determine which records a load writes, beginning with the ``Manifest``."""
     own = [config.value(name) for name in workload_property_names(config)]
+    if config.boolean("tikv.ingest"):  # only then, so that the hashes of earlier releases stay
+        own.append("ingested")
     return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM_PROPERTY), *own

@@ -101,6 +101,7 @@ def _fill_config_and_check_data_match(stored: Manifest, config: Config) -> tuple
         config,
         has_records
         and stored.properties_for_load_phase.items() <= wanted.properties_for_load_phase.items()
+        and (stored.is_ingested or not config.boolean("tikv.ingest"))
         and not config.was_set("presplit"),
     )
 

@@ -23,6 +23,7 @@ from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.observe.events import record_cluster_events
+from ycsbpy.runner.phase_runner import run_in_process
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import ProgressObserver
-    from ycsbpy.runner.phase_runner import PhaseWatcher
+    from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher
 
 __all__ = ["DatabaseUnderTest", "PinnedBuild", "make_database"]
 
@@ -163,6 +164,10 @@ class DatabaseUnderTest:
         """
         yield
 
+    def adapt_job(self, job: Job, warn: Notify) -> Job:
+        """Return the job to run instead, if the database that was found lacks a feature that only saves time."""
+        return job
+
     @asynccontextmanager
     async def protect_server_during_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
@@ -207,6 +212,10 @@ class DatabaseUnderTest:
 
     async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         """Prepare the newly created table for a load, for example by pre-splitting it."""
+
+    def get_phase_runner(self, running: RunningJob) -> PhaseRunner:
+        """Return the function that runs the job's measured phase in this process."""
+        return run_in_process
 
     @asynccontextmanager
     async def record_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:

@@ -131,6 +131,9 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     resources = await stop.unless_requested(_connect(running, database, connection, is_needed=needs_database))
     if stop.reason:
         return
+    if resources is not None:
+        running.job = database.adapt_job(running.job, running.warn)
+        resources = resources._replace(workload=running.job.workload)
     if job.config_to_complete_from_db is not None and not is_remote:
         check_records_fit_in_memory(running.job, None)  # the table may have larger records
     started = None if workers is None else await stop.unless_requested(workers.start(running, database, stack))
@@ -178,6 +181,7 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
                 resources.driver,
                 resources.table,
                 files,
+                run=database.get_phase_runner(running),
                 is_new=resources.database_starts_empty,
             )
             _note_address_at_end(running, resources.driver)

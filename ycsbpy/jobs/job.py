@@ -239,6 +239,11 @@ class Job:
         return self.command == "load" and self.settings.pre_split != 1
 
     @property
+    def ingests(self) -> bool:
+        """Whether this is a load that sends its records to TiKV as SST files."""
+        return self.command == "load" and self.config.boolean("tikv.ingest") and self.declared_capabilities.needs_tikv
+
+    @property
     def expects_all_records_to_exist(self) -> bool:
         """Whether every record that a run reads must exist: no operation deletes records, and they do not expire."""
         return self.command == "run" and self.workload.finds_all and not self.config.integer("tikv.ttl")

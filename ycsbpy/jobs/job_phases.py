@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.export.measurement_writers import MeasurementWriters
+    from ycsbpy.runner.phase_runner import PhaseRunner
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.table import BenchmarkTable
@@ -53,12 +54,14 @@ async def run_phases(
     table: BenchmarkTable | None,
     files: MeasurementWriters,
     *,
+    run: PhaseRunner,
     is_new: bool,
 ) -> None:
     """Run all phases of a job, such as the warm-up and the measurement.
 
     - ``is_new``: whether the database was created for this job. If so, a run first loads the records that it needs.
     - ``files``: writes outputs such as latency logs, for the measured phase only.
+    - ``run``: runs the measured phase.
     """
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
@@ -98,7 +101,7 @@ async def run_phases(
             sinks = job.recovery_journal.attach_to_phase(files.sinks, measured, running.build_report(), running.notify)
             async with enforce_load_step_order(running, workload):
                 summary = await running.run_measured_phase(
-                    run_in_process,
+                    run,
                     RunPhaseArguments(
                         measured,
                         workload,
@@ -205,7 +208,8 @@ async def _start_checkpointing(
     current_connection_log().listeners.append(checkpointer.failover_watch.record_possible_failover)
     if isinstance(checkpointer, ScenarioCheckpointer):
         await checkpointer.prepare(running.notify, partial(stop_after_lost_writes, running))
-    if can_detect_lost_records(job.config, workload) or checkpointer.has_batch_log or checkpointer.is_unverifiable:
+    can_search = can_detect_lost_records(job.config, workload) and not checkpointer.is_ingest
+    if can_search or checkpointer.has_batch_log or checkpointer.is_unverifiable:
         table.failover_watch = checkpointer.failover_watch
     if table.uses_metadata:
         await running.stop.unless_requested(

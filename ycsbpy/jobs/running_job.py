@@ -62,6 +62,8 @@ class RunningJob:
     """Whether a sample of reads before the run found none of the expected records."""
     records_left: Sequence[int] = ()
     """How many of how many loaded records were left when the run began; empty if that is unknown."""
+    is_table_ingested: bool = False
+    """Whether the table's records came as SST files, according to its manifest when the job began."""
     closing_ns: int = 0
     checkpointer: Checkpointer | None = None
     """Saves a load's progress for ``--resume``. ``None`` for a run, and for a load that cannot store checkpoints."""
@@ -152,4 +154,6 @@ class RunningJob:
         )
         left = self.records_left or getattr(self.job.workload, "_ycsbpy_records_left", ())
         environment = {**document.environment, "records_left": list(left)} if left else document.environment
+        if job.ingests or (job.command == "run" and self.is_table_ingested):
+            environment = {**environment, "ingested": True}
         return replace(document, environment=environment)

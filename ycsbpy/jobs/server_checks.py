@@ -151,6 +151,7 @@ async def _build_job_connection(running: RunningJob, database: DatabaseUnderTest
         await _refresh_table_metadata(
             table, is_needed=job.command == "load" or job.config_to_complete_from_db is not None
         )
+        running.is_table_ingested = table.dataset_manifest is not None and table.dataset_manifest.is_ingested
         is_users_class = not is_defined_by_ycsbpy(job.workload.draw)
         if is_users_class and database.user_driver is None and isinstance(table.catalog, ColumnCatalog):
             from ycsbpy.jobs.workload_columns import JobColumns
@@ -287,6 +288,5 @@ def make_heartbeat_info(job: Job) -> WriterProcessInfo:
             records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}
     inserts_or_deletes = job.command == "run" and (bool(job.workload.appends_from) or has_deletes(job.workload))
     shard = job.settings.shard
-    return WriterProcessInfo(
-        job.command, records, inserts_or_deletes, shard.index, f"{shard.count} shards, seed {job.seed}"
-    )
+    group = f"{shard.count} shards, seed {job.seed}"
+    return WriterProcessInfo(job.command, records, inserts_or_deletes, shard.index, group, is_exclusive=job.ingests)

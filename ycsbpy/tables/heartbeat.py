@@ -81,6 +81,8 @@ class WriterProcessInfo:
     is_admitted: bool = False
     """Whether this process has passed the check for conflicting writers, and so may write to the table."""
     written_s: float = 0.0
+    is_exclusive: bool = False
+    """Whether nobody else may write meanwhile, as during an ingest. Heartbeats before 0.14.0 lack this field."""
 
     def __str__(self) -> str:
         return printable(f"ycsbpy {self.command} (process {self.pid} on {self.host})", 200)
@@ -90,7 +92,7 @@ class WriterProcessInfo:
         if other.command == "drop":
             return "is dropping it"
         activity = "is loading it" if other.command == "load" else "is writing to it"
-        if self.command == "drop":
+        if self.command == "drop" or self.is_exclusive or other.is_exclusive:
             return activity
         if "load" in (self.command, other.command):
             for name in sorted(self.records.keys() & other.records.keys()):
@@ -110,6 +112,7 @@ def writers_with_heartbeat(table: BenchmarkTable) -> dict[str, WriterProcessInfo
     for name in table.metadata:
         stored = table.parse_metadata_entry(name, HEARTBEAT_FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
         if stored is not None:
+            stored.setdefault("is_exclusive", False)
             values = {each.name: stored.get(each.name) for each in fields(WriterProcessInfo)}
             if all(type(value) is type(getattr(usual, member)) for member, value in values.items()):
                 writers[name] = WriterProcessInfo(**values)  # type: ignore[arg-type]  # the types were just checked
@@ -367,10 +370,8 @@ class Heartbeat:
 
     def _table_has_expected_record_format(self) -> bool:
         """Return whether the table's metadata shows the same key and field format as this process uses."""
-        stored = self._table.dataset_manifest
-        return stored is not None and not self._writer.describe_conflict_with(
-            WriterProcessInfo("load", stored.record_format)
-        )
+        stored, writer = self._table.dataset_manifest, replace(self._writer, is_exclusive=False)
+        return stored is not None and not writer.describe_conflict_with(WriterProcessInfo("load", stored.record_format))
 
     def _explain_missing_table_metadata(self) -> str:
         table = self._table

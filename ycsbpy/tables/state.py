@@ -15,6 +15,7 @@ from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
 from ycsbpy.tables.metadata.manifest import TABLES_EMPTIED_METADATA_KEY
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
+from ycsbpy.tables.progress.ingested_ranges import IngestedRanges
 from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
 from ycsbpy.tables.scenarios.resume_point import reload_advice, resume_advice
 from ycsbpy.tables.scenarios.step_checkpoints import describe_steps_added_since_load, describe_unfinished_load
@@ -107,11 +108,7 @@ def _load_state_from_checkpoints(table: BenchmarkTable, config: Config, records:
         records = range(max(part.recordcount for part in parts))
     planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records
     if rest := range(first_unwritten_record(parts, records.start), planned):
-        text = (
-            f"the load is unfinished: the table {printable(table.name)} is complete only up to record {rest.start:,} "
-            f"of {rest.stop:,}; {resume_advice(table)}"
-        )
-        return TableLoadState(LoadStatus.PARTLY_LOADED, text, rest)
+        return _make_unfinished_status(table, rest)
     if (
         is_of_scenario
         and isinstance(config, DataLoadingConfig)
@@ -181,6 +178,19 @@ def _record_range_already_loaded(table: BenchmarkTable, config: DataLoadingConfi
     return range(
         first, min(first_unwritten_record(parts, first), config.assign_records_to_load_steps()[-1].record_numbers.stop)
     )
+
+
+def _make_unfinished_status(table: BenchmarkTable, rest: range) -> TableLoadState:
+    if (stored := table.dataset_manifest) is not None and stored.is_ingested:
+        # Whole key ranges are missing, which a sample of the records can overlook.
+        done = f"{IngestedRanges.read(table).records:,} of {stored.total_records:,} records"
+        text = f"the load is unfinished: it has ingested {done} into {table}; {resume_advice(table)}"
+        return TableLoadState(LoadStatus.PARTLY_LOADED, text)
+    text = (
+        f"the load is unfinished: the table {printable(table.name)} is complete only up to record {rest.start:,} "
+        f"of {rest.stop:,}; {resume_advice(table)}"
+    )
+    return TableLoadState(LoadStatus.PARTLY_LOADED, text, rest)
 
 
 def _make_data_loss_status(table: BenchmarkTable, detail: str) -> TableLoadState:

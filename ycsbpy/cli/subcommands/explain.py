@@ -193,6 +193,8 @@ def _compute_region_split_keys(jobs: dict[Command, Job | UsageError], workload: 
     load = jobs.get("load")
     if not isinstance(load, Job) or not load.should_pre_split_table or not (_targets_tikv(load) or _may_be_tidb(load)):
         return []
+    if load.ingests:  # its keys depend on the stores' Region size
+        return []
     return region_boundaries(
         workload, load.settings.pre_split or suggested_region_count(workload, stores=DEFAULT_STORE_COUNT)
     )
@@ -214,6 +216,8 @@ def _describe_job_or_error(name: str, job: Job | UsageError) -> str:
     if isinstance(job, UsageError):
         return f"{name:<8} not possible: {job}"
     settings = job.settings
+    if job.ingests:
+        return f"{name:<8} {settings.operations:,} records as SST files, one for each Region"
     count = "operations without limit" if settings.operations is None else f"{settings.operations:,} operations"
     if steps := phase_plans(job, load_first=False)[-1].load_step_sizes:
         count = format_count(sum(step.records for step in steps), "record")

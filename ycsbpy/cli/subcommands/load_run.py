@@ -61,6 +61,8 @@ def regression_check_options(command: Callable[..., None]) -> Callable[..., None
 @accept_java_properties
 @add_acked_writes_log_option
 @pre_split_option
+@click.option("--ingest", flag_value="true", default=None,
+              help="On TiKV, send each Region's records as one SST file. Faster for a large, new table.")  # fmt: skip
 @click.option("--resume", is_flag=True, help="Continue an interrupted load with the properties that it has stored.")
 @workers_option
 @dry_run_option
@@ -71,6 +73,7 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
     ycsbpy load -P workloada
     ycsbpy load -P workloada -p recordcount=1000000 --pd 10.0.1.5:2379
     ycsbpy load -P workloada --threads 256 --pre-split auto
+    ycsbpy load -P workloada -p recordcount=100000000 --ingest
     ycsbpy load mysql -P workloada -p mysql.port=4000
     """
     if dry_run:

@@ -29,12 +29,13 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
 
     from ycsbpy.config import Config
+    from ycsbpy.databases.tikv.ingest.checks import IngestPlan
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import ProgressObserver
-    from ycsbpy.runner.phase_runner import PhaseWatcher
+    from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher
 
 __all__ = ["TikvDatabase"]
 
@@ -63,6 +64,7 @@ class TikvDatabase(DatabaseUnderTest):
         self.tikv = self._explicit_settings or choice.tikv_settings or TikvSettings.from_config(config)
         self._discovered_pd: tuple[str, str] | None = None
         """The discovered PD addresses, and how they were found."""
+        self._ingest_plan: IngestPlan | None = None
 
     # -- without a server
 
@@ -91,7 +93,11 @@ class TikvDatabase(DatabaseUnderTest):
         return None
 
     def check_job_is_supported(self, job: Job, warn: Notify) -> None:
-        if job.should_pre_split_table:
+        if job.ingests:
+            from ycsbpy.databases.tikv.ingest.checks import check_job_can_be_ingested
+
+            check_job_can_be_ingested(job, self.tikv, self.choice.driver_class)
+        elif job.should_pre_split_table:
             from ycsbpy.databases.tikv.pre_split import check_pre_split_supported
 
             check_pre_split_supported(job.workload, self.choice.driver_class)
@@ -130,6 +136,14 @@ class TikvDatabase(DatabaseUnderTest):
     def _new_safety_checker(self, notify: Notify) -> ClusterSafetyChecker:
         return ClusterSafetyChecker(self._cluster(), lambda problem: notify(WarningLine(str(problem))), notify=notify)
 
+    def adapt_job(self, job: Job, warn: Notify) -> Job:
+        if not job.ingests:
+            return job
+        from ycsbpy.databases.tikv.ingest.checks import check_job_can_be_ingested, with_batches_instead
+
+        check_job_can_be_ingested(job, self.tikv, self.choice.driver_class)  # again, with the settings of --resume
+        return with_batches_instead(job, warn) if self._cluster().is_tikv_emulator else job
+
     @asynccontextmanager
     async def protect_server_during_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
@@ -137,7 +151,11 @@ class TikvDatabase(DatabaseUnderTest):
         job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
         if job.may_write:
             guard.reject_damaging_writes(intent.table)
-        await guard.check_raw_access_is_safe(intent.table, splits=job.should_pre_split_table)
+        await guard.check_raw_access_is_safe(intent.table, splits=job.should_pre_split_table or job.ingests)
+        if job.ingests:
+            from ycsbpy.databases.tikv.ingest.checks import plan_ingest
+
+            self._ingest_plan = await plan_ingest(job, self.tikv, running.warn)
         if intent.writes_data:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
             await guard.check_ttl_supported(intent.table, by_workload=sets_ttl)
@@ -195,11 +213,18 @@ class TikvDatabase(DatabaseUnderTest):
             yield driver, _split_table_name_at_colon(self.config)
 
     async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
-        if running.pre_splits_table:
+        if running.pre_splits_table and not running.job.ingests:
             from ycsbpy.databases.tikv.pre_split import pre_split
 
             assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job_is_supported`
             running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
+
+    def get_phase_runner(self, running: RunningJob) -> PhaseRunner:
+        if self._ingest_plan is None:
+            return super().get_phase_runner(running)
+        from ycsbpy.databases.tikv.ingest.phase import run_ingest_phase
+
+        return partial(run_ingest_phase, running, self.tikv, self._ingest_plan)
 
     @asynccontextmanager
     async def record_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:

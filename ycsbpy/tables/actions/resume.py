@@ -86,6 +86,8 @@ async def build_config_to_resume_load(
         if await _are_all_records_missing(driver, table, config, this_part._replace(next=start)):
             return config.with_warning(_LOAD_RESTART_WARNING)
         start = await _resume_position_after_data_loss(driver, table, config, start)
+    elif manifest is not None and manifest.is_ingested and not is_set_by_user(config, "tikv.ingest"):
+        config = config.with_value("tikv.ingest", "true", Origin.RESUME)
     return None if start == this_part.end else _with_record_range(config, start, this_part.end)
 
 

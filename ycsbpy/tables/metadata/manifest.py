@@ -32,6 +32,7 @@ __all__ = [
     "CREATED_TABLES_METADATA_KEY",
     "DELETES_METADATA_KEY",
     "DROP_IN_PROGRESS_KEY",
+    "INGESTED_RANGES_METADATA_KEY",
     "MANIFEST_METADATA_KEY",
     "TABLES_EMPTIED_METADATA_KEY",
     "UNACKED_INSERTS_METADATA_KEY",
@@ -49,6 +50,8 @@ MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY = "", "drop", 
 deleted records."""
 CREATED_TABLES_METADATA_KEY = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
+INGESTED_RANGES_METADATA_KEY = "ingested"
+"""The name of the metadata entry that lists the finished key ranges, until ``load --ingest`` is complete."""
 TABLES_EMPTIED_METADATA_KEY = "emptied"
 """The metadata key of the flag "the workload may have deleted all rows". While the flag is set, empty tables are not
 reported as data loss."""
@@ -179,6 +182,8 @@ class Manifest:
     parameters_affecting_ddl: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the benchmark parameters that affect only the table definitions, not the rows. ``None`` if ycsbpy
     0.4.0 loaded the table."""
+    is_ingested: bool = field(default=False, compare=False, repr=False)
+    """Whether the load has sent the records as SST files."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int | None = None) -> Manifest:
@@ -220,6 +225,7 @@ class Manifest:
                 table_had_keys_before_load=bool(stored.get("shared")),
                 secret_fingerprints={name: str(trace) for name, trace in stored.get("secrets", {}).items()},
                 parameters_affecting_ddl=None if stored.get("schema") is None else tuple(map(str, stored["schema"])),
+                is_ingested=stored.get("ingested") is True,
             )
         except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
             return None
@@ -231,6 +237,8 @@ class Manifest:
             "shared": self.table_had_keys_before_load,
             "secrets": dict(self.secret_fingerprints),
         }
+        if self.is_ingested:
+            signs["ingested"] = True
         more = dict(self.properties)
         usual = {name: more.pop(name) for name in _REQUIRED_PROPERTIES}
         parameters = {"more": more, "schema": self.parameters_affecting_ddl}

@@ -24,6 +24,7 @@ from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, ShardLoadRange,
 from ycsbpy.tables.metadata.manifest import (
     DELETES_METADATA_KEY,
     DROP_IN_PROGRESS_KEY,
+    INGESTED_RANGES_METADATA_KEY,
     MANIFEST_METADATA_KEY,
     Manifest,
     hint_to_repeat_size,
@@ -142,6 +143,8 @@ class Checkpointer(NullObserver):
 
     is_multi_step_load = False
     """Whether the load consists of several sequential steps, such as filling two tables and then building indexes."""
+    is_ingest = False
+    """Whether the load sends SST files, in the order of the keys instead of the record numbers."""
 
     def __init__(self, table: BenchmarkTable, config: Config, workload: Workload) -> None:
         self._table = table
@@ -195,7 +198,7 @@ class Checkpointer(NullObserver):
         table, config, part = self._table, self._config, self.load_range
         old, new, parts = (
             table.dataset_manifest,
-            _manifest_of_load(table, config, seed),
+            replace(_manifest_of_load(table, config, seed), is_ingested=self.is_ingest),
             read_checkpoints(table, config),
         )
         if is_setting_from_resumed_load(config.origin("insertstart")):
@@ -237,7 +240,7 @@ class Checkpointer(NullObserver):
             warn(
                 f"this load replaces the manifest of the {printable(old.workload)}, which has the same name as {table}"
             )
-        await table.delete_metadata(*outdated)
+        await table.delete_metadata(*outdated, *self._entries_of_other_method())
         if reason := await self._write_with_retries(MANIFEST_METADATA_KEY, new.serialize(), notify):
             warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
         self._first = self._start_of_loaded_range(parts)
@@ -254,6 +257,10 @@ class Checkpointer(NullObserver):
                 f"the table has {new.total_records:,} records from an earlier load; later commands use the first "
                 f"{config.integer('recordcount'):,}, and all with -p recordcount={new.total_records}"
             )
+
+    def _entries_of_other_method(self) -> set[str]:
+        """Return the progress of an ingest, which an ordinary load takes over."""
+        return set() if self.is_ingest else self._table.metadata.keys() & {INGESTED_RANGES_METADATA_KEY}
 
     async def _find_missing_fraction(self, records: range) -> float | None:
         """Return which fraction of these records the table lacks, judging by a sample; ``None`` if that is unknown."""
