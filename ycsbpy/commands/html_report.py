@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ycsbpy.errors import UsageError
 from ycsbpy.report.export.function_formats import functions_csv
 from ycsbpy.report.files import write_file
 from ycsbpy.report.interleaved_result import InterleavedResult
@@ -18,6 +19,7 @@ from ycsbpy.report.storage.report_sources import read_reports
 from ycsbpy.report.sweep.state import HTML_REPORT_FILE, STATE_FILE, SweepState
 from ycsbpy.report.sweep.variants import SweepRunResult, group_runs_by_settings
 from ycsbpy.report.sweep_result import SweepResult
+from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -90,7 +92,12 @@ def _collect_reports(names: Sequence[str], notify: Notify) -> SweepResult:
     points = {}
     reports = [name for name in names if Path(name).name != STATE_FILE] or names  # a glob may match the state file
     for number, report in enumerate(read_reports(reports), 1):
+        if report.is_ingest:
+            notify(WarningLine(f"{report.name} is left out, because a load with --ingest has no latencies"))
+            continue
         points[os.path.realpath(report.name)] = SweepRunResult.from_report(report)
         if not number % _LOG_PROGRESS_EVERY_N_FILES:
             notify(f"read {number:,} reports …")
+    if not points:
+        raise UsageError("these reports have no runs to compare; name one at a time")
     return SweepResult(group_runs_by_settings(list(points.values())), is_sweep=False)

@@ -28,6 +28,7 @@ from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
 from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.comparison.work import Work, WorkDifference, find_work_difference
+from ycsbpy.report.document import is_table_ingested
 from ycsbpy.report.formatting.caveats import (
     ClientImplementation,
     ClientSize,
@@ -38,6 +39,7 @@ from ycsbpy.report.formatting.caveats import (
     native_vs_python_client_warning,
     too_few_runs_warning,
     unequal_clients_warning,
+    unequal_loads_warning,
 )
 from ycsbpy.report.formatting.durability import (
     differing_server_settings,
@@ -186,6 +188,7 @@ def compare_run_reports(
     warnings += changed_statement_warnings([each.settings for each in runs])
     warnings += _client_side_warnings(runs)
     warnings += _server_differences(runs)
+    warnings += filter(None, [unequal_loads_warning((each.name, is_table_ingested(each.document)) for each in runs)])
     warnings += _embedded_cluster_warnings(runs)
     warnings += warn_about_legacy_redis_writes({each.name: each.document.driver for each in runs})
     old_label, new_label = _label_shared_by_runs(old), _label_shared_by_runs(new)

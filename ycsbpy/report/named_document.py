@@ -13,6 +13,7 @@ from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS
+from ycsbpy.measure.overview import INGEST_ENGINE
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.summary import compute_tps_qps_tpmc
@@ -98,6 +99,11 @@ class NamedReport:
         )
 
     @property
+    def is_ingest(self) -> bool:
+        """Whether this is a load with ``--ingest``, which has nothing to estimate its noise from."""
+        return any(run.engine == INGEST_ENGINE for run in self.document.phases)
+
+    @property
     def has_metrics(self) -> bool:
         """Whether any operation succeeded, or a capacity search found a rate."""
         if self.document.capacity is not None:
@@ -108,6 +114,8 @@ class NamedReport:
     def measured_phase(self) -> Summary:
         """The measured (last) phase. Raises ``UsageError`` if no operation succeeded."""
         phases = self.document.phases
+        if self.is_ingest:
+            raise UsageError(f"{self.name} is a load with --ingest, which times nothing; compare runs on its table")
         if not phases or not (self.has_metrics or self.document.capacity):
             raise UsageError(f"{self.name}: no operation succeeded in this run, so there is nothing to compare")
         return phases[-1]

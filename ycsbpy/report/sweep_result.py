@@ -30,6 +30,7 @@ from ycsbpy.report.formatting.caveats import (
     format_truncated_list,
     native_vs_python_client_warning,
     too_few_runs_warning,
+    unequal_loads_warning,
 )
 from ycsbpy.report.formatting.durability import (
     describe_durability,
@@ -401,6 +402,9 @@ class SweepResult:
             text = "the server ran on the client's machine, which had no core left, so it can do better"
             yield make_problem(ProblemKind.BUSY_MACHINE, f"{names}: {text}")
         infos = [(row.name, get_run_environment(point)) for row in self.rows for point in row.points]
+        loads = unequal_loads_warning((name, each.is_table_ingested) for name, each in infos if each.operation_count)
+        if loads and "tikv.ingest" not in self.variants[0].values:
+            yield make_problem(ProblemKind.UNEQUAL_RUNS, loads)
         setups = [(name, each.server_settings) for name, each in infos if each.has_writes]
         databases = {point.subject.database for point in self.points if point.subject and point.figures}
         if unequal := durability_mismatch_warning(setups, databases=len(databases)):

@@ -11,6 +11,7 @@ from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.comparison.statement_changes import find_bottleneck_command
 from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.comparison.work import Work
+from ycsbpy.report.document import is_table_ingested
 from ycsbpy.report.formatting.caveats import ClientImplementation, ClientSize, is_limited_by_client
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_measured_server
@@ -60,6 +61,7 @@ class RunEnvironment:
     """The server with its version or build, as reports name it; empty if unknown."""
     build: str = ""
     """The fingerprint of a binding's build. Several commits can have the same."""
+    is_table_ingested: bool = False
 
     @classmethod
     def from_report(cls, named: NamedReport) -> RunEnvironment:
@@ -94,6 +96,7 @@ class RunEnvironment:
             store_cost=run.store_cost,
             server_version=describe_server_version(document),
             build=document.driver.get("build", ""),
+            is_table_ingested=is_table_ingested(document),
         )
 
 
