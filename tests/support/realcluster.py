@@ -188,6 +188,18 @@ class RealCluster:
 
         assert until(all_begin, UP_S), f"no Regions begin at {missing}; see {self.folder}"
 
+    def add_store(self) -> None:
+        """Start one more store, and wait until it is Up."""
+        port = free_port()
+        place = self._place(f"store-{len(self._places)}", port, port + 1)
+        self._places.append(place)
+        (place.folder / "data").mkdir()
+        self._supervisor.remove_on_exit(place.folder / "data")
+        child = self._start_store(place)
+        assert until(self._all_up, UP_S), f"the new store is not Up; see {self.folder}"
+        store_id = next(view.id for view in self.views() if view.address == place.address)
+        self.stores.append(RunningStore(store_id, place.address, place.peer_or_status_address, child, place.name))
+
     def kill_store(self, index: int) -> None:
         """Kill a store. Its files remain."""
         self.stores[index].process.kill()
