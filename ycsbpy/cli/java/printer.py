@@ -19,6 +19,7 @@ from ycsbpy.cli.java.results import (
     format_decimal,
     format_remaining_time,
     format_status_latencies,
+    java_position,
 )
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.printers import ResultPrinter
@@ -63,6 +64,8 @@ def prepare_link_job(job: Job, arguments: BenchArguments) -> tuple[Job, JavaPrin
 class JavaPrinter(ResultPrinter):
     """Prints Java YCSB's opening lines, status lines and final block."""
 
+    ends_with_results = True
+
     def __init__(self, job: Job, arguments: JavaArguments) -> None:
         super().__init__(job, None, verbose=arguments.verbose)
         self._binding = arguments.binding
@@ -70,6 +73,7 @@ class JavaPrinter(ResultPrinter):
         self._reported = Counted({}, {})
         self._reported_ns = 0
         self._reported_records = 0
+        self._final_blocks: list[str] = []
         secrets = job.config.secret_names() - arguments.java_property_names(job.config)
         words = mask_command_line(click.get_current_context().meta[WRITTEN_WORDS_KEY], secrets)
         opening = f"Command line: {' '.join(words)}\nYCSB Client ycsbpy {__version__}\n\nLoading workload..."
@@ -138,18 +142,23 @@ class JavaPrinter(ResultPrinter):
             counted = Counted.of(with_inner(phase.series, phase.inner), phase.batch, phase.short_batch)
             if self._job.settings.interval_seconds and (rest := counted.since(self._reported)).series:
                 self._print_interval(phase.elapsed_ns, phase.records, rest, "")
-            self._print_final_block(phase, counted, job_facts_of(document).closing_ns)
+            self._write_final_block(phase, counted, job_facts_of(document).closing_ns)
             self._print_details(document, phase)
 
-    def _print_final_block(self, phase: Summary, counted: Counted, closing_ns: int) -> None:
+    def print_held_results(self) -> None:
+        click.echo("".join(self._final_blocks), nl=False)
+
+    def _write_final_block(self, phase: Summary, counted: Counted, closing_ns: int) -> None:
         job, outputs = self._job, self._job.outputs
         verifies = not job.config.is_default("dataintegrity")
-        entries = final_entries(phase, counted, self._binding, job.settings.shown_latency, outputs, verifies=verifies)
-        text = format_entries(
-            outputs.exporter, [*entries, *cleanup_entries(closing_ns, phase.clients, outputs.percentiles)]
-        )
+        show = job.settings.shown_latency
+        entries = [
+            *final_entries(phase, counted, self._binding, show, outputs, verifies=verifies),
+            *cleanup_entries(closing_ns, phase.clients, show, outputs.percentiles),
+        ]
+        text = format_entries(outputs.exporter, sorted(entries, key=lambda entry: java_position(entry[0])))
         if not outputs.tables_file:
-            click.echo(text, nl=False)
+            self._final_blocks.append(text)
         elif Path(outputs.tables_file).is_file() and not outputs.tables_file.startswith(("/dev/", "/proc/")):
             write_file(outputs.tables_file, text)  # the job has checked the file, and written it with ycsbpy's names
 

@@ -34,6 +34,7 @@ __all__ = [
     "format_decimal",
     "format_remaining_time",
     "format_status_latencies",
+    "java_position",
 ]
 
 _STATUS_PERCENTILES = (90.0, 99.0, 99.9, 99.99)
@@ -45,6 +46,7 @@ _STATUS_OF_MISS = {
 }
 """The bindings and operations for which a miss is not ``NOT_FOUND``."""
 _READ_MODIFY_WRITE = "READ-MODIFY-WRITE"
+_HASH_MAP_BUCKETS = 16
 
 
 class Counted(NamedTuple):
@@ -81,6 +83,16 @@ class Counted(NamedTuple):
             name = row.name.removeprefix(INTENDED)
             statistics[name if show is Latency.INTENDED else row.name] = replace(row.stats, count=records[name])
         return statistics
+
+
+def java_position(series: str) -> tuple[bool, int]:
+    """Return the key by which Java sorts a series: it iterates one ``ConcurrentHashMap`` for each kind of latency."""
+    if series == "OVERALL":
+        return False, -1
+    code = 0
+    for character in series.removeprefix(INTENDED):
+        code = (31 * code + ord(character)) & 0xFFFF_FFFF
+    return series.startswith(INTENDED), (code ^ (code >> 16)) % _HASH_MAP_BUCKETS
 
 
 def _kind(name: str) -> str:
@@ -131,10 +143,12 @@ def final_entries(
         yield from (("VERIFY", f"Return={status}", count) for status, count in verified.items() if count)
 
 
-def cleanup_entries(closing_ns: int, threads: int, percentiles: Sequence[float]) -> Iterator[ExportEntry]:
+def cleanup_entries(closing_ns: int, threads: int, show: Latency, percentiles: Sequence[float]) -> Iterator[ExportEntry]:
     """Yield the series ``CLEANUP``. All connections are closed together, so each thread has the time for all."""
     stats = LatencyStats(threads, closing_ns, closing_ns, closing_ns, dict.fromkeys(percentiles, closing_ns))
-    return latency_entries("CLEANUP", stats)
+    yield from latency_entries("CLEANUP", stats)
+    if show is Latency.BOTH:
+        yield from latency_entries(f"{INTENDED}CLEANUP", stats)
 
 
 def _count_statuses(counted: Counted, binding: str) -> dict[str, Counter[str]]:
@@ -152,7 +166,9 @@ def _count_statuses(counted: Counted, binding: str) -> dict[str, Counter[str]]:
 def format_status_latencies(counted: Counted, show: Latency, *, only_mean: bool) -> str:
     """Format the end of a status line, such as ``[READ: Count=33, Max=11487, …]``."""
     parts = []
-    for name, stats in counted.statistics(show, _STATUS_PERCENTILES).items():
+    statistics = counted.statistics(show, _STATUS_PERCENTILES)
+    for name in sorted(statistics, key=java_position):
+        stats = statistics[name]
         mean = format_decimal(stats.mean_ns / 1000)
         figures = [f"Count={stats.count}", f"Max={to_microseconds(stats.max_ns)}"]
         figures += [f"Min={to_microseconds(stats.min_ns)}", f"Avg={mean}"]

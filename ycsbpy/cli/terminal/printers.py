@@ -79,6 +79,8 @@ class ResultPrinter(ABC):
 
     prints_failure_reason = False
     """Whether this printer's output includes the reason for a failure. If not, the caller must report the reason."""
+    ends_with_results = False
+    """Whether the results wait for ``print_held_results``, because no other line may follow them."""
 
     def __init__(self, job: Job, line: LiveProgress | None, *, verbose: bool) -> None:
         self._job = job
@@ -104,6 +106,9 @@ class ResultPrinter(ABC):
     @abstractmethod
     def print_result(self, document: Document) -> None:
         """Print the final result."""
+
+    def print_held_results(self) -> None:  # noqa: B027  most printers hold nothing back
+        """Print the results that must be the command's last lines."""
 
     def print_result_after_workload_bug(self, document: Document) -> None:  # noqa: B027  people need nothing
         """Called instead of ``print_result`` if a bug in the scenario script failed the job. The default prints
@@ -289,7 +294,13 @@ class MachineReadablePrinter(ResultPrinter):
                 click.echo(wrap_for_terminal(f"{title}: {text}", sys.stderr), err=True)
 
     def _print_metrics(self, phase: Summary) -> None:
+        self._print_banner(phase)
+        self._print_tables(phase)
+
+    def _print_banner(self, phase: Summary) -> None:
         self._print_info_lines(format_end_of_run_banner(phase))
+
+    def _print_tables(self, phase: Summary) -> None:
         if self._outputs.summary and not self._outputs.tables_file:
             click.echo(format_final_metrics(self._outputs, phase, self._job.settings.shown_latency), nl=False)
 
