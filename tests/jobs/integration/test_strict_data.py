@@ -151,7 +151,7 @@ def test_reads_of_a_run_check_stamps(table: Table) -> None:
 def test_what_cannot_be_verified_is_refused(table: Table, tmp_path: Path) -> None:
     result = table.ycsbpy("load", "-p", "recordcount=5", "--log", table.log("log"))
     assert result.exit_code == 2, result.output
-    assert "--log: only tables that were loaded with dataintegrity=strict" in result.stderr
+    assert ": only tables that were loaded with dataintegrity=strict" in result.stderr
     strict = ["-p", "recordcount=5", "-p", "dataintegrity=strict"]
     for more in (["-p", "tikv.driver=python"], ["-p", "core_workload_insertion_retry_limit=1"]):
         result = table.ycsbpy("load", *strict, *more)

@@ -5,7 +5,7 @@ from contextlib import ExitStack
 
 import pytest
 from balancer import balancer
-from serverkit import invoke, session_on, started
+from serverkit import invoke, notes, session_on, started
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
@@ -77,7 +77,7 @@ def test_a_table_that_cannot_hold_the_records_is_refused_first(server, table, co
     server.sql(f"CREATE TABLE {table} ({columns})")
     assert reason in refusal(server, command, table=table, **SMALL)
     assert server.sql(f"SELECT count(*) FROM {table}") == "0"
-    assert server.sql(f"SELECT note FROM ycsbpy_notes WHERE about = '{table}'") == ""
+    assert not notes(server, table)
 
 
 def test_a_table_without_a_primary_key_gets_no_record_twice(server, table):
