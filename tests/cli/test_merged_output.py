@@ -67,7 +67,11 @@ def test_the_final_block_of_java_is_last_and_in_its_order(kind, more, exit_code)
 
 @pytest.mark.parametrize(
     "printed_by_java",
-    [["CLEANUP", "INSERT", "INSERT-FAILED"], ["UPDATE-FAILED", "CLEANUP", "VERIFY"], ["READ", "CLEANUP", "READ-FAILED"]],
+    [
+        ["CLEANUP", "INSERT", "INSERT-FAILED"],
+        ["UPDATE-FAILED", "CLEANUP", "VERIFY"],
+        ["READ", "CLEANUP", "READ-FAILED"],
+    ],
 )
 def test_the_order_of_other_series(printed_by_java):
-    assert sorted(reversed(printed_by_java), key=java_position) == printed_by_java
+    assert sorted(printed_by_java[::-1], key=java_position) == printed_by_java

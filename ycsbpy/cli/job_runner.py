@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import click
 
 from ycsbpy.cli.java import runs_job_for_java_link
-from ycsbpy.cli.terminal.echo import command_line_warnings
-from ycsbpy.cli.terminal.printers import make_result_printer
+from ycsbpy.cli.terminal.echo import CliError, command_line_warnings
+from ycsbpy.cli.terminal.printers import MachineReadablePrinter, make_result_printer
 from ycsbpy.cli.terminal.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.cli.terminal.streams import tolerate_output_errors
 from ycsbpy.conclusion.report import with_later_problems, with_later_warnings
@@ -167,7 +167,20 @@ def _choose_output(job: Job, arguments: BenchArguments) -> tuple[Job, ResultPrin
         if java_printer is not None:
             return job, java_printer, None
     line = make_live_progress(as_go_ycsb=job.outputs.as_go_ycsb)
-    return job, make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.force_human_readable), line
+    printer = make_result_printer(job, line, verbose=arguments.verbose, summary=arguments.force_human_readable)
+    if job.config.as_go_ycsb and isinstance(printer, MachineReadablePrinter):
+        from ycsbpy.cli.terminal.go_ycsb_printer import GoYcsbPrinter
+
+        printer = GoYcsbPrinter(job, line, verbose=arguments.verbose)
+        job = printer.divert_raw_lines(job)
+    return job, printer, line
+
+
+def _print_ending_of_link(printer: ResultPrinter, document: Document) -> None:
+    """Print the warnings and the reason for a failure, which other printers leave for after the results."""
+    printer.print_warnings(document)
+    if (error := most_severe_error(document)) is not None:
+        CliError(error).show()
 
 
 def run_and_report(
@@ -224,13 +237,17 @@ def run_and_report(
         document = _save_and_print_result(job, document, printer, show_before_saving=is_long)
         if not (script_errors := _script_errors_that_failed_job(document)):
             _announce_written_files(job, document, printer.notify)
+            if printer.ends_with_results:
+                _print_ending_of_link(printer, document)
+        printer.print_held_results()
     _keep_or_remove_recovery_journal(job, document, was_printed=not output_errors)
     if script_errors:
         raise ScriptError(script_errors, job.config.files)
     reasons = [error.strerror for error in output_errors if error.errno not in _CLOSED_OUTPUT_ERRNOS]
     problems = [file_write_problem(f"standard output: {reason}") for reason in reasons]
     has_unprinted_problem = is_long and has_problem(document.problems, ProblemKind.FILE_NOT_WRITTEN)
-    if printer.prints_failure_reason and not (problems or has_unprinted_problem):
+    is_all_printed = printer.ends_with_results or (printer.prints_failure_reason and not has_unprinted_problem)
+    if is_all_printed and not problems:
         raise click.exceptions.Exit(document.exit_code)
     document = with_later_problems(document, *problems)
     printer.print_warnings(document)

@@ -143,7 +143,9 @@ def final_entries(
         yield from (("VERIFY", f"Return={status}", count) for status, count in verified.items() if count)
 
 
-def cleanup_entries(closing_ns: int, threads: int, show: Latency, percentiles: Sequence[float]) -> Iterator[ExportEntry]:
+def cleanup_entries(
+    closing_ns: int, threads: int, show: Latency, percentiles: Sequence[float]
+) -> Iterator[ExportEntry]:
     """Yield the series ``CLEANUP``. All connections are closed together, so each thread has the time for all."""
     stats = LatencyStats(threads, closing_ns, closing_ns, closing_ns, dict.fromkeys(percentiles, closing_ns))
     yield from latency_entries("CLEANUP", stats)
