@@ -74,4 +74,5 @@ def test_the_final_block_of_java_is_last_and_in_its_order(kind, more, exit_code)
     ],
 )
 def test_the_order_of_other_series(printed_by_java):
-    assert sorted(printed_by_java[::-1], key=java_position) == printed_by_java
+    positions = [java_position(series) for series in printed_by_java]
+    assert positions == sorted(set(positions))
