@@ -125,6 +125,11 @@ def test_invalid_variants_are_refused_before_the_first_run(tmp_path, arguments, 
     assert not list(tmp_path.iterdir())
 
 
+def test_a_refusal_of_all_variants_names_none(tmp_path) -> None:
+    with pytest.raises(UsageError, match=r"^--interleave "):
+        sweep(out=tmp_path, vary={"threads": [1, 2]}, interleave=True, **SMALL)
+
+
 def test_the_plan_has_the_duration() -> None:
     arguments = ["--suite", "--vary", "threads=8,32", "--duration", "1m", "--repeat", "3", "--dry-run"]
     assert "36 runs to do: about 36 min" in CliRunner().invoke(command, arguments).output

@@ -659,9 +659,28 @@ def _build_cases(
     variables: Mapping[str, Sequence[Any]], files: Sequence[Any], configure: ConfigFactory, options: SweepOptions
 ) -> list[SweepCase]:
     declared = _declared_properties(variables, files, configure, options)
-    return _make_redacted_labels_unique(
-        [_build_sweep_case(values, files, configure, options, declared) for values in _combinations(variables)]
-    )
+    cases, refusals = [], []
+    for values in _combinations(variables):
+        try:
+            cases.append(_build_sweep_case(values, files, configure, options, declared))
+        except _VariantError as error:
+            refusals.append(error)
+    if refusals:
+        first = refusals[0]
+        is_common = not cases and all(str(other.reason) == str(first.reason) for other in refusals)
+        names_value = isinstance(first.reason, PropertyError) and first.reason.where is Origin.VARY_FLAG
+        if is_common or names_value:
+            raise first.reason from None
+        raise UsageError(f"with {first.variant}, {first.reason}") from first.reason
+    return _make_redacted_labels_unique(cases)
+
+
+class _VariantError(Exception):
+    """A refusal that may concern only one variant."""
+
+    def __init__(self, variant: str, reason: UsageError) -> None:
+        self.variant = variant
+        self.reason = reason
 
 
 def _build_sweep_case(
@@ -684,12 +703,10 @@ def _build_sweep_case(
         config = config_for_turns(config) if options.interleave else config
         job = _build_validated_job(database, config, options)
         is_own = has_own_store(job, has_server=bool(options.server))
+        if options.interleave:
+            check_can_interleave(job, has_own_store=is_own)
     except UsageError as error:
-        if not shown or (isinstance(error, PropertyError) and error.where is Origin.VARY_FLAG):
-            raise
-        raise UsageError(f"with {variant_name(shown)}, {error}") from error
-    if options.interleave:
-        check_can_interleave(job, has_own_store=is_own)
+        raise _VariantError(variant_name(shown), error) from error
     return SweepCase(texts, shown, config, job, has_own_store=is_own)
 
 
