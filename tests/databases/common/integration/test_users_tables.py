@@ -1,15 +1,11 @@
 """``dropdata`` never re-creates a table of the user's, and deletes none of its rows before a refusal."""
 
-import sqlite3
-from contextlib import closing
-from dataclasses import dataclass
-from pathlib import Path
-
 import pytest
 from mysql_family import MySQL
 from serverkit import invoke
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
+from sqlite_file import SQLite
 
 import ycsbpy
 from ycsbpy import Fields, Operation, OpKind
@@ -18,20 +14,6 @@ from ycsbpy.errors import UsageError, YcsbpyError
 KEY = "YCSB_KEY VARCHAR(64) PRIMARY KEY"
 CUSTOMERS = f"({KEY}, email VARCHAR(80) NOT NULL UNIQUE, note VARCHAR(90) DEFAULT 'none', story TEXT)"
 with_workers = pytest.mark.parametrize("workers", [None, 2])
-
-
-@dataclass
-class SQLite:
-    file: Path
-    name = database = "sqlite"
-
-    @property
-    def properties(self):
-        return {"sqlite.db": str(self.file)}
-
-    def sql(self, statement):
-        with closing(sqlite3.connect(self.file, isolation_level=None)) as connection:
-            return "\n".join("|".join(map(str, row)) for row in connection.execute(statement))
 
 
 pytestmark = [pytest.mark.long, pytest.mark.in_ci_with(server=[SQLite, PostgreSQL, MariaDB])]

@@ -6,14 +6,14 @@ import sqlite3
 import subprocess
 import sys
 import threading
-from contextlib import closing
-from dataclasses import asdict, dataclass
+from dataclasses import asdict
 from pathlib import Path
 
 import pytest
 from mysql_family import MySQL
 from servers import MariaDB, PostgreSQL, ProgramError
 from shared_servers import on
+from sqlite_file import SQLite
 
 import ycsbpy
 from ycsbpy import Fields, Operation, OpKind, Phase, Property
@@ -21,21 +21,6 @@ from ycsbpy.config import Kind
 from ycsbpy.errors import UsageError, YcsbpyError
 from ycsbpy.runner import first_operations
 from ycsbpy.tables.heartbeat import HEARTBEAT_FORMAT, WriterProcessInfo
-
-
-@dataclass
-class SQLite:
-    file: Path
-    name = database = "sqlite"
-
-    @property
-    def properties(self):
-        return {"sqlite.db": str(self.file)}
-
-    def sql(self, statement):
-        with closing(sqlite3.connect(self.file, isolation_level=None)) as connection:
-            return "\n".join(str(value) for (value,) in connection.execute(statement))
-
 
 pytestmark = [
     pytest.mark.long,
