@@ -8,12 +8,14 @@ from typing import TYPE_CHECKING, TypeVar
 
 from pymongo.errors import OperationFailure
 
+from ycsbpy.config.values import printable
 from ycsbpy.databases.mongodb.connector import UNAUTHORIZED_ERROR_CODE, short_error_message
 from ycsbpy.databases.mongodb.databases import ADMIN_DB, METADATA_COLLECTION, first_cursor_batch
 from ycsbpy.databases.mongodb.layout import CollectionLayout, read_collection_layout
 from ycsbpy.databases.mongodb.write_concern import is_mongos
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.errors import UsageError
+from ycsbpy.tables.metadata.manifest import MANIFEST_METADATA_KEY
 from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
@@ -142,6 +144,11 @@ class MongoCatalog(Catalog):
                     await self._delete_records(table, selection)
                     return [] if layout.is_default else [f"it keeps its layout: {layout}"]
                 if not layout.is_default:
+                    if MANIFEST_METADATA_KEY not in await self.notes(table):  # no load has created it
+                        raise UsageError(
+                            f"the collection {printable(table)} cannot be emptied, because {reason}; "
+                            f"ycsbpy drop deletes it with its layout ({layout})"
+                        )
                     notices = [WarningLine(f"lost with the table: {layout}; it could not stay, because {reason}")]
         if home.name == ADMIN_DB and is_mongos(await self.run_command_if_allowed(ADMIN_DB, {"isMaster": 1})):
             await self.run_in_session(partial(self._collection(table).delete_many, {}), UNMEASURED_S)

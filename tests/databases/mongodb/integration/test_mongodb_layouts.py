@@ -51,6 +51,12 @@ def test_an_index_stays_if_records_can_be_deleted_and_is_named_if_not(mongodb, c
     assert "warning: lost with the table: index first" in output
     assert "lacks the privilege to remove" in output
 
+    users = client.ycsb[f"{table}_users"]
+    users.insert_one({"_id": "user1", "field0": b"mine"})
+    users.create_index("field0", name="first")
+    invoke(mongodb, "load", 2, table=users.name, recordcount=3, dropdata=True, **{"mongodb.username": table})
+    assert (users.count_documents({}), "first" in users.index_information()) == (1, True)
+
 
 def test_a_capped_collection_that_cannot_hold_the_load_is_refused(mongodb, client, table):
     client.ycsb.create_collection(table, capped=True, size=2**20, max=5)
