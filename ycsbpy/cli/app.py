@@ -278,7 +278,7 @@ def app(config_file: str | None) -> None:
     The default database is TiKV. Without --pd, a command uses a running playground, or else a PD on 127.0.0.1:2379.
     If it finds neither, it starts an embedded cluster, which ends with the command and keeps no records.
 
-    After a command, -h shows its common flags, and --help all of them, with their environment variables.
+    After a command, -h shows its common flags, and --help all of them.
 
     Exit codes: 0 success, 1 the run failed, 2 bad input, 3 wrong data, 4 the database does not respond or failed a
     check, 5 a missed SLO or a regression, 130 interrupted.

@@ -303,6 +303,8 @@ def test_go_ycsb_reads_and_updates_the_table(table):
 @pytest.mark.parametrize(("api", "kind"), [("V1", "raw"), ("V1", "txn"), ("V1TTL", "raw")])
 @pytest.mark.parametrize("length", [10, 100])  # transactions store short values in another way
 def test_runs_and_drops_work_as_usual(tikv_clusters, api, kind, length):
+    if not tikv_clusters.are_real:
+        pytest.skip("the embedded cluster takes no files; .ci/real runs this test")
     with tikv_clusters.shared(kind, api=api) as cluster:
         where = Table(cluster, kind).where | {"tikv.apiversion": api}
         for _ in range(2):  # the second load lies above the deletions
