@@ -310,7 +310,7 @@ def test_runs_and_drops_work_as_usual(tikv_clusters, api, kind, length):
         for _ in range(2):  # the second load lies above the deletions
             loaded = ycsbpy.load("workloada", properties=where, fieldlength=length, dataintegrity=True, ingest=True)
             assert loaded.engine == "ingest"
-            assert not ycsbpy.run("workloada", properties=where, threads=8).problems
+            assert not ycsbpy.run("workloada", properties=where).problems
             assert ycsbpy.verify_data("workloada", properties=where).records == 1000
             assert ycsbpy.drop(properties=where).deleted == 1000
 
