@@ -2,9 +2,10 @@
 
 import pytest
 from simulated_store import Outage, Store, exit_code, simulate
-from simulated_timelines import SECOND, queue
+from simulated_timelines import SECOND, command, queue
 
 from ycsbpy.measure.outages.downtime import DowntimeMeter
+from ycsbpy.measure.outages.period_metrics import measure_impacts
 from ycsbpy.measure.success_gaps import WindowActivity
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window
@@ -125,3 +126,44 @@ def test_a_last_window_may_have_no_length():
     windows.add(Window(12 * SECOND, 12 * SECOND, windows[-1].series), WindowActivity(is_sending=True))
     meter = DowntimeMeter(get_time_series_cache(windows), range(1, 9))
     assert meter.measure(range(9, 13)).seconds == pytest.approx(2, abs=0.1)
+
+
+@pytest.mark.parametrize(("refused_from", "is_down"), [(0, False), (11.2, True)])
+def test_an_operation_that_has_never_worked_is_not_down(refused_from, is_down):
+    store = Store(outages=(Outage(refused_from, 14 if is_down else 999, "read-only"),))
+    assert bool(with_command(store, threadcount=8, **MOSTLY_READS).impacts[0].during.downtime_s) == is_down
+
+
+def test_an_earlier_outage_does_not_make_failures_usual():
+    store = Store(outages=(Outage(2.5, 7.5, "read-only"), Outage(11.2, 12.7, "read-only")))
+    during = with_command(store, threadcount=8, **MOSTLY_READS).impacts[0].during
+    assert during.downtime_s == pytest.approx(1.5, abs=0.5)
+
+
+def test_a_short_failover_long_after_the_command_is_its_cost():
+    store = Store(outages=(Outage(28.2, 28.9),))
+    assert with_command(store, 15, **LOOPS["open"]).impacts[0].during.downtime_s == pytest.approx(0.7, abs=0.1)
+
+
+@pytest.mark.parametrize(("service_s", "is_charged"), [(0.0125, False), (0.025, True)])
+def test_a_mild_dip_long_after_the_command_is_not_its_cost(service_s, is_charged):
+    summary = queue(70, service_s=lambda at: service_s if 34 < at < 39 else 0.01)
+    (impact,) = measure_impacts(summary, [(command(21, 0.1), 0)], 20)
+    assert bool(impact.recovered_s) == is_charged
+
+
+def test_a_slow_start_does_not_hide_the_outage_after_it():
+    store = Store(outages=(Outage(0, 1.5), Outage(7, 10)))
+    (impact,) = simulate(store, duration=20, **LOOPS["open"]).impacts
+    assert impact.during.downtime_s == pytest.approx(3, abs=0.1)
+
+
+@pytest.mark.parametrize(("capacity", "share"), [(1e6, 1), (242.5, 0.97)])
+def test_an_even_latency_leaves_no_room_for_chance(capacity, share):
+    summary = simulate(Store(capacity, latency=2), threadcount=1000, target=250, duration=6)
+    assert summary.target_share == pytest.approx(share, abs=0.015)
+
+
+def test_a_ramp_ends_with_as_many_operations_under_way_as_its_last_rate_gives():
+    summary = simulate(Store(latency=0.5, jitter=1), threadcount=1000, stages="0s:100,4s:100,4s:600")
+    assert summary.target_share == pytest.approx(1, abs=0.01)

@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import get_server_counters
+from ycsbpy.measure.impacts import MIN_DELAY_NS
+from ycsbpy.measure.outages.period_metrics import windows_of_period
 from ycsbpy.measure.window_index import get_time_series_cache
 
 if TYPE_CHECKING:
@@ -26,7 +28,6 @@ _MIN_BUSY_SHARE = 0.8
 """All clients were waiting if their operations fill this share of the downtime."""
 _MIN_FAILURE_SHARE = 0.1
 """A store with a smaller share of the failed requests has only redirected some."""
-_MIN_HANG_S = 0.5
 _MIN_MEAN_WAIT_NS = 10_000_000
 _TIMEOUT_TOLERANCE_S = 0.3
 _TIMEOUT_TOLERANCE_SHARE = 0.02
@@ -46,10 +47,10 @@ def _describe_limit(summary: Summary, impact: Impact, timeouts: Mapping[str, flo
     if during is None or not during.downtime_s:
         return ""
     index = get_time_series_cache(summary.windows)
-    span = range(index.window_at(during.start_s + 1e-6), index.window_at(during.end_s - 1e-6) + 1)
+    span = windows_of_period(index, during)
     if span.stop == index.sending_window_count:  # the last waits have ended after the run
         span = range(span.start, len(index.ends_ns))
-    hung = [one for one in span if index.max_service_ns[one] >= _MIN_HANG_S * NS_PER_SECOND]
+    hung = [one for one in span if index.max_service_ns[one] >= MIN_DELAY_NS]
     waited_s = sum(index.total_service_ns[one] for one in hung) / NS_PER_SECOND
     have_all_waited = waited_s >= _MIN_BUSY_SHARE * summary.clients * during.downtime_s
     if summary.target:  # a few long waits add up to as much, so operations must also have lacked a client
@@ -93,7 +94,7 @@ def _describe_hung_stores(summary: Summary, impact: Impact, span: range) -> str:
     if not impact.requests or impact.during is None:
         return ""
     has_responses = get_time_series_cache(summary.windows).has_responses
-    long_ns = max(_MIN_HANG_S, (impact.during.downtime_s or 0) / 2) * NS_PER_SECOND
+    long_ns = max(MIN_DELAY_NS, (impact.during.downtime_s or 0) / 2 * NS_PER_SECOND)
     failures: Counter[int] = Counter()
     hung = set()
     for number in span:

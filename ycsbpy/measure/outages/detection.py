@@ -98,13 +98,18 @@ def _join_outages(summary: Summary, signs: Sequence[_Outage]) -> list[_Outage]:
         is_early = outage.start_ns == 0 and index.has_responses[0] and outage.end_ns < last_start_ns - _SAME_OUTAGE_NS
         return bool(is_early) or 0 < outage.start_ns < last_start_ns
 
+    def is_part_of(sign: _Outage, outage: _Outage) -> bool:
+        if outage.stores and sign.stores - outage.stores:
+            return sign.start_ns <= outage.end_ns
+        if not has_begun_in_run(outage):  # it is left out, and must not take a real outage with it
+            return sign.start_ns <= outage.end_ns + _SAME_OUTAGE_NS
+        return sign.start_ns <= outage.end_ns + CALM_S * NS_PER_SECOND
+
     outages: list[_Outage] = []
     for sign in sorted(signs):
-        last = outages[-1] if outages else None
-        is_other_store = last and last.stores and sign.stores - last.stores
-        calm_ns = CALM_S * NS_PER_SECOND if last and has_begun_in_run(last) else _SAME_OUTAGE_NS
-        if last and sign.start_ns <= last.end_ns + (0 if is_other_store else calm_ns):
-            last.end_ns, last.stores = max(last.end_ns, sign.end_ns), last.stores | sign.stores
+        if outages and is_part_of(sign, outages[-1]):
+            outages[-1].end_ns = max(outages[-1].end_ns, sign.end_ns)
+            outages[-1].stores |= sign.stores
         else:
             outages.append(sign)
     return list(filter(has_begun_in_run, outages))
@@ -125,7 +130,7 @@ def _signs_of_outages(summary: Summary, events: Sequence[ClusterEvent], *, has_c
     found = find_outages(
         index, has_one_rate=has_one_rate(summary), counts_errors=not has_conflicts, counts_delays=not is_client_slow
     )
-    last_ns = index.ends_ns[index.sending_window_count - 1] - MIN_DELAY_NS
+    last_ns = index.ends_ns[index.sending_window_count - 1] - MIN_DELAY_NS  # later, it only waits for stragglers
     stalls = [(one.start_ns, one.end_ns, "no responses") for one in find_stalls(summary) if one.start_ns < last_ns]
     signs = [_Outage(*each) for each in (*found, *stalls)]
     for sign in signs:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.impacts import DEFAULT_STEADY_S, LOW_SHARE, MIN_DELAY_NS
-from ycsbpy.measure.outages.downtime import DowntimeMeter
+from ycsbpy.measure.outages.downtime import MIN_FREQUENT_RATE, OUTAGE_NS, DowntimeMeter
 from ycsbpy.measure.outages.usual_pauses import UsualPauses
 from ycsbpy.measure.success_gaps import MIN_GAP_NS
 from ycsbpy.statistics.noise import MIN_SECONDS_FOR_NOISE, Noise
@@ -41,13 +41,12 @@ CALM_S = 10.0
 _MIN_BACKLOG_NS = 100_000_000
 _MIN_BACKLOG_CHANGE = 0.005
 """A backlog changes if the throughput differs from the target rate by this share."""
-_MIN_RATE_WITHOUT_GAPS = 10
-_DEEP_SHARE = 2 / 3
 _CLEAR_DIP_SHARE = 0.8
 _MAX_HANG_WINDOWS = 120
+_SLOW_RATIO = 3
+"""An operation is slow if it takes this many times as long as the slowest of a normal second."""
 _MIN_FAILED_SHARE = 0.1
 _MAX_BLIP_WINDOWS = 3
-_MAX_BLIP_DOWNTIME_S = 1.0
 _SEARCHED_SECONDS = 600
 """A dip must be deeper than the worst that chance produces in this time, or in the whole period if that is longer."""
 
@@ -74,26 +73,26 @@ class NormalLevel:
         self._noise = Noise.of(rates if has_one_rate else ())
         self._has_one_rate = has_one_rate
         lowest = min(rates, default=0.0)
-        self._surely_low_rate = lowest / 4 if lowest >= _MIN_RATE_WITHOUT_GAPS else 0.0
+        self._surely_low_rate = lowest / 4 if lowest >= MIN_FREQUENT_RATE else 0.0
+        """Less than this is a dip, even if the steady period was too short to show the noise."""
         self._backlog_ns = max([_MIN_BACKLOG_NS, *(2 * index.mean_waits_ns[number] for number in calm)])
         self._queued_ns = math.inf
         if has_one_rate and self.rate:
-            means_ns = [index.mean_latencies_ns[number] for number in calm]
-            chance_ns = max(2 * (max(means_ns) - min(means_ns)), 4 * max(means_ns) / math.sqrt(self.rate))
-            self._queued_ns = max(means_ns) + max(_MIN_BACKLOG_NS, chance_ns)
+            self._queued_ns = max(index.mean_latencies_ns[number] for number in calm) + _MIN_BACKLOG_NS
         longest_ns = [index.max_latencies_ns[number] for number in calm] or [0]
-        self._slow_ns, self._hang_ns = 3 * max(longest_ns), max(MIN_DELAY_NS, 3 * median_high(longest_ns))
+        self._slow_ns = _SLOW_RATIO * max(longest_ns)
+        self._hang_ns = max(MIN_DELAY_NS, _SLOW_RATIO * median_high(longest_ns))
         failures = sum(index.failures[number] for number in calm)
         self._failed_share = failures / max(1, failures + sum(index.successes[number] for number in calm))
 
     def _without_stalls(self, steady: range) -> list[int]:
         """Leave out the seconds of an outage or a backlog. As the norm, they would excuse the next outage."""
-        index, down = self._index, self.downtime.down_windows(steady)
+        index = self._index
+        down = self.downtime.down_windows(steady)
         most_failures = most_by_chance(median_low(index.failures[steady.start : steady.stop] or [0]))
         up = [number for number in steady if number not in down and index.failures[number] <= most_failures]
         queued_ns = _MIN_BACKLOG_NS + 2 * median_low([index.mean_latencies_ns[number] for number in up] or [0])
-        has_few = index.mean_rate(steady) < _MIN_RATE_WITHOUT_GAPS
-        return [number for number in up if has_few or index.mean_latencies_ns[number] <= queued_ns] or list(steady)
+        return [number for number in up if index.mean_latencies_ns[number] <= queued_ns] or list(steady)
 
     def has_backlog(self, number: int) -> bool:
         """Whether the operations of a window waited unusually long, for a free client or in the database."""
@@ -108,13 +107,17 @@ class NormalLevel:
 
         All their seconds must be slower, or all faster, than those of an equal time that lies well before them.
         """
-        first, means_ns = latest.start - 2 * len(latest), self._index.mean_latencies_ns
+        first = latest.start - 2 * len(latest)
+        means_ns = self._index.mean_latencies_ns
         if first < 0 or not self.has_backlog(latest[-1]):
             return 0
-        old, new = means_ns[first : first + len(latest)], means_ns[latest.start : latest.stop]
+        old = means_ns[first : first + len(latest)]
+        new = means_ns[latest.start : latest.stop]
         if abs(fmean(new) - fmean(old)) < _MIN_BACKLOG_CHANGE * 2 * self._index.seconds(latest) * NS_PER_SECOND:
             return 0
-        return (min(new) > max(old)) - (max(new) < min(old))
+        if min(new) > max(old):
+            return 1
+        return -1 if max(new) < min(old) else 0
 
     def has_new_errors(self, number: int) -> bool:
         """Whether far more operations failed in a window than usual. Without errors before, one is enough."""
@@ -148,7 +151,8 @@ class NormalLevel:
 
     def find_usual_pauses(self, searched: range) -> set[int]:
         """Return the windows of the pauses that the steady period had too, and of catching up after them."""
-        index, pauses = self._index, self._usual_pauses
+        index = self._index
+        pauses = self._usual_pauses
         if not searched or not pauses.longest_ns:
             return set()
         # A neighbour before the searched windows counts too.
@@ -165,12 +169,11 @@ class NormalLevel:
         return found
 
     def is_blip(self, span: range) -> bool:
-        """Whether a disturbed span was short or only had brief gaps, and had no errors and no second of standstill."""
-        return (
-            (len(span) <= _MAX_BLIP_WINDOWS or not (self._find_dips(span) or any(map(self._is_delayed, span))))
-            and all(self._index.has_responses[number] and not self.has_new_errors(number) for number in span)
-            and (self.downtime.measure(span).seconds or 0) < _MAX_BLIP_DOWNTIME_S
-        )
+        """Whether a disturbed span was short or only had brief gaps, and had no errors and little downtime."""
+        is_long = len(span) > _MAX_BLIP_WINDOWS and (self._find_dips(span) or any(map(self._is_delayed, span)))
+        if is_long or any(map(self.has_new_errors, span)):
+            return False
+        return (self.downtime.measure(span).seconds or 0) * NS_PER_SECOND < OUTAGE_NS
 
     def is_mild_dip(self, span: range) -> bool:
         """Whether a disturbed span only lost up to half of the throughput, as a noisy machine sometimes does."""
@@ -223,16 +226,14 @@ class NormalLevel:
         return total
 
     def _has_many_errors(self, number: int) -> bool:
-        usual = max(1, _MIN_FAILED_SHARE * self._index.successes[number]) if self._index.has_responses[number] else 0
-        return self._index.failures[number] > usual
+        return self._index.failures[number] > max(1, _MIN_FAILED_SHARE * self._index.successes[number])
 
     def _is_delayed(self, number: int) -> bool:
+        if self.has_backlog(number):
+            return True
+        follows_backlog = self.has_backlog(max(0, number - 1))
         longest_ns = self._index.max_latencies_ns[number]
-        return (
-            self.has_backlog(number)
-            or longest_ns > max(MIN_DELAY_NS, self._slow_ns)
-            or (longest_ns > self._slow_ns and self.has_backlog(max(0, number - 1)))  # the rest of a backlog
-        )
+        return longest_ns > self._slow_ns and (follows_backlog or longest_ns > MIN_DELAY_NS)
 
     def _find_dips(self, span: range) -> list[range]:
         index = self._index
@@ -240,30 +241,13 @@ class NormalLevel:
         if not self._has_one_rate:
             down = self.downtime.down_windows(span)
             return list(_consecutive(span, lambda number: number in down and index.rate(number) < min(1, self.rate)))
-        return [
-            self._without_chance_edges(dip, span)
-            for dip in _consecutive(span, lambda number: index.rate(number) < LOW_SHARE * self.rate)
-            if self._is_beyond_noise(dip, span) or min(map(index.rate, dip)) < self._surely_low_rate
-        ]
-
-    def _without_chance_edges(self, dip: range, searched: range) -> range:
-        """Shorten a dip to its deep part, unless the seconds around that part are low beyond the noise too.
-
-        One second stays on each side, because an outage begins and ends in the middle of a second.
-        """
-        deep = [number for number in dip if self._index.rate(number) < _DEEP_SHARE * self.rate]
-        if not deep:
-            return dip
-        head = range(dip.start, max(dip.start, deep[0] - 1))
-        tail = range(min(dip.stop, deep[-1] + 2), dip.stop)
-        start = head.start if self._is_beyond_noise(head, searched) else head.stop
-        stop = tail.stop if self._is_beyond_noise(tail, searched) else tail.start
-        return range(start, stop)
+        dips = _consecutive(span, lambda number: index.rate(number) < LOW_SHARE * self.rate)
+        return [dip for dip in dips if self._is_beyond_noise(dip, span)]
 
     def _is_beyond_noise(self, dip: range, searched: range) -> bool:
         """Whether chance cannot explain a dip. Errors or hanging operations vouch for one that the noise would hide."""
-        if not dip:
-            return False
+        if min(map(self._index.rate, dip)) < self._surely_low_rate:
+            return True
         rate = self._index.mean_rate(dip)
         if self.rate - rate > self._noise.margin(len(dip), max(_SEARCHED_SECONDS, len(searched))):
             return True
@@ -282,23 +266,21 @@ def _find_hung_windows(index: TimeSeriesCache, span: range, slow_ns: float) -> s
     """Return the windows of a span in which an operation was waiting that took longer than ``slow_ns``."""
     found: set[int] = set()
     for number in range(span.start, min(span.stop + _MAX_HANG_WINDOWS, len(index.ends_ns))):
-        if (longest_ns := index.max_latencies_ns[number]) > slow_ns:
+        longest_ns = index.max_latencies_ns[number]
+        if longest_ns > slow_ns:
             first = index.window_at((index.ends_ns[number] - longest_ns) / NS_PER_SECOND)
             found.update(range(max(first, span.start), min(number + 1, span.stop)))
     return found
 
 
 def _find_quiet_windows(index: TimeSeriesCache) -> range:
-    """Return the longest stretch of the run's beginning without errors, slow operations or a gap in the responses."""
+    """Return the longest stretch of the run's beginning without errors or slow operations."""
     searched = range(min(index.whole_window_count, round(2 * DEFAULT_STEADY_S)) if index.ends_ns else 0)
     longest_ns = [index.max_latencies_ns[number] for number in searched if index.has_responses[number]]
     if not longest_ns:
         return range(0)
-    disturbed = _find_hung_windows(index, searched, max(_MIN_BACKLOG_NS, 3 * min(longest_ns)))
+    disturbed = _find_hung_windows(index, searched, max(_MIN_BACKLOG_NS, _SLOW_RATIO * min(longest_ns)))
     disturbed.update(number for number in searched if index.failures[number])
-    for start_ns, end_ns in index.response_gaps.overlapping(0, index.ends_ns[searched[-1]]):
-        if end_ns - start_ns > MIN_DELAY_NS:
-            disturbed.update(index.windows_between(start_ns, end_ns))
     return max(_consecutive(searched, lambda number: number not in disturbed), key=len, default=range(0))
 
 
@@ -320,7 +302,9 @@ def find_outages(
         for start_ns, longest_ns, failures in zip(index.starts_ns, index.max_service_ns, index.failures, strict=True)
         if failures or longest_ns > MIN_DELAY_NS
     }
-    searched_until, calm_from, before = 0, 1, range(0)
+    searched_until = 0
+    calm_from = 1
+    before = range(0)
     for first in sorted(suspects):
         if first < searched_until:
             continue
@@ -331,7 +315,7 @@ def find_outages(
         searched_until = first + max(MIN_SECONDS_FOR_NOISE, len(before))
         searched = range(first, min(searched_until + round(DEFAULT_STEADY_S), len(index.ends_ns)))
         for span in normal.find_spans(searched, CALM_S):
-            if span.start > searched_until + _MAX_BLIP_WINDOWS:  # a span begins a little after its suspect window
+            if span.start > searched_until:
                 break
             found = normal.outage_windows(span, counts_errors=counts_errors, counts_delays=counts_delays)
             for part in _consecutive(span, found.__contains__):
@@ -367,7 +351,8 @@ def find_end_of_disturbance(
     last = min(searched.stop, index.whole_window_count)
     if operation_end >= last:
         return DisturbanceEnd()
-    calm_s, searched = min(CALM_S, steady_s), range(searched.start, last)
+    calm_s = min(CALM_S, steady_s)
+    searched = range(searched.start, last)
     own, others = _assign_spans(index, normal, searched, operation_end, steady_s)
     calm = own[-1].stop if own else searched.start
     is_overdue = index.seconds(range(operation_end, last)) >= STEADY_PERIODS_TO_RECOVER * steady_s
@@ -398,10 +383,15 @@ def _assign_spans(
     if all(map(normal.is_blip, own)):
         soon = [span for span in later if index.seconds(range(operation_end, span.start)) < steady_s]
         major = [span for span in soon if not normal.is_blip(span)]
-        own += major[:1] or ([] if own else soon[:1])
+        if major:
+            own.append(major[0])
+        elif not own:
+            own = soon[:1]
     end = own[-1].stop if own else 0
-    if (hang := normal.last_hang(range(searched.start, operation_end))).stop > end:  # also if others hung before
-        own, end = [range(own[0].start if own else hang.start, hang.stop)], hang.stop
+    hang = normal.last_hang(range(searched.start, operation_end))
+    if hang.stop > end:  # also if others hung before
+        own = [range(own[0].start if own else hang.start, hang.stop)]
+        end = hang.stop
     return own, tuple(span for span in later if span.start >= end and not normal.is_blip(span))
 
 

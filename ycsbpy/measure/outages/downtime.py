@@ -29,9 +29,9 @@ _RARE_OUTAGE_NS = 2 * NS_PER_SECOND
 _MISSED_SUCCESSES = 15
 """A gap counts if so many successes were due in it. Random arrivals leave one such gap in three million."""
 _MIN_RATE_WITHOUT_CHANCE_GAPS = _MISSED_SUCCESSES * NS_PER_SECOND / MIN_DELAY_NS
+"""From this rate on, chance leaves no gap that is long enough for a blocked attempt."""
 _UNCERTAIN_SUCCESSES = 5
 """The usual wait for the next success lengthens a stretch, and rarely by more than the time for so many."""
-_SAME_DOWNTIME_S = 0.1
 _NEARBY_WINDOWS = 3
 _MAX_STEADY_GAP_SHARE = 0.1
 """An operation whose gaps fill more of the steady period may succeed in bursts, so only its attempts count."""
@@ -82,20 +82,21 @@ class DowntimeMeter:
 
     def __init__(self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True) -> None:
         self._index = index
-        self._operations = {name: _Operation(index, name, steady, has_one_rate) for name in index.success_gaps}
         self._steady = steady
         self._has_one_rate = has_one_rate
+        self._operations: dict[str, _Operation] = {}
 
     def _all_operations(self) -> list[_Operation]:
         """A meter that steers a run also sees the operations that first occur after its steady period."""
-        for name in self._index.success_gaps.keys() - self._operations.keys():
-            self._operations[name] = _Operation(self._index, name, self._steady, self._has_one_rate)
+        for name in self._index.success_gaps:
+            if name not in self._operations:
+                self._operations[name] = _Operation(self._index, name, self._steady, has_one_rate=self._has_one_rate)
         return list(self._operations.values())
 
     @property
     def normal_rate(self) -> float:
         """The successes per second of the whole run, while nothing was down; 0 if that is unknown."""
-        if TOTAL not in self._operations:
+        if not self._all_operations():
             return 0.0
         sending = range(self._index.sending_window_count)
         end_ns = self._index.ends_ns[sending[-1]]
@@ -110,10 +111,16 @@ class DowntimeMeter:
         for operation in self._all_operations():
             # A stretch of the next period can seem to begin a moment before it.
             stretches = [one for one in operation.stretches(span) if one.length_ns >= MIN_GAP_NS]
-            seconds = certain_s = _total_s(stretches)
-            if operation.name != TOTAL:
-                certain_s -= len(stretches) * operation.doubt_s + _SAME_DOWNTIME_S
-            found.append((bool(stretches), certain_s, Downtime(seconds, operation.name, tuple(stretches))))
+            seconds = _total_s(stretches)
+            certain_s = seconds - len(stretches) * operation.doubt_s
+            found.append(
+                (
+                    bool(stretches),
+                    certain_s,
+                    operation.name == TOTAL,
+                    Downtime(seconds, operation.name, tuple(stretches)),
+                )
+            )
         return max(found)[-1] if found else Downtime()
 
     def stretches(self, span: range) -> list[Stretch]:
@@ -171,8 +178,7 @@ class DowntimeMeter:
             if since_ns is not None:
                 waits_s[name] = (end_ns - since_ns) / NS_PER_SECOND
         worst = max(waits_s, key=lambda name: waits_s[name] - operations[name].doubt_s)
-        is_worse_than_all = waits_s[worst] - waits_s[TOTAL] >= _SAME_DOWNTIME_S
-        return Downtime(waits_s[worst], worst if is_worse_than_all else TOTAL)
+        return Downtime(waits_s[worst], worst)
 
     def ends_with_failures(self) -> bool:
         """Whether the last attempt of all has failed, or an operation was failing for some time until the end."""
@@ -185,7 +191,7 @@ class DowntimeMeter:
 class _Operation:
     """Decides which part of each gap between the successes of one operation, or of ``TOTAL``, is downtime."""
 
-    def __init__(self, index: TimeSeriesCache, name: str, steady: range, has_one_rate: bool) -> None:
+    def __init__(self, index: TimeSeriesCache, name: str, steady: range, *, has_one_rate: bool) -> None:
         self.name = name
         self._index = index
         self._gaps = index.success_gaps[name]
@@ -201,6 +207,9 @@ class _Operation:
 
     @property
     def doubt_s(self) -> float:
+        """By how much a stretch of this operation may exceed that of all, although they were down together."""
+        if self.name == TOTAL:
+            return 0.0
         return _UNCERTAIN_SUCCESSES / (self.rate or MIN_FREQUENT_RATE)
 
     def mean_rate(self, span: range) -> float:
@@ -217,7 +226,8 @@ class _Operation:
         for gap in map(Stretch._make, self._gaps.overlapping(start_ns, end_ns)):
             # After the run has stopped sending, no more successes are due.
             due_until_ns = min(end_ns, gap.end_ns) if is_last_span else gap.end_ns
-            since_ns = self._start_of_downtime_ns(gap, due_until_ns)
+            is_overdue = self._were_successes_due(Stretch(gap.start_ns, due_until_ns))
+            since_ns = gap.start_ns if is_overdue else self._first_vain_attempt_ns(gap)
             if since_ns is None or due_until_ns - since_ns < MIN_GAP_NS:
                 continue
             # But a stretch that began before lasts until its waiting operations succeed.
@@ -237,13 +247,6 @@ class _Operation:
         if self.name == TOTAL:
             return gap.start_ns in self._gaps.failures_by_gap
         return self._first_failure_ns(gap) is not None
-
-    def _start_of_downtime_ns(self, gap: Stretch, due_until_ns: int) -> int | None:
-        if self._were_successes_due(Stretch(gap.start_ns, due_until_ns)):
-            return gap.start_ns
-        if gap.start_ns == self._gaps.last_success_ns:  # it never ends, so all later attempts belong to it
-            gap = Stretch(gap.start_ns, self._index.ends_ns[-1])
-        return self._first_vain_attempt_ns(gap)
 
     def _were_successes_due(self, gap: Stretch) -> bool:
         """Whether a gap is too long for the operation's rate beside it. A slower server is not down."""
@@ -310,7 +313,7 @@ class _Operation:
 
 def _usual_latency_ns(index: TimeSeriesCache, name: str, steady: slice, *, lacks_calm: bool) -> float:
     """Return how long an operation takes at most in a usual second. Medians keep a stall from becoming usual."""
-    if name == TOTAL:
+    if name == TOTAL:  # all are blocked only if the slowest kind is
         kinds = index.success_gaps.keys() - {TOTAL}
         return max(_usual_latency_ns(index, kind, steady, lacks_calm=lacks_calm) for kind in kinds)
     gaps = index.success_gaps[name]

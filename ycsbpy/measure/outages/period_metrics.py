@@ -84,8 +84,11 @@ def measure_impacts(
         later = [(one, other) for one, other in spans if other.start > span.start]
         ends = (other.start for one, other in later if other.stop >= span.stop or one.kind == "stores")
         limit = next(ends, max(span.start + 1, index.sending_window_count))
-        notes = ["the figures end where the next operation or outage begins"] * (limit < span.stop and bool(later))
-        if inner := sum(other.start < limit for _, other in later):
+        notes = []
+        if later and limit < span.stop:
+            notes.append("the figures end where the next operation or outage begins")
+        inner = sum(other.start < limit for _, other in later)
+        if inner:
             notes.append(f"the figures include {format_count(inner, 'outage')}, which may have another cause")
         meter = _ImpactMeter(summary, before, steady_s)
         timed, end = meter.measure(replace(impact, notes=(*impact.notes, *notes)), span, limit)
@@ -137,10 +140,7 @@ class _ImpactMeter:
             notes=tuple(dict.fromkeys(notes)),
             has_one_rate=has_one_rate(self._summary),
         )
-        timed = self._with_periods(timed, during, after)
-        if timed.after and timed.after.changes.get("rate", 0) < LOW_SHARE - 1 and not end.others:
-            timed = replace(timed, recovered_s=None)  # no single dip stood out from the noise, but the level does
-        return timed, end
+        return self._with_periods(timed, during, after), end
 
     def measure_outages(self, spans: Sequence[range], limit: int) -> Iterator[Impact]:
         """Yield an outage for each disturbed span."""
@@ -152,9 +152,7 @@ class _ImpactMeter:
         summary, periods = self._summary, {}
         for name, span in zip(PERIOD_NAMES, (self._before, during, after), strict=True):
             if span:
-                # The signs of an outage can come a second after its last success.
-                starts_early = name == "during" and impact.kind == "outage" and span.start > 0
-                downtime = self._normal.downtime.measure(range(span.start - starts_early, span.stop))
+                downtime = self._normal.downtime.measure(span)
                 periods[name] = _MeasuredPeriod(summary, span, downtime, self._worst_rate(span, name))
         before, *others = map(periods.get, PERIOD_NAMES)
         if before and has_one_rate(summary):

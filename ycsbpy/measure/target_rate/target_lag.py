@@ -17,9 +17,8 @@ from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from ycsbpy.measure.phase_counts import PhaseCounts
+    from ycsbpy.measure.target_rate.normal_latency import Cohort
     from ycsbpy.measure.windows import Window, WindowSeries
 
 __all__ = ["TargetLag", "measure_target_lag"]
@@ -65,78 +64,92 @@ def measure_target_lag(phase: PhaseCounts, rate: float, unused_slots: int, *, co
     due: float = (outcomes.done + outcomes.dropped) * phase.batch - unused_slots
     if phase.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
         due = min(due, max(served, rate * phase.elapsed_ns / NS_PER_SECOND))
-    responses = (part for name, part in phase.series.items() if not name.endswith(FAILED_SERIES_SUFFIXES))
-    fastest_ns = min((part.service.min_ns for part in responses if part.count), default=0)
+    records_per_operation = served / max(1, ended)
 
-    def lag_at(at_ns: float, waiting: float = 0, under_way: float = 0) -> TargetLag:
-        size = served / max(1, ended)
-        answered, due_by_then = served - waiting * size, max(due, rate * at_ns / NS_PER_SECOND)
-        share = answered / max(size, 1, due_by_then - under_way * size)
-        return TargetLag(min(served, share * due_by_then), due_by_then, rate)
+    def lag_at(at_ns: float, waiting: float = 0, normally_waiting: float = 0) -> TargetLag:
+        answered = served - waiting * records_per_operation
+        due_by_then = max(due, rate * at_ns / NS_PER_SECOND)
+        expected = max(1, records_per_operation, due_by_then - normally_waiting * records_per_operation)
+        return TargetLag(min(served, answered / expected * due_by_then), due_by_then, rate)
 
+    fastest_ns = _fastest_response_ns(phase)
     candidates = [lag_at(phase.elapsed_ns - fastest_ns)]
-    if ended and phase.windows and phase.windows[0].has_histograms:
-        end_ns = due / rate * NS_PER_SECOND
-        moments = _count_later_responses(phase.windows, end_ns, counts_failures=counts_failures)
-        # With more, some operations were not sent yet.
-        if waiting := {at_ns: count for at_ns, count in moments if count <= phase.clients}:
-            usual, most = _normally_under_way(phase, end_ns, fastest_ns, waiting[min(waiting)])
-            candidates += [lag_at(at_ns, count, usual) for at_ns, count in waiting.items()]
-            if waiting.get(end_ns, math.inf) <= most:
-                candidates.append(lag_at(end_ns))
+    end_ns = due / rate * NS_PER_SECOND
+    waiting_at = _count_waiting(phase, end_ns, counts_failures=counts_failures) if ended else {}
+    if waiting_at:
+        usual, most = _normally_under_way(phase, end_ns, fastest_ns, waiting_at[min(waiting_at)])
+        candidates += [lag_at(at_ns, waiting, usual) for at_ns, waiting in waiting_at.items()]
+        if waiting_at.get(end_ns, math.inf) <= most:
+            candidates.append(lag_at(end_ns))
     return max(candidates, key=lambda lag: lag.share)
 
 
-def _count_later_responses(
-    windows: Sequence[Window], end_ns: float, *, counts_failures: bool
-) -> Iterator[tuple[float, float]]:
-    """Yield moments from the last window back to ``end_ns``, each with the number of operations that ended after it."""
-    later, window_end_ns = 0, windows[-1].end_ns
+def _fastest_response_ns(phase: PhaseCounts) -> int:
+    responses = (part for name, part in phase.series.items() if not name.endswith(FAILED_SERIES_SUFFIXES))
+    return min((part.service.min_ns for part in responses if part.count), default=0)
+
+
+def _count_waiting(phase: PhaseCounts, end_ns: float, *, counts_failures: bool) -> dict[float, float]:
+    """Return how many operations waited for their response at the schedule's end, and as each later window began."""
+    windows = phase.windows
+    if not windows or not windows[0].has_histograms:
+        return {}
+    waiting_at: dict[float, float] = {}
+    waiting = 0.0
+    at_ns: float = windows[-1].end_ns
     for number in reversed(range(len(windows))[-_MAX_LAST_WINDOWS:]):
         window = windows[number]
-        if window.end_ns <= end_ns or window.end_ns < window_end_ns:  # a worker keeps only some of its windows
-            return
-        parts = [
-            part
-            for name, part in window.series.items()
-            if part.count and (counts_failures or not name.endswith(FAILED_SERIES_SUFFIXES))
-        ]
-        if window.start_ns <= end_ns:
-            yield end_ns, later + sum(_count_after(end_ns, part, window) for part in parts)
-            return
-        later, window_end_ns = later + sum(part.count for part in parts), window.start_ns
-        yield window.start_ns, later
+        if window.end_ns <= end_ns or window.end_ns < at_ns:  # a worker keeps only some of its windows
+            break
+        at_ns = max(window.start_ns, end_ns)
+        for name, part in window.series.items():
+            if part.count and (counts_failures or not name.endswith(FAILED_SERIES_SUFFIXES)):
+                waiting += part.count if window.start_ns > end_ns else _count_after(end_ns, part, window)
+        if waiting > phase.clients:  # some of them were not even sent yet
+            break
+        waiting_at[at_ns] = waiting
+    return waiting_at
 
 
 def _count_after(end_ns: float, part: WindowSeries, window: Window) -> float:
     """Estimate how many of a window's responses came after the schedule's end, which lies in it."""
-    latencies, later = part.latencies(), 0.0
+    latencies = part.latencies()
     if not window.start_ns:  # in so short a phase, only the fastest are sure not to belong to a backlog
         return min(part.count, latencies.total - latencies.at_or_below(2 * latencies.value_at_percentile(1)))
+    later = 0.0
     for ns, count in slice_latencies(latencies):
-        first_ns, last_ns = max(window.start_ns, ns), min(window.end_ns, end_ns + ns)  # it was due within the schedule
-        later += count if first_ns >= end_ns else count * (last_ns - end_ns) / (last_ns - first_ns)
+        # It was due within the schedule, so its response came between these times.
+        earliest_ns = max(window.start_ns, ns)
+        latest_ns = min(window.end_ns, end_ns + ns)
+        if earliest_ns >= end_ns:
+            later += count
+        else:
+            later += count * (latest_ns - end_ns) / (latest_ns - earliest_ns)
     return later * part.count / max(1, latencies.total)  # the total includes dropped operations
 
 
 def _normally_under_way(phase: PhaseCounts, end_ns: float, fastest_ns: int, waiting: float) -> tuple[float, float]:
     """Return how many operations a store that keeps up has under way at the end, and the most that chance explains."""
-    rate = (phase.accounting.done + phase.accounting.dropped) * NS_PER_SECOND / max(1, end_ns)
+    mean_rate = (phase.accounting.done + phase.accounting.dropped) * NS_PER_SECOND / max(1, end_ns)
 
     def due_in_last(ns: float) -> float:
-        last_rate = mean_target_rate(phase.targets, round(end_ns - ns), round(end_ns))
-        return (rate if last_rate is None else last_rate / phase.batch) * ns / NS_PER_SECOND
+        stage_rate = mean_target_rate(phase.targets, round(end_ns - ns), round(end_ns))
+        rate = mean_rate if stage_rate is None else stage_rate / phase.batch
+        return rate * ns / NS_PER_SECOND
 
-    usual = least = due_in_last(fastest_ns)
-    cohorts, earlier_backlog = find_calm_cohorts(phase.windows, end_ns, rate), 0.0
-    if cohorts:
-        usual = fmean(sum(due_in_last(ns) * count for ns, count in one.latencies) / one.size for one in cohorts)
-        # A backlog that has grown from the start had lengthened those latencies too.
-        sent_ns = fmean(one.sent_ns for one in cohorts)
-        earlier_backlog = max(0, waiting - usual) * sent_ns / (end_ns - sent_ns)
-    variance = usual if phase.scheduled_ns else max(0, usual - least)  # even arrivals and latencies have none
+    def under_way(cohort: Cohort) -> float:
+        return sum(due_in_last(ns) * count for ns, count in cohort.latencies) / cohort.size
+
+    least = due_in_last(fastest_ns)
+    cohorts = find_calm_cohorts(phase.windows, end_ns)
+    usual = fmean(map(under_way, cohorts)) if cohorts else least
+    has_random_arrivals = bool(phase.scheduled_ns)
+    variance = usual if has_random_arrivals else max(0, usual - least)  # even arrivals and latencies have none
     most = usual + _CHANCE_DEVIATIONS * math.sqrt(variance)
-    usual -= earlier_backlog
-    if queue_ns := find_final_queue_ns(phase.windows, end_ns):  # a stall in the first seconds must not excuse it
+    if cohorts:  # a backlog that has grown from the start had lengthened their latencies too
+        sent_ns = fmean(cohort.sent_ns for cohort in cohorts)
+        usual -= max(0, waiting - usual) * sent_ns / (end_ns - sent_ns)
+    queue_ns = find_final_queue_ns(phase.windows, end_ns)
+    if queue_ns:  # a stall in the first seconds must not excuse it
         most = min(most, waiting + least - due_in_last(queue_ns))
-    return min(phase.clients, max(least, min(usual, most))), most
+    return max(least, min(usual, most)), most
