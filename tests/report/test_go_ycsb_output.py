@@ -151,7 +151,7 @@ def test_details_tell_how_operations_ended() -> None:
             (
                 "10 planned, 8 ended in 2.0 s by 2 clients, stopped by a stop request: "
                 "4 successful, 1 not found, 2 failed, "
-                "1 with an unknown outcome, 1 dropped (no client was free in time), 1 not started"
+                "1 with an unknown outcome, 1 dropped (not sent in time), 1 not started"
             ),
         ),
         ("Errors", "2 x READ failed: timeout (after 2 s)"),

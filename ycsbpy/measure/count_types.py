@@ -29,7 +29,7 @@ class Accounting:
     """Counts what happened to each planned operation.
 
     - ``ok``, ``not_found``, ``failed``, ``unknown``: the operation ran, and had this outcome.
-    - ``dropped``: its start time came, but no client was free before the phase ended.
+    - ``dropped``: its start time came, but it was not sent in time, as when no client was free.
     - ``not_started``: the phase ended before its start time.
 
     These six counts add up to ``planned``, even if the phase was interrupted.

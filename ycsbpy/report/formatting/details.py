@@ -227,8 +227,7 @@ def _format_operation_counts(summary: Summary) -> str:
         return f"{text}, as far as reported: {_format_outcomes(done, 'dropped')}"
     if done.ok == done.planned:
         return f"{text}, all successful"
-    dropped = "dropped (not sent in time)" if summary.has_auto_clients else "dropped (no client was free in time)"
-    return f"{text}: {_format_outcomes(done, dropped)}"
+    return f"{text}: {_format_outcomes(done, 'dropped (not sent in time)')}"
 
 
 def _format_outcomes(done: Accounting, dropped: str) -> str:
