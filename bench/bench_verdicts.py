@@ -6,10 +6,13 @@ Each seed is one whole job in virtual time, so the result does not depend on the
 for this report: to work on a rule, use others. To measure another release, run this file with its Python.
 """
 
+# mypy: allow-untyped-calls
+
 import argparse
 import sys
 from collections import defaultdict
 from pathlib import Path
+from typing import Any
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
@@ -17,14 +20,19 @@ import drawn_jobs
 from logged_truth import Truth, has_final_backlog, is_outage_certain, total
 from simulated_store import SECOND, downtime_in_log, exit_code, share_in_log
 
-MAX_WRONG_SHARE = 0.02
+from ycsbpy.measure.summary import Summary
+
+MAX_WRONG_SHARE = 0.01
+Figures = dict[str, Any]
+"""Figures as numbers, and verdicts as booleans, by name."""
 
 
-def tidy_job(seed):
+def tidy_job(seed: int) -> tuple[Summary, Figures]:
     """Like the functions below, return a job's summary, and the true figures and verdicts that apply to it."""
     example = drawn_jobs.draw_tidy_job(seed)
     summary, settings = example.run(), example.settings
-    truth, expected = Truth(example), {}
+    truth = Truth(example)
+    expected: Figures = {}
     if truth.has_known_share() and settings["arrivals"] == "uniform":  # the log has only the mean of random arrivals
         expected["share of the target, points"] = 100 * truth.share_of_target()
         if "rate>=97%" in settings.get("slo", ""):
@@ -34,7 +42,7 @@ def tidy_job(seed):
     return summary, expected
 
 
-def true_outages(truth):
+def true_outages(truth: Truth) -> Figures:
     outages = [one for one in truth.example.store.outages if one.start < truth.last_sent]
     if not outages:
         return {"no outage": True}
@@ -51,32 +59,32 @@ def true_outages(truth):
     return expected | {"normal rate": truth.example.normal_rate}
 
 
-def job_with_target(seed):
+def job_with_target(seed: int) -> tuple[Summary, Figures]:
     example = drawn_jobs.draw_job_with_target(seed)
     summary = example.run()
     share = share_in_log(example.store.log, drawn_jobs.TARGET, example.settings["duration"])
     return summary, {"share of the target, points": 100 * share, "rate": share >= 0.99}
 
 
-def job_with_command(seed):
+def job_with_command(seed: int) -> tuple[Summary, Figures]:
     example = drawn_jobs.draw_job_with_command(seed)
     summary = example.run()
     down_s = downtime_in_log(example.store.log, 11)
     return summary, {"downtime of a command, s": down_s, "during.downtime": down_s < 1}
 
 
-def job_with_pauses(seed):
+def job_with_pauses(seed: int) -> tuple[Summary, Figures]:
     example, caused_s = drawn_jobs.draw_job_with_pauses(seed)
     return example.run(), {"during.downtime among pauses": caused_s < 3}
 
 
-def job_with_slowdown(seed):
+def job_with_slowdown(seed: int) -> tuple[Summary, Figures]:
     example = drawn_jobs.draw_job_with_slowdown(seed)
     summary = example.run()
     return summary, {"no lasting backlog": not has_final_backlog(example.store.log)}
 
 
-def job_with_stages(seed):
+def job_with_stages(seed: int) -> tuple[Summary, Figures]:
     example, _ = drawn_jobs.draw_job_with_stages(seed)
     store = example.store
     return example.run(), {"no outage": not store.outages} if store.capacity > drawn_jobs.TARGET else {}
@@ -90,22 +98,22 @@ JOBS = (
 )
 
 
-def run_job(seed):
+def run_job(seed: int) -> tuple[Summary, Figures]:
     """Each kind of job gets consecutive seeds of its own, because some choose their settings in turn."""
     round_number, place = divmod(seed, len(JOBS))
     job = JOBS[place]
     return job(round_number * JOBS.count(job) + place - JOBS.index(job))
 
 
-def read_result(summary):
+def read_result(summary: Summary) -> Figures:
     """Return what ycsbpy says, under the names of the true figures and verdicts."""
-    said = {one.objective.name: one.met for one in summary.objectives}
+    said: Figures = {one.objective.name: one.met for one in summary.objectives}
     said["during.downtime among pauses"] = said.get("during.downtime")
     said["no lasting backlog"] = exit_code(summary) == 0
     said["share of the target, points"] = 100 * (summary.target_share or 0)
-    periods = [one.during for one in summary.impacts]
-    said["no outage"] = all(one.recovered_s == 0 and not one.during.downtime_s for one in summary.impacts)
+    periods = [one.during for one in summary.impacts if one.during]
     said["downtime, s"] = sum(one.downtime_s or 0 for one in periods)
+    said["no outage"] = not said["downtime, s"] and all(one.recovered_s == 0 for one in summary.impacts)
     if periods:
         said["downtime of a command, s"] = periods[0].downtime_s
         said["worst 10 s, points"] = 100 * min(one.worst_rate for one in periods)
@@ -118,10 +126,11 @@ def read_result(summary):
 class Tally:
     """The errors of each figure, and the pairs of a true and a reported verdict."""
 
-    def __init__(self):
-        self.errors, self.verdicts = defaultdict(list), defaultdict(list)
+    def __init__(self) -> None:
+        self.errors: dict[str, list[float]] = defaultdict(list)
+        self.verdicts: dict[str, list[tuple[bool, bool]]] = defaultdict(list)
 
-    def add(self, said, expected):
+    def add(self, said: Figures, expected: Figures) -> None:
         for name, true in expected.items():
             if isinstance(true, bool):
                 self.verdicts[name].append((true, bool(said.get(name))))
@@ -129,7 +138,7 @@ class Tally:
                 scale = expected["normal rate"] if name.startswith("worst") else 1
                 self.errors[name].append(abs(said[name] - true) / scale)
 
-    def print(self):
+    def print(self) -> None:
         print(f"{'error of':30} {'jobs':>5} {'median':>7} {'mean':>7} {'p95':>7} {'max':>7}")
         for name, errors in sorted(self.errors.items()):
             errors.sort()
@@ -140,7 +149,7 @@ class Tally:
             print(f"{name:30} {len(pairs):5} {pairs.count((False, True)):9} {pairs.count((True, False)):9}")
 
 
-def main():
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seeds", type=int, default=2400)
     parser.add_argument("--first", type=int, default=1_000_000)
