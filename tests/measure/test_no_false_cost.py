@@ -167,3 +167,14 @@ def test_an_even_latency_leaves_no_room_for_chance(capacity, share):
 def test_a_ramp_ends_with_as_many_operations_under_way_as_its_last_rate_gives():
     summary = simulate(Store(latency=0.5, jitter=1), threadcount=1000, stages="0s:100,4s:100,4s:600")
     assert summary.target_share == pytest.approx(1, abs=0.01)
+
+
+def test_requests_that_hang_for_longer_than_the_schedule_are_not_normally_under_way():
+    store = Store(120, latency=1.5, jitter=0.3, outages=(Outage(3.17, 18.17),), seed=333646)
+    assert simulate(store, threadcount="auto", target=300, operationcount=2850).target_share < 0.3
+
+
+def test_an_outage_that_shows_only_by_its_timeouts_counts_from_the_last_success():
+    store = Store(outages=(Outage(1.255, 16.255),), timeout=2)
+    (impact,) = simulate(store, threadcount=64, target=150, catchup="none", duration=16).impacts
+    assert impact.during.downtime_s == pytest.approx(15, abs=0.3)

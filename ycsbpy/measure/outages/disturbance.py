@@ -274,13 +274,16 @@ def _find_hung_windows(index: TimeSeriesCache, span: range, slow_ns: float) -> s
 
 
 def _find_quiet_windows(index: TimeSeriesCache) -> range:
-    """Return the longest stretch of the run's beginning without errors or slow operations."""
+    """Return the longest stretch of the run's beginning without errors, slow operations or a gap in the responses."""
     searched = range(min(index.whole_window_count, round(2 * DEFAULT_STEADY_S)) if index.ends_ns else 0)
     longest_ns = [index.max_latencies_ns[number] for number in searched if index.has_responses[number]]
     if not longest_ns:
         return range(0)
     disturbed = _find_hung_windows(index, searched, max(_MIN_BACKLOG_NS, _SLOW_RATIO * min(longest_ns)))
     disturbed.update(number for number in searched if index.failures[number])
+    for start_ns, end_ns in index.response_gaps.overlapping(0, index.ends_ns[searched[-1]]):
+        if end_ns - start_ns > MIN_DELAY_NS:
+            disturbed.update(index.windows_between(start_ns, end_ns))
     return max(_consecutive(searched, lambda number: number not in disturbed), key=len, default=range(0))
 
 

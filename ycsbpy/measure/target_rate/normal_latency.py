@@ -83,7 +83,7 @@ def _sort_into_cohorts(windows: Sequence[Window], end_ns: float, count: int) -> 
 
 
 def _responses_without_queue(windows: Sequence[Window], end_ns: float) -> Iterator[tuple[Window, float, float]]:
-    """Yield each of the first windows with each latency in it and its count, unless a queue is the main cause."""
+    """Yield each of the first windows with each latency in it and its count, unless it queued or hung."""
     median_ns = _first_median_ns(windows)
     for window in windows[:_FIRST_WINDOWS]:
         latencies = _service_times([window])
@@ -91,7 +91,8 @@ def _responses_without_queue(windows: Sequence[Window], end_ns: float) -> Iterat
             continue
         queue_ns = _queue_ns(latencies, median_ns) if window.start_ns < end_ns else 0
         for ns, count in slice_latencies(latencies):
-            if ns >= 2 * queue_ns:
+            has_hung_throughout = ns > end_ns - NS_PER_SECOND / 2
+            if ns >= 2 * queue_ns and not has_hung_throughout:
                 yield window, ns, count
 
 
