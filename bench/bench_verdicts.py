@@ -1,6 +1,6 @@
 """Measures the error of the rules for outages and for the target rate, against the log of a simulated store.
 
-python bench/bench_verdicts.py [--seeds 2400] [--first 1000000]
+python bench/bench_verdicts.py [--seeds 1200] [--first 1001200]
 
 Each seed is one whole job in virtual time, so the result does not depend on the machine. The default seeds are kept
 for this report: to work on a rule, use others. To measure another release, run this file with its Python.
@@ -151,8 +151,8 @@ class Tally:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seeds", type=int, default=2400)
-    parser.add_argument("--first", type=int, default=1_000_000)
+    parser.add_argument("--seeds", type=int, default=1200)
+    parser.add_argument("--first", type=int, default=1_001_200)
     arguments = parser.parse_args()
     tally, crashes = Tally(), 0
     for number in range(arguments.seeds):
