@@ -23,7 +23,6 @@ from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.observe.events import record_cluster_events
-from ycsbpy.runner.phase_runner import run_in_process
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
@@ -213,9 +212,9 @@ class DatabaseUnderTest:
     async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         """Prepare the newly created table for a load, for example by pre-splitting it."""
 
-    def get_phase_runner(self, running: RunningJob) -> PhaseRunner:
-        """Return the function that runs the job's measured phase in this process."""
-        return run_in_process
+    def get_phase_runner(self, running: RunningJob) -> PhaseRunner | None:
+        """Return a function that runs the job's measured phase instead of the usual clients, if there is one."""
+        return None
 
     @asynccontextmanager
     async def record_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:

@@ -54,14 +54,14 @@ async def run_phases(
     table: BenchmarkTable | None,
     files: MeasurementWriters,
     *,
-    run: PhaseRunner,
+    run: PhaseRunner | None,
     is_new: bool,
 ) -> None:
     """Run all phases of a job, such as the warm-up and the measurement.
 
     - ``is_new``: whether the database was created for this job. If so, a run first loads the records that it needs.
     - ``files``: writes outputs such as latency logs, for the measured phase only.
-    - ``run``: runs the measured phase.
+    - ``run``: runs the measured phase instead of the usual clients.
     """
     job, stop, began_ns = running.job, running.stop, time.time_ns()
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
@@ -101,7 +101,7 @@ async def run_phases(
             sinks = job.recovery_journal.attach_to_phase(files.sinks, measured, running.build_report(), running.notify)
             async with enforce_load_step_order(running, workload):
                 summary = await running.run_measured_phase(
-                    run,
+                    run or run_in_process,
                     RunPhaseArguments(
                         measured,
                         workload,

@@ -219,9 +219,9 @@ class TikvDatabase(DatabaseUnderTest):
             assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job_is_supported`
             running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 
-    def get_phase_runner(self, running: RunningJob) -> PhaseRunner:
+    def get_phase_runner(self, running: RunningJob) -> PhaseRunner | None:
         if self._ingest_plan is None:
-            return super().get_phase_runner(running)
+            return None
         from ycsbpy.databases.tikv.ingest.phase import run_ingest_phase
 
         return partial(run_ingest_phase, running, self.tikv, self._ingest_plan)
