@@ -33,7 +33,7 @@ _MIN_RATE_WITHOUT_CHANCE_GAPS = _MISSED_SUCCESSES * NS_PER_SECOND / MIN_DELAY_NS
 _UNCERTAIN_SUCCESSES = 5
 """The usual wait for the next success lengthens a stretch, and rarely by more than the time for so many."""
 _NEARBY_WINDOWS = 3
-_MAX_STEADY_GAP_SHARE = 0.1
+_MAX_STEADY_GAP_SHARE = 0.5
 """An operation whose gaps fill more of the steady period may succeed in bursts, so only its attempts count."""
 _SAMPLED_WINDOWS = 60
 _USUAL_SPREADS = 4
@@ -297,6 +297,9 @@ class _Operation:
         if not slow:
             return None
         usual_ns = _usual_latency_ns(self._index, self.name, self._steady, lacks_calm=self._lacks_calm)
+        # A rare kind shows too little of the store's tail. But slower kinds must not excuse a long wait.
+        store_tail_ns = median_low(self._index.max_service_ns[self._steady] or [0])
+        usual_ns = max(usual_ns, min(store_tail_ns, MIN_DELAY_NS))
         sent_ns = []
         for window in slow:
             # In a queue, an attempt is sent long before the previous success, and takes about as long as that did.
