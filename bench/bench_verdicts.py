@@ -2,8 +2,8 @@
 
 python bench/bench_verdicts.py [--seeds 1200] [--first 1001200]
 
-Each seed is one whole job in virtual time, so the result does not depend on the machine. The default seeds are kept
-for this report: to work on a rule, use others. To measure another release, run this file with its Python.
+Each seed is one whole job in virtual time, but a few jobs vary a little between runs. The default seeds are kept for
+this report: to work on a rule, use others. To measure another release, run this file with its Python.
 """
 
 # mypy: allow-untyped-calls
