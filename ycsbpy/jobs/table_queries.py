@@ -10,7 +10,6 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.jobs.plugin_process import call_where_driver_runs
 from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.actions.record_range import RecordsToVerify, find_records_to_verify
 from ycsbpy.tables.actions.table_config import fill_config_from_table_metadata
@@ -144,6 +143,7 @@ def query_table(
 
     Return ``default`` if there is no cluster, or if the driver cannot manage tables.
     """
+    from ycsbpy.jobs.plugin_process import call_where_driver_runs
 
     async def connect_and_query() -> T | DefaultT:
         async with AsyncExitStack() as stack:

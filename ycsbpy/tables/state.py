@@ -15,7 +15,6 @@ from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
 from ycsbpy.tables.metadata.manifest import TABLES_EMPTIED_METADATA_KEY
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
-from ycsbpy.tables.progress.ingested_ranges import IngestedRanges
 from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
 from ycsbpy.tables.scenarios.resume_point import reload_advice, resume_advice
 from ycsbpy.tables.scenarios.step_checkpoints import describe_steps_added_since_load, describe_unfinished_load
@@ -182,6 +181,8 @@ def _record_range_already_loaded(table: BenchmarkTable, config: DataLoadingConfi
 
 def _make_unfinished_status(table: BenchmarkTable, rest: range) -> TableLoadState:
     if (stored := table.dataset_manifest) is not None and stored.is_ingested:
+        from ycsbpy.tables.progress.ingested_ranges import IngestedRanges
+
         # Whole key ranges are missing, which a sample of the records can overlook.
         done = f"{IngestedRanges.read(table).records:,} of {stored.total_records:,} records"
         text = f"the load is unfinished: it has ingested {done} into {table}; {resume_advice(table)}"

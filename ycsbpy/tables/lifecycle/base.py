@@ -13,7 +13,6 @@ from ycsbpy.drivers.capabilities import get_table_admin
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY, DROP_IN_PROGRESS_KEY
 from ycsbpy.tables.progress.checkpoints import Checkpointer
-from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer, check_table_can_be_ingested
 from ycsbpy.tables.table import BenchmarkTable
 
 if TYPE_CHECKING:
@@ -96,6 +95,8 @@ class DataLifecycle:
     async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable) -> None:
         """Raise ``UsageError`` if the existing data make it unsafe to load."""
         if job.ingests:
+            from ycsbpy.tables.progress.ingested_ranges import check_table_can_be_ingested
+
             await check_table_can_be_ingested(table, job.config)
 
     async def create_table(self, table: BenchmarkTable) -> None:
@@ -111,7 +112,11 @@ class DataLifecycle:
 
     def make_checkpointer(self, job: ReadOnlyJobView, table: BenchmarkTable) -> Checkpointer:
         """Create the checkpointer for a load."""
-        return (IngestCheckpointer if job.ingests else Checkpointer)(table, job.config, job.workload)
+        if job.ingests:
+            from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer
+
+            return IngestCheckpointer(table, job.config, job.workload)
+        return Checkpointer(table, job.config, job.workload)
 
     async def finish_load(
         self, driver: DriverBase, table: BenchmarkTable | None, notify: Callable[[str], None]

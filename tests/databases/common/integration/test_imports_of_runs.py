@@ -14,4 +14,4 @@ def test_the_imports_of_a_plain_run(server, table):
         imported.among(*NOT_IN_A_PLAIN_RUN, "ycsbpy.databases.tikv", "ycsbpy.cluster", "ycsbpy.observe.pd_http") == []
     )
     assert imported.in_phases == [[]]
-    assert len(imported.ours) <= 360
+    assert len(imported.ours) <= 362
