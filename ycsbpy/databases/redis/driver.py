@@ -27,6 +27,7 @@ from ycsbpy.databases.redis.strings import JsonStringLayout
 from ycsbpy.databases.redis.watcher import RedisWatcher
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
+from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError, NotSupportedError
@@ -76,7 +77,7 @@ class RedisDriver(Driver):
         try:
             await self._router.open()
         except ClusterError as error:
-            if isinstance(error.__cause__, hiredis.ReplyError):
+            if isinstance(error.__cause__, hiredis.ReplyError | LoginRejectedError):
                 await self._explain_refused_login(error)
             raise
         await self._catalog_router.open()
