@@ -229,7 +229,7 @@ def test_a_dry_run_warns_of_a_table_that_is_too_wide_for_innodb(server, table, f
 def test_an_applications_table_gets_no_note(server, table, monkeypatch):
     server.sql(f"CREATE TABLE {table} (id INT); INSERT INTO {table} VALUES (7)")
     written = writes_to_catalogs(monkeypatch)
-    assert "it stays" in invoke(server, LOAD, 2, table=table, recordcount=5).stderr
+    assert "not a benchmark table" in invoke(server, LOAD, 2, table=table, recordcount=5).stderr
     assert set(written) <= {"drop"}
     assert server.sql(f"SELECT id FROM {table}").split()[-1] == "7"
 
