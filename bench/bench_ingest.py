@@ -122,8 +122,9 @@ def measure_load(program: str, table: Mapping[str, object], batches: tuple[int, 
         if done.returncode or "_ERROR" in done.stdout:
             sys.exit(f"{program} has failed:\n{done.stdout[-1000:]}\n{done.stderr[-1000:]}")
         seconds, cpu_s, written = (end - start for start, end in zip(began, usage_when_quiet(stores), strict=True))
-    print(f"{program} {batches or '--ingest'}, {table['recordcount']:,} records: {seconds:.1f} s", file=sys.stderr)
-    return Cost(command_s, seconds, cpu_s, written, client_cpu_s)
+    cost = Cost(command_s, seconds, cpu_s, written, client_cpu_s)
+    print(f"{program} {batches or '--ingest'}, {table['recordcount']:,} records: {cost}", file=sys.stderr)
+    return cost
 
 
 def on_stores(records: int, rounds: int, *, is_txn: bool) -> bool:
@@ -157,7 +158,7 @@ def on_stores(records: int, rounds: int, *, is_txn: bool) -> bool:
 
 
 def load_without_sending(records: int) -> tuple[float, float]:
-    """Run the loader of an ingest, but discard its messages. Return the µs for each record, and the peak MiB."""
+    """Run the loader of an ingest, but discard its messages. Return the µs of CPU for each record, and the peak MiB."""
 
     async def discard(_client: object, _target: RegionPeers, file: SstFile) -> None:
         for _ in file.batches:
@@ -171,10 +172,10 @@ def load_without_sending(records: int) -> tuple[float, float]:
         patch.object(loader, "split_at_keys"),
         patch.object(PdDirectory, "region_peers", return_value=RegionPeers(metapb.Region(), metapb.Peer(), {})),
     ):
-        began = time.monotonic()
+        began = time.process_time()  # of all threads, so that the passes count although they overlap
         asyncio.run(table.load(plan_passes(workload, count_regions_by_size(workload, 256 << 20), ()), concurrency=4))
     assert table.finished_records == records
-    return (time.monotonic() - began) / records * 1e6, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+    return (time.process_time() - began) / records * 1e6, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
 
 
 def at_scale(records: int) -> bool:
