@@ -3,7 +3,7 @@
     python bench/bench_ingest.py stores        # on three real stores; --txn for transactional data
     python bench/bench_ingest.py scale         # 30 and 300 million records, without sending them
 
-``stores`` needs ``YCSBPY_PD_SERVER``, ``YCSBPY_TIKV_SERVER``, ``YCSBPY_GO_YCSB`` and 40 GB of disk. Each load of 3
+``stores`` needs ``YCSBPY_PD_SERVER``, ``YCSBPY_TIKV_SERVER``, ``YCSBPY_GO_YCSB`` and 35 GB of disk. Each load of 3
 million records gets a new cluster. The rivals are ycsbpy and go-ycsb with their best batch size and number of clients,
 which are chosen with a tenth of the records. Both get a table that is already split, outside their time.
 
@@ -57,8 +57,8 @@ BATCH_SETTINGS = ((100, 64), (1000, 8), (1000, 24))
 """Records in a batch, and clients."""
 QUIET_S, QUIET_CORES, QUIET_BYTES_PER_S = 12, 0.2, 1e6
 """The stores are quiet when they stay below these rates for longer than the 10 s between their checks for splits."""
-LIMITS = {"seconds": 0.65, "stores_cpu_s": 0.6, "written": 0.53}
-MAX_CPU_US, MAX_MEMORY_MIB, MAX_SLOWDOWN = 4.0, 1024, 1.3
+LIMITS = {"seconds": 0.65, "stores_cpu_s": 0.45, "written": 0.4}
+MAX_CPU_US, MAX_MEMORY_MIB, MAX_SLOWDOWN = 3.0, 1024, 1.3
 
 
 class Cost(NamedTuple):

@@ -181,7 +181,7 @@ TIKV_PROPERTIES = (
         "tikv.ingest",
         Kind.BOOL,
         "false",
-        "Whether a load sends each Region's records as one sorted SST file, which is faster and leaves nothing to "
+        "Whether a load sends each Region's records as one sorted SST file, which is faster and leaves less to "
         "compact. Only for the core workload, an empty table, and TiKV 7.5 or newer without API V2.",
         _TIKV_DOC_SECTION,
         flag="--ingest",
