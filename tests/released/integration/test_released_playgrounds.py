@@ -4,7 +4,9 @@ import http.client
 import json
 import os
 import re
-from contextlib import closing
+import socket
+from contextlib import closing, suppress
+from functools import partial
 from urllib.parse import urlsplit
 
 import grpc
@@ -15,7 +17,6 @@ from releases import RELEASED, unpacked
 
 from ycsbpy.cli.app import app
 from ycsbpy.cluster import Playground
-from ycsbpy.cluster.ports import is_port_free
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.store.engine_choice import has_rocksdb
 
@@ -84,10 +85,25 @@ def test_the_data_of_the_second_release(tmp_path):
         assert "acknowledged" in command(playground, "strict", "verify", "data", "--log", log)
 
 
+@pytest.fixture
+def ports_of_the_third_release():
+    """Its store has ports that the system also gives to outgoing connections, unless they are bound."""
+
+    def bind(holder, port):
+        with suppress(OSError):  # a closed connection keeps its port for a minute
+            holder.bind(("127.0.0.1", port))
+        return holder.getsockname()[1] == port
+
+    with socket.socket() as first, socket.socket() as second:
+        for holder, port in ((first, 37160), (second, 37180)):
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # so that the store can still listen there
+            assert until(partial(bind, holder, port), 120)
+        yield
+
+
 @with_rocksdb
+@pytest.mark.usefixtures("ports_of_the_third_release")
 def test_the_data_of_the_third_release(tmp_path):
-    # Its store has ports that the system also gives to outgoing connections, which keep them for a minute.
-    assert until(lambda: all(is_port_free("127.0.0.1", port) for port in (37160, 37180)), 120)
     with Playground(kv=1, backend="minicluster", data_dir=unpacked("b6362a7", "playground", tmp_path)) as playground:
         assert "record 10" in command(playground, "half", "load", "--resume")
         for table in ("plain", "half"):
