@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import itertools
+import os
 import re
 import signal
 import subprocess
@@ -188,6 +189,10 @@ def test_a_server_that_rejects_new_connections_is_quoted(server, table, engine, 
         with started(server, f"run --json {path} --allow-errors 100%", **properties) as run:
             wait_for_more(run, 1)
             limit()
+            os.set_blocking(run.stdout.fileno(), False)  # the reports so far say nothing about the time after the limit
+            while run.stdout.readline():
+                pass
+            os.set_blocking(run.stdout.fileno(), True)
             for _ in range(5):
                 wait_for_more(run, 100)
             problems = problems_after_interrupt(run, path)
