@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import itertools
-import os
 import re
 import signal
 import subprocess
@@ -167,7 +166,8 @@ def limited_user(server):
             server.sql("ALTER USER few WITH MAX_USER_CONNECTIONS 1")
             server.sql("KILL " + server.sql("SELECT max(id) FROM information_schema.processlist WHERE user = 'few'"))
 
-        server.sql("CREATE OR REPLACE USER few; GRANT ALL ON test.* TO few")
+        # MariaDB counts only those connections that a user has opened under a limit.
+        server.sql("CREATE OR REPLACE USER few WITH MAX_USER_CONNECTIONS 99; GRANT ALL ON test.* TO few")
         yield {"mysql.user": "few"}, limit
     else:
         client = "SELECT max(pid) FROM pg_stat_activity WHERE usename = 'few' AND query ILIKE '%YCSB_KEY%'"
@@ -189,10 +189,6 @@ def test_a_server_that_rejects_new_connections_is_quoted(server, table, engine, 
         with started(server, f"run --json {path} --allow-errors 100%", **properties) as run:
             wait_for_more(run, 1)
             limit()
-            os.set_blocking(run.stdout.fileno(), False)  # the reports so far say nothing about the time after the limit
-            while run.stdout.readline():
-                pass
-            os.set_blocking(run.stdout.fileno(), True)
             for _ in range(5):
                 wait_for_more(run, 100)
             problems = problems_after_interrupt(run, path)
