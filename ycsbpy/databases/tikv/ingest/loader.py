@@ -122,12 +122,13 @@ class TableLoader:
         def key_at(index: int) -> bytes:
             return self._codec.to_pd_key(records.key(index))
 
-        first, stop, commit_ts = state.ingested, len(records), 0
+        first, stop = state.ingested, len(records)
         target = await asyncio.to_thread(self._directory.region_peers, records.key(first))
         if target is None:
             raise IngestError(Failure("no_region", WriteOutcome.NOT_APPLIED, "PD knows no leader of the Region"))
         if target.region.end_key:
             stop = bisect_left(range(stop), target.region.end_key, lo=first + 1, key=key_at)
+        commit_ts = 0
         if self._codec.is_txn:
             commit_ts = await self._timestamps.next(asyncio.get_running_loop().time() + self._settings.timeout_seconds)
 
@@ -143,7 +144,8 @@ class TableLoader:
         finally:
             if file.may_be_ingested:
                 state.in_doubt = max(state.in_doubt, stop - first)
-        state.ingested, state.in_doubt = stop, max(0, state.in_doubt - (stop - first))
+        state.ingested = stop
+        state.in_doubt = max(0, state.in_doubt - (stop - first))
         self.files += 1
 
     async def _retry(self, attempt: Callable[[], Awaitable[None]], state: RangeInFlight) -> None:

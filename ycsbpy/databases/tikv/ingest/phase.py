@@ -48,7 +48,8 @@ async def run_ingest_phase(
     running: RunningJob, settings: TikvSettings, ingest: IngestPlan, request: RunPhaseArguments
 ) -> Summary:
     """Ingest the key ranges that the job's checkpointer does not list as finished, and add each to it."""
-    workload, stop, checkpointer = request.workload, request.stop, running.checkpointer
+    workload, stop = request.workload, request.stop
+    checkpointer = running.checkpointer
     assert isinstance(checkpointer, IngestCheckpointer)
     assert isinstance(workload, CoreWorkload)
     if request.start_barrier is not None:
@@ -75,7 +76,9 @@ class _IngestPhase:
     """Turns the state of a ``TableLoader`` into a phase's progress and summary."""
 
     def __init__(self, request: RunPhaseArguments, loader: TableLoader, records: int, ingest: IngestPlan) -> None:
-        self._request, self._loader, self._records = request, loader, records
+        self._request = request
+        self._loader = loader
+        self._records = records
         self._plan = replace(
             request.plan,
             clients=ingest.concurrency,
