@@ -474,3 +474,15 @@ def test_cancelling_the_phase_ends_its_clients() -> None:
         assert len(asyncio.all_tasks()) == 1
 
     clock.run(main())
+
+
+def test_a_phase_does_not_go_on_without_its_monitor() -> None:
+    class Broken(NullObserver):
+        def progress(self, progress: PhaseProgress) -> None:
+            raise KeyError("a bug")
+
+    clock = VirtualClock()
+    workload = Numbered()
+    with pytest.raises(KeyError, match="a bug"):
+        go(clock, PhasePlan(Phase.RUN, 1000, clients=1), taking(clock, 300 * MS), workload, observer=Broken())
+    assert len(workload.ended) == 4  # the last was in flight at the first report

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -35,7 +35,7 @@ from ycsbpy.runner.process_count import python_bottleneck_advice
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.run_problems import late_start_problem
 from ycsbpy.runner.slo_monitor import SloMonitor
-from ycsbpy.runner.stop import StopSignal
+from ycsbpy.runner.stop import StopSignal, monitored_by
 from ycsbpy.runner.threads import run_clients_on_threads
 
 if TYPE_CHECKING:
@@ -213,13 +213,8 @@ class _BenchmarkPhaseExecutor:
         )
 
     async def run(self) -> Summary:
-        ticker = asyncio.create_task(self._report_periodically())
-        try:
+        async with monitored_by(self._report_periodically(), self._state.stop):
             result = await self._run_clients()
-        finally:
-            ticker.cancel()
-            with suppress(asyncio.CancelledError):
-                await ticker
         self._fetch_engine_counters()
         now = self._state.clock.now_ns()
         backlog = self._dispenser.backlog_wait_histogram()

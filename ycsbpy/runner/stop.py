@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import contextmanager
+from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Coroutine, Iterator
+    from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 
 ResultT = TypeVar("ResultT")
 
@@ -97,3 +97,24 @@ def clear_stop_after_measurement(stop: StopSignal) -> None:
     """Let a job go on to its checks after ``MEASURED`` has ended its phase, unless another stop has followed."""
     if stop.reason == MEASURED:
         stop.reason = INTERRUPT if stop.forced else ""
+
+
+@asynccontextmanager
+async def monitored_by(monitor: Coroutine[Any, Any, None], stop: StopSignal) -> AsyncIterator[None]:
+    """Run a phase's monitor during the ``with`` block. If it raises an exception, stop the phase and pass it on.
+
+    Without its monitor, a phase would show no progress, never give up, and with ``--during`` never end.
+    """
+
+    def stop_unless_cancelled(task: asyncio.Task[None]) -> None:
+        if not task.cancelled():
+            stop.request()
+
+    monitoring = asyncio.create_task(monitor)
+    monitoring.add_done_callback(stop_unless_cancelled)
+    try:
+        yield
+    finally:
+        monitoring.cancel()
+        with suppress(asyncio.CancelledError):
+            await monitoring

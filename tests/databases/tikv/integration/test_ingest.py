@@ -5,6 +5,7 @@ import json
 import math
 import threading
 import uuid
+from unittest.mock import Mock
 
 import grpc
 import pytest
@@ -23,6 +24,7 @@ from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.document import read_document
+from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.tables.heartbeat import WriterProcessInfo, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import open_table
@@ -208,6 +210,14 @@ def test_it_waits_for_a_peer_that_is_down_and_then_gives_up(table, service):
 
     service.start_store(2)
     assert table.resume().records == 1000
+
+
+def test_it_does_not_wait_for_a_peer_without_its_monitor(table, service, monkeypatch):
+    monkeypatch.setattr(PhaseMonitor, "check_for_stalls_and_errors", Mock(side_effect=KeyError("a bug")))
+    service.stop_store(2).wait()
+    with pytest.raises(KeyError, match="a bug"):
+        table.load(ingest=True)
+    assert not service.uploads
 
 
 def test_a_file_whose_ingest_got_no_response_has_an_unknown_outcome(table, service):

@@ -27,7 +27,7 @@ from ycsbpy.measure.windows import Window
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.runner.driver_calls import INTERRUPTED_ERROR_NAME
 from ycsbpy.runner.run_monitor import PhaseMonitor
-from ycsbpy.runner.stop import NO_PROGRESS
+from ycsbpy.runner.stop import NO_PROGRESS, monitored_by
 from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer
 from ycsbpy.workload.core import CoreWorkload
 
@@ -57,14 +57,12 @@ async def run_ingest_phase(
     passes = await asyncio.to_thread(plan_passes, workload, ingest.regions, checkpointer.finished.ranges)
     loader = TableLoader(settings, workload, request.notify, checkpointer.add_range)
     phase = _IngestPhase(request, loader, workload.settings.recordcount - checkpointer.finished.records, ingest)
-    reporting = asyncio.create_task(phase.report_every_second())
     unsafe = ""
-    try:
-        await stop.unless_requested(loader.load(passes, ingest.concurrency))
-    except* UnsafeRegionError as errors:
-        unsafe = str(errors.exceptions[0])
-    finally:
-        reporting.cancel()
+    async with monitored_by(phase.report_every_second(), stop):
+        try:
+            await stop.unless_requested(loader.load(passes, ingest.concurrency))
+        except* UnsafeRegionError as errors:
+            unsafe = str(errors.exceptions[0])
     if not unsafe:
         return phase.build_summary()
     stop.request(NO_PROGRESS)
