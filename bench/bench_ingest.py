@@ -58,7 +58,7 @@ BATCH_SETTINGS = ((100, 64), (1000, 8), (1000, 24))
 QUIET_S, QUIET_CORES, QUIET_BYTES_PER_S = 12, 0.2, 1e6
 """The stores are quiet when they stay below these rates for longer than the 10 s between their checks for splits."""
 LIMITS = {"seconds": 0.65, "stores_cpu_s": 0.45, "written": 0.4}
-MAX_CPU_US, MAX_MEMORY_MIB, MAX_SLOWDOWN = 3.0, 1024, 1.9
+MAX_CPU_US, MAX_MEMORY_MIB, MAX_SLOWDOWN = 3.0, 1024, 1.75
 
 
 class Cost(NamedTuple):
