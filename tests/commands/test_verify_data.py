@@ -22,7 +22,10 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
 
 
-def test_it_does_not_verify_a_cluster_that_it_would_have_to_start(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("flags", [[], ["-P", "workloada"]])
+def test_it_does_not_verify_a_cluster_that_it_would_have_to_start(
+    monkeypatch: pytest.MonkeyPatch, flags: list[str]
+) -> None:
     async def nothing(*_: Any, **__: Any) -> LocatedCluster:
         return LocatedCluster(ClusterSource.EMBEDDED, (), "no cluster was found")
 
@@ -31,7 +34,7 @@ def test_it_does_not_verify_a_cluster_that_it_would_have_to_start(monkeypatch: p
 
     monkeypatch.setattr(locating, "find_tikv_cluster", nothing)
     monkeypatch.setattr(ycsbpy.minicluster, "MiniCluster", started)
-    result = CliRunner().invoke(app, ["verify", "data", "-P", "workloada"])
+    result = CliRunner().invoke(app, ["verify", "data", *flags])
     assert result.exit_code == 4, result.output
     [line] = result.stderr.splitlines()
     assert line.startswith("ycsbpy: no cluster was found; name yours with --pd HOST:PORT")

@@ -10,6 +10,7 @@ from ycsbpy.commands.verify_batches import plan_fast_reads
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.drivers.leader_reads import force_leader_reads
+from ycsbpy.drivers.registry import DATABASE_TIKV
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
@@ -116,6 +117,8 @@ def verify_data(
             return Verification(verify_workload_invariants(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
+    if not config.integer("recordcount") and database == DATABASE_TIKV and driver is None and not on_workers:
+        run_blocking(_require_cluster(config))  # its absence would explain the missing count
     config, reads_per_batch = plan_fast_reads(database, config, driver)
     expected_records = RecordsToVerify([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
@@ -131,6 +134,12 @@ def verify_data(
         if results[-1].error is not None:  # its report must not be replaced by that of the next part
             break
     return _merge_results(results, expected_records)
+
+
+async def _require_cluster(config: Config) -> None:
+    """Raise ``ClusterError`` if there is no TiKV cluster to connect to."""
+    async with connect_driver(DATABASE_TIKV, config, lambda _: None, may_start=False, check_access=False):
+        pass
 
 
 def _merge_results(results: Sequence[Verification], expected_records: RecordsToVerify) -> Verification:
