@@ -13,6 +13,7 @@ from releases import unpacked
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.commands.html_report import read_sweep, write_functions_csv
+from ycsbpy.experiment import executed_code
 from ycsbpy.report.sweep.state import SweepState
 
 needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="it needs Linux")
@@ -160,7 +161,13 @@ def test_a_killed_sweep_is_continued_only_with_the_plugins_that_it_has_executed(
 
 @of_0_13
 @needs_linux
-def test_a_finished_sweep_keeps_its_gates_result_until_its_server_changes():
+def test_a_finished_sweep_keeps_its_gates_result_until_its_server_changes(monkeypatch):
+    digest = executed_code._digest
+
+    def without_system_files(path):  # the release ran with another machine's C library
+        return digest(path) if path.resolve().is_relative_to(Path.cwd()) else ""
+
+    monkeypatch.setattr(executed_code, "_digest", without_system_files)
     arguments = ["sh start.sh" if word == INTERLEAVED_SERVER else word for word in stored_arguments("functions")]
     assert "gate 'cpu +5%': failed" in command(*arguments, exit_code=5)
     Path("start.sh").write_text("exit 1")
