@@ -166,7 +166,7 @@ CASES = {
     "top of no address": (["top", "--pd", "10.0.0.1"], 2, '--pd: "10.0.0.1" is not HOST:PORT'),
     "walk with no stores": (["walk", "--kv", "0"], 2, "--kv"),
     "ceiling of no workload": (["ceiling", "-P", "workloadz"], 2, "-P workloadz: no such file"),
-    "data of nothing": (["verify", "data"], 2, "recordcount is not set"),
+    "data of nothing": (["verify", "data", "--pd", "{pd}", "-p", "table=unloaded"], 2, "recordcount is not set"),
     "no temporary folder": (["load", "-P", "workloada", "TMPDIR=/proc"], 4, "/proc|temporary"),
 }  # fmt: skip
 

@@ -182,7 +182,7 @@ def test_a_store_that_never_comes_is_not_waited_for_when_nothing_moves(
         (["replication"], 4, "choose a cluster with --pd HOST:PORT"),
         (["balance", "--timeout", "-1", "--pd", "127.0.0.1:1"], 2, "-1.0 is not in the range"),
         (["balance", "--new-store", "x", "--pd", "127.0.0.1:1"], 2, "'x' is not a valid integer"),
-        (["data"], 2, "recordcount is not set"),
+        (["data", "memory"], 2, "recordcount is not set"),
         (["dta"], 2, "No such command"),
     ],
 )
