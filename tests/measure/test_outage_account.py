@@ -66,6 +66,14 @@ def test_a_partial_outage_shows_as_low_throughput():
     assert (impact.during.downtime_s, round(impact.low_s)) == (0, 8)
 
 
+def test_seconds_that_are_low_by_chance_do_not_prolong_an_outage():
+    rates = [(85, 115)[second % 2] for second in range(61)]
+    rates[35:38] = [88, 88, 88]
+    timeline = queue(60, [(32, 3)], service_s=lambda at: 1 / rates[int(at)])
+    (impact,) = account(timeline, command(31, 1), steady_s=30).impacts
+    assert impact.recovered_s == pytest.approx(4, abs=1)
+
+
 def test_only_the_first_late_span_extends_a_command():
     first, other = account(queue(120, [(52, 3), (75.2, 4)]), command(31, 0.1), steady_s=30).impacts
     assert (first.during.end_s, round(first.during.downtime_s)) == (56, 3)

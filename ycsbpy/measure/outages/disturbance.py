@@ -42,6 +42,7 @@ _MIN_BACKLOG_NS = 100_000_000
 _MIN_BACKLOG_CHANGE = 0.005
 """A backlog changes if the throughput differs from the target rate by this share."""
 _CLEAR_DIP_SHARE = 0.8
+_DEEP_SHARE = 2 / 3
 _MAX_HANG_WINDOWS = 120
 _SLOW_RATIO = 3
 """An operation is slow if it takes this many times as long as the slowest of a normal second."""
@@ -242,7 +243,21 @@ class NormalLevel:
             down = self.downtime.down_windows(span)
             return list(_consecutive(span, lambda number: number in down and index.rate(number) < min(1, self.rate)))
         dips = _consecutive(span, lambda number: index.rate(number) < LOW_SHARE * self.rate)
-        return [dip for dip in dips if self._is_beyond_noise(dip, span)]
+        return [self._without_chance_edges(dip, span) for dip in dips if self._is_beyond_noise(dip, span)]
+
+    def _without_chance_edges(self, dip: range, searched: range) -> range:
+        """Shorten a dip to its deep part, unless the seconds around that part are low beyond the noise too.
+
+        One second stays on each side, because an outage begins and ends in the middle of a second.
+        """
+        deep = [number for number in dip if self._index.rate(number) < _DEEP_SHARE * self.rate]
+        if not deep:
+            return dip
+        head = range(dip.start, max(dip.start, deep[0] - 1))
+        tail = range(min(dip.stop, deep[-1] + 2), dip.stop)
+        start = head.start if head and self._is_beyond_noise(head, searched) else head.stop
+        stop = tail.stop if tail and self._is_beyond_noise(tail, searched) else tail.start
+        return range(start, stop)
 
     def _is_beyond_noise(self, dip: range, searched: range) -> bool:
         """Whether chance cannot explain a dip. Errors or hanging operations vouch for one that the noise would hide."""
