@@ -43,6 +43,7 @@ _MIN_BACKLOG_CHANGE = 0.005
 """A backlog changes if the throughput differs from the target rate by this share."""
 _CLEAR_DIP_SHARE = 0.8
 _DEEP_SHARE = 2 / 3
+"""The deep part of a dip has less than this share of the normal throughput."""
 _MAX_HANG_WINDOWS = 120
 _SLOW_RATIO = 3
 """An operation is slow if it takes this many times as long as the slowest of a normal second."""
@@ -246,9 +247,9 @@ class NormalLevel:
         return [self._without_chance_edges(dip, span) for dip in dips if self._is_beyond_noise(dip, span)]
 
     def _without_chance_edges(self, dip: range, searched: range) -> range:
-        """Shorten a dip to its deep part, unless the seconds around that part are low beyond the noise too.
+        """Trim the start and the end of a dip where noise explains them, so that they do not prolong an outage.
 
-        One second stays on each side, because an outage begins and ends in the middle of a second.
+        The deep part always stays. So does one second on each side of it, in which the outage may begin or end.
         """
         deep = [number for number in dip if self._index.rate(number) < _DEEP_SHARE * self.rate]
         if not deep:
