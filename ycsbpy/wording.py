@@ -1,4 +1,4 @@
-"""The common parts of messages: counts, times, and the type of a warning."""
+"""The common parts of messages: counts, times, commands, and the type of a warning."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import Self
 
 __all__ = [
     "WarningLine",
+    "format_command",
     "format_count",
     "format_elapsed_hms",
     "format_go_duration",
@@ -40,6 +41,25 @@ class WarningLine(str):
 def without_warning_prefix(line: str) -> str:
     """Return a line as a report has it."""
     return line.message if isinstance(line, WarningLine) else line
+
+
+def format_command(*words: object) -> str:
+    """Format a command, or a part of one, for the user to paste into a shell. Every suggested command comes from here.
+
+    >>> print(format_command("ycsbpy", "drop", "--table", "my run$(x)"))
+    ycsbpy drop --table 'my run$(x)'
+    """
+    return " ".join(_quote_for_shell(str(word)) for word in words)
+
+
+def _quote_for_shell(word: str) -> str:
+    import shlex
+
+    if word.isprintable():
+        return shlex.quote(word)
+    # A terminal must not get control characters, so the shell makes them from escapes.
+    data = word.encode(errors="surrogateescape")
+    return "$'" + "".join(chr(byte) if bytes([byte]).isalnum() else f"\\{byte:03o}" for byte in data) + "'"
 
 
 def format_count(number: int, noun: str) -> str:

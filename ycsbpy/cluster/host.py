@@ -46,7 +46,7 @@ from ycsbpy.observe.pd_http import PdHttp, StoreView
 from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.processes.folders import ensure_writable_folder
 from ycsbpy.processes.open_files import raise_file_limit
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_command, format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -175,7 +175,7 @@ class Host:
         ):
             raise ClusterError(
                 f"playground {self._home.tag} was never ready, and an interrupted start left files in {data_dir}; "
-                f"remove them with: ycsbpy clean {self._home.tag}"
+                f"remove them with: {format_command('ycsbpy', 'clean', self._home.tag)}"
             )
         if new:
             supervisor.remove_on_exit(data_dir)

@@ -48,7 +48,7 @@ from ycsbpy.runner.stop import BINDING_FAILED, StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.actions.record_range import workload_without_deleted_records
 from ycsbpy.tables.records.lookup import first_unused_record
-from ycsbpy.wording import WarningLine, format_count, format_latency, format_rate
+from ycsbpy.wording import WarningLine, format_command, format_count, format_latency, format_rate
 from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
@@ -196,7 +196,8 @@ def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
             raise UsageError(f"{slo}: {reason}; write for example --slo 'p99.9 < 20ms'")
         if slo.figure != "errors" and slo.limit > _MAX_SLO_LATENCY_NS:
             reason = "a search tests each rate for too few seconds to find limits above 1s"
-            raise UsageError(f"{slo}: {reason}; write for example --slo '{slo.name} < 1s'")
+            example = format_command("--slo", f"{slo.name} < 1s")
+            raise UsageError(f"{slo}: {reason}; write for example {example}")
     if all(slo.figure == "errors" for slo in limits):
         raise UsageError("capacity needs a limit for the latency; write for example --slo 'READ.p99 < 5ms'")
     return limits

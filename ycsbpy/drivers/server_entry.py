@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import shlex
 import sys
 from dataclasses import dataclass, field
 from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING
+
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -71,7 +72,7 @@ class DatabaseRegistryEntry:
 
 def install_command(*packages: str) -> str:
     """Return the shell command that installs packages into the running Python environment."""
-    python = shlex.quote(sys.executable)
     has_pip = PathFinder.find_spec("pip")  # with importlib.util.find_spec, an imported setuptools would warn
-    install = f"{python} -m pip install" if has_pip else f"uv pip install --python {python}"
-    return f"{install} {shlex.join(packages)}"
+    if has_pip:
+        return format_command(sys.executable, "-m", "pip", "install", *packages)
+    return format_command("uv", "pip", "install", "--python", sys.executable, *packages)

@@ -22,6 +22,7 @@ from ycsbpy.report.storage.overwrite_checks import (
 )
 from ycsbpy.report.sweep.state import CSV_FILE, FUNCTIONS_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -108,7 +109,7 @@ def _how_to_restart_sweep(state: SweepState, plan: SweepPlan) -> str:
     """
     if not state.tables or not any(make_data_lifecycle(case.config).tables_listed_in_script for case in plan.cases):
         return "write another --out"
-    flags = " and with ".join(f"--table {state.table_name(table)}" for table in state.tables.values())
+    flags = " and with ".join(format_command("--table", state.table_name(table)) for table in state.tables.values())
     return f"run ycsbpy drop with this database and scenario and with {flags}, and then write another --out"
 
 

@@ -12,12 +12,12 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
 from ycsbpy.jobs.job import IncompleteJobConfig, Job
 from ycsbpy.jobs.table_queries import is_dataset_metadata_enabled, needs_settings_from_database, query_table
 from ycsbpy.tables.actions.table_config import fill_config_from_interrupted_load, fill_config_from_table_metadata
 from ycsbpy.tables.metadata.manifest import is_error_about_unset_property
+from ycsbpy.wording import format_command
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -94,10 +94,10 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
     def make(rest: Config) -> Job:
         job = Job.from_config("load", database, rest, driver=driver)
         if not job.config_matches_workload:
-            name, table = type(job.workload).__name__, printable(job.workload.table)
+            name, flag = type(job.workload).__name__, format_command("--table", job.workload.table)
             reason = "stores no checkpoints (describes_table)"
             if job.workload.describes_table:
-                reason = f"stores checkpoints only if the load and --resume both have --table {table}"
+                reason = f"stores checkpoints only if the load and --resume both have {flag}"
             raise NotSupportedError(f"--resume: {name} {reason}; without --resume, a load writes over its records")
         return job
 

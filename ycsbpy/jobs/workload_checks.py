@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -19,6 +18,7 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.tables.checks.before_run import check_workload_data
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
@@ -149,5 +149,5 @@ def _build_verify_command(job: Job, document: Document) -> str:
             secrets.append(name)
         else:
             args += ["-p", f"{name}={text}"]
-    command = shlex.join(args)
+    command = format_command(*args)
     return f"{command} # add {' and '.join(secrets)}" if secrets else command

@@ -7,6 +7,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -52,4 +53,5 @@ def _import_optional(module: str, method: str) -> Any:
     try:
         return import_module(module)
     except ImportError as error:
-        raise NotSupportedError(f"{method}() needs {package}: python -m pip install {package}") from error
+        install = format_command("python", "-m", "pip", "install", package)
+        raise NotSupportedError(f"{method}() needs {package}: {install}") from error

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping
 from itertools import chain
 from pathlib import Path
@@ -11,6 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.simulation import DryRunSimulator
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -39,9 +39,9 @@ def suggest_compatible_databases(script: ScenarioSourceFile | None, config: Conf
         return _SUPPORTED_DATABASES_HINT
     databases, url = suitable
     builtin_names = {path: name for name, path in builtin_scenario_paths().items()}
-    file = builtin_names.get(Path(script.path)) or shlex.quote(script.path.removeprefix(f"{Path.cwd()}/"))
+    file = builtin_names.get(Path(script.path)) or script.path.removeprefix(f"{Path.cwd()}/")
     command = "load" if scenario.load_steps else "run"
-    return f"it needs {databases}, as in: ycsbpy {command} {url} -P {file}"
+    return f"it needs {databases}, as in: {format_command('ycsbpy', command, url, '-P', file)}"
 
 
 def _find_suitable_database(scenario: Scenario, config: Config) -> tuple[str, str] | None:

@@ -18,6 +18,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.module_isolation import ScenarioModules
+from ycsbpy.wording import format_command
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -155,10 +156,12 @@ def _find_definition(module: ModuleType, path: Path) -> Scenario | type[Workload
     if scenarios or not workloads:
         advice = 'write one, as NAME = ycsbpy.Scenario("NAME")'
         if classes and not scenarios:
-            advice += f", or a subclass of ycsbpy.Workload; for a driver, write {path.stem}:CLASS as the database"
+            driver = format_command(f"{path.stem}:CLASS")
+            advice += f", or a subclass of ycsbpy.Workload; for a driver, write {driver} as the database"
         raise UsageError(f"{path.name}: has {len(scenarios)} scenarios; {advice}")
     if len(workloads) > 1:
-        raise UsageError(f"{path.name}: has {len(workloads)} workloads; write only -p workload={path.stem}:CLASS")
+        flag = format_command("-p", f"workload={path.stem}:CLASS")
+        raise UsageError(f"{path.name}: has {len(workloads)} workloads; write only {flag}")
     return workloads.pop()
 
 

@@ -21,6 +21,7 @@ from ycsbpy.config.property_class import Role
 from ycsbpy.config.user_code import format_error_with_location, hint_if_shadowed, import_path_for
 from ycsbpy.errors import UsageError, YcsbpyError, did_you_mean, format_assignment
 from ycsbpy.garbage import restore_gc_for_user_code
+from ycsbpy.wording import format_command
 from ycsbpy.workload.base import Fields, Workload
 from ycsbpy.workload.legacy import adapt_legacy_workload_plugin
 from ycsbpy.workload.table_override import instantiate_workload
@@ -174,7 +175,8 @@ def make_workload(config: Config, seed: int) -> Workload:
 def _import_workload_class(name: str, origin: str) -> type[Workload]:
     setting = format_assignment("workload", name, origin)
     if name.endswith(".py"):
-        raise UsageError(f"{setting} names a scenario, which is no property; write ycsbpy run {name}")
+        command = format_command("ycsbpy", "run", name)
+        raise UsageError(f"{setting} names a scenario, which is no property; write {command}")
     restore_gc_for_user_code()
     workload: object
     hint = ""

@@ -21,6 +21,7 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.properties_file import PGBENCH_SCRIPT_ADVICE
 from ycsbpy.config.property_hints import guess_property
 from ycsbpy.drivers.registry import driver_names
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -206,7 +207,7 @@ def _extra_argument_hint(word: str) -> str:
     if _is_database(word):
         return "; write the database directly after the command, and -P before a workload"
     if _is_workload(word):
-        return f"; write -P {word}"
+        return f"; write {format_command('-P', word)}"
     if re.match(r"[\w.]+=", word):
         return "; write -p before each property"
     return ""

@@ -9,6 +9,7 @@ from ycsbpy.config import Placed
 from ycsbpy.config.database_url import DatabaseUrl, is_url
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.values import printable
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from ycsbpy.cli.java.translation import Translation
@@ -187,5 +188,6 @@ def _choose_database(translation: Translation, in_url: str) -> None:
     if translation.is_link:
         translation.values["mongodb.db"] = Placed(in_url, config.origin("mongodb.url"))
     else:
-        advice = f"for the one in mongodb.url as in Java YCSB, add -p mongodb.db={printable(in_url)}"
+        flag = format_command("-p", f"mongodb.db={in_url}")
+        advice = f"for the one in mongodb.url as in Java YCSB, add {flag}"
         translation.warnings.append(f"the database is {config.text('mongodb.db')}; {advice}")

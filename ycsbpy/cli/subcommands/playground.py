@@ -20,7 +20,7 @@ from ycsbpy.cluster import statedir
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Display, Phase, Row, Spec
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.wording import format_go_duration
+from ycsbpy.wording import format_command, format_go_duration
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -91,9 +91,8 @@ def _run_in_foreground(spec: Spec) -> None:
 def _start_in_background(spec: Spec) -> None:
     started = Playground(spec, notify=_print_message).start()
     started.keep()
-    _print_message(
-        f"Playground {started.tag} runs in the background. Stop it with:\n  ycsbpy playground stop --tag {started.tag}"
-    )
+    stop = format_command("ycsbpy", "playground", "stop", "--tag", started.tag)
+    _print_message(f"Playground {started.tag} runs in the background. Stop it with:\n  {stop}")
 
 
 def _print_message(line: str) -> None:

@@ -42,7 +42,7 @@ from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import log_tail
 from ycsbpy.processes.folders import ensure_writable_folder
-from ycsbpy.wording import WarningLine
+from ycsbpy.wording import WarningLine, format_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -166,7 +166,7 @@ class TiupBackend:
             if self._folder.exists():
                 raise ClusterError(
                     f"TiUP already has a playground {self._tag} ({self._folder}); "
-                    f"remove it with: tiup clean {self._tag}"
+                    f"remove it with: {format_command('tiup', 'clean', self._tag)}"
                 )
             ensure_writable_folder(self._folder)
             self._context.supervisor.remove_on_exit(self._folder)

@@ -10,6 +10,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.rowcodec import record_key, table_prefix
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.proto.etcdpb_pb2 import PutRequest, RangeRequest, RequestOp, TxnRequest
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -88,8 +89,5 @@ async def check_writable(send: SendRequest, table: str, key: bytes) -> None:
 
 
 def _permission_error(permission: str, table: str) -> NotSupportedError:
-    prefix = f"{printable(table)}:"
-    return NotSupportedError(
-        "the etcd user lacks a permission on the table: "
-        f"etcdctl role grant-permission ROLE --prefix {permission} {prefix}"
-    )
+    grant = format_command("etcdctl", "role", "grant-permission", "ROLE", "--prefix", permission, f"{table}:")
+    return NotSupportedError(f"the etcd user lacks a permission on the table: {grant}")

@@ -20,6 +20,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.mongodb.connector import LOCAL_READ_CONCERN
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -115,10 +116,8 @@ class TableToDatabaseMap:
         """Return a warning if the URL names a database that is not used, otherwise an empty string."""
         if self._db_was_set or self._url_database in (self.default.name, ADMIN_DB):
             return ""
-        return (
-            f"as in go-ycsb, the table is in the database {self.default.name}; "
-            f"for that of mongodb.url, write -p mongodb.db={printable(self._url_database)}"
-        )
+        flag = format_command("-p", f"mongodb.db={self._url_database}")
+        return f"as in go-ycsb, the table is in the database {self.default.name}; for that of mongodb.url, write {flag}"
 
     def warning_if_in_admin_db(self, table: str) -> str:
         """Return a warning if the table is in ``admin`` instead of ``mongodb.db``, otherwise an empty string."""

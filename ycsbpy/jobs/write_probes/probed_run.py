@@ -25,6 +25,7 @@ from ycsbpy.measure.server_info import WriteCheck
 from ycsbpy.report.formatting.durability import describe_table_layout, get_server_settings
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.tables.probe_tables import ProbeTable
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Mapping
@@ -220,7 +221,8 @@ class ProbedRun:
             return failure
 
         if failure := await self._unless_interrupted(remove()):
-            advice = "" if client.catalog is None else f"; ycsbpy drop --table {self._table.name} removes them"
+            drop = format_command("ycsbpy", "drop", "--table", self._table.name)
+            advice = "" if client.catalog is None else f"; {drop} removes them"
             self._running.warn(f"{_FLAG}: the probes in {self._table.name} may remain ({failure}){advice}")
 
     async def _unless_interrupted(self, work: Coroutine[Any, Any, str]) -> str:

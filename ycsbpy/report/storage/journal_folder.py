@@ -31,7 +31,7 @@ from ycsbpy.measure.dataclass_json import from_json_value
 from ycsbpy.measure.windows import Window, WindowLog, window_json_lines
 from ycsbpy.report.document import read_document, write_document
 from ycsbpy.report.files import write_or_save_elsewhere
-from ycsbpy.wording import format_seconds
+from ycsbpy.wording import format_command, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -139,7 +139,8 @@ def recover_report(name: str, notify: Callable[[str], None]) -> str:
         return name
     folder = killed[-1]
     if Path(name).is_file() and _mtime_ns(path) > _mtime_ns(folder / "document"):
-        notify(f"an earlier run was killed; to recover it: ycsbpy report {folder}")
+        argument = f"./{folder}" if str(folder).startswith("-") else folder
+        notify(f"an earlier run was killed; to recover it: {format_command('ycsbpy', 'report', argument)}")
         return name
     document, target = _read_saved_run(folder), str(_unused_report_path(path if name else Path("run.json")))
     write_or_save_elsewhere(target, lambda destination: write_document(document, destination))

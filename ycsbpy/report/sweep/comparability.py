@@ -31,6 +31,7 @@ from ycsbpy.statistics.comparison import (
     compare,
 )
 from ycsbpy.statistics.pairing import remove_drift
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -150,7 +151,7 @@ def describe_uncompared_servers(values: Sequence[Mapping[str, str]], side: str) 
         return ""
     order = list(values[0])
     can_lead = side != CHECKOUT_SETTING_NAME and order.index(name) > order.index(side)
-    advice = f"put --vary {name} first" if can_lead else f"do not vary {side}"
+    advice = f"put {format_command('--vary', name)} first" if can_lead else f"do not vary {side}"
     return f"the gates compare the values of {side}, not those of {name}; to compare those, {advice}"
 
 

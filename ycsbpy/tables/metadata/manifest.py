@@ -7,7 +7,6 @@ A load stores the manifest in the database, outside the loaded table. Later comm
 from __future__ import annotations
 
 import json
-import shlex
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NoReturn
 
@@ -20,6 +19,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import PropertyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.version import __version__
+from ycsbpy.wording import format_command
 from ycsbpy.workload.registry import BANK_TRANSFER_WORKLOAD_NAME, CORE_WORKLOAD_NAMES, ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -414,11 +414,11 @@ def hint_to_repeat_size(config: Config) -> str:
     if the database has lost the manifest."""
     manifest = Manifest.from_config(config)
     flags = [
-        f"-p {shlex.quote(f'{name}={text}')}"
+        format_command("-p", f"{name}={text}")
         for name, text in {**manifest.properties, **manifest.properties_for_load_phase}.items()
         if is_set_by_user(config, name) and MASK not in text
     ]
-    return f" (with {printable(' '.join(flags), 400)})" if flags else ""
+    return f" (with {' '.join(flags)})" if flags else ""
 
 
 def is_error_about_unset_property(config: Config, error: UsageError, *extra_names: str) -> bool:
@@ -483,10 +483,11 @@ def _hint_for_conflicting_setting(manifest: Manifest, config: Config) -> str:
     names = (
         name for name in (*_DATASET_PROPERTIES, *_parameters_affecting_load(config)) if not is_set_by_user(config, name)
     )
-    flags = [f"-p {name}={loaded[name]}" for name in names if loaded.get(name, wanted[name]) != wanted[name]]
+    differing = [name for name in names if loaded.get(name, wanted[name]) != wanted[name]]
+    flags = [format_command("-p", f"{name}={loaded[name]}") for name in differing]
     advice = "--ignore-manifest keeps your value"
     if flags:
-        advice += f", and then needs {printable(' '.join(flags), 400)}"
+        advice += f", and then needs {' '.join(flags)}"
     return advice
 
 
@@ -515,7 +516,7 @@ def _reject_or_clamp_recordcount(config: Config, records: int, advice: str) -> C
     """
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}
-    flags = " ".join(f"-p {name}={text}" for name, text in values.items())
+    flags = " ".join(format_command("-p", f"{name}={text}") for name, text in values.items())
     is_plain = not any(config.value(name) for name in (*PROPORTION_PROPERTIES[1:], "insertstart", "insertcount"))
     if not (config.as_go_ycsb and is_plain):
         _raise_conflict_with_loaded_data(

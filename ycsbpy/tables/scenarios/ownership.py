@@ -27,6 +27,7 @@ from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaCreatio
 from ycsbpy.tables.metadata.kept_objects import DoNotDropListStore, ReasonNotToDrop
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, MANIFEST_METADATA_KEY, Manifest
 from ycsbpy.tables.scenarios.legacy import correct_legacy_ownership_metadata, infer_created_objects
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -178,7 +179,8 @@ class ScenarioDbObjectInventory:
         if manifest is not None and not manifest.is_from_scenario:
             advice = "name another with --table"
             if CREATED_TABLES_METADATA_KEY in metadata:
-                advice = f"drop it first, with ycsbpy drop --table {printable(table)} and without the scenario"
+                drop = format_command("ycsbpy", "drop", "--table", table)
+                advice = f"drop it first, with {drop} and without the scenario"
             raise UsageError(f"the table {printable(table)} belongs to another workload; {advice}")
         stored = self._in_memory_created_objects or CreatedObjects.parse(
             metadata.get(CREATED_TABLES_METADATA_KEY, ""), table
@@ -313,7 +315,7 @@ class ScenarioDbObjectInventory:
         if state.created_objects.schema_state is SchemaCreationState.IN_PROGRESS:
             return f"a load has ended during its schema, and it is not known whether it has created {names}"
         if other := await self._name_of_dataset_owning_tables(state):
-            return f"a load or a sweep with --table {other} has created {names}"
+            return f"a load or a sweep with {format_command('--table', other)} has created {names}"
         reason = f"according to the metadata, this scenario's load has not created {names}"
         if state.created_objects.table_ids_by_name.keys() & state.unowned_tables:
             return f"{reason} (a copy, a restore or a rebuild counts as another one)"
@@ -331,7 +333,7 @@ class ScenarioDbObjectInventory:
         if interrupted := [str(each) for each, reason in kept.items() if reason is ReasonNotToDrop.INTERRUPTED]:
             consequence += f"; an interrupted load may also have left {printable(', '.join(interrupted), 4000)}"
         if other := await self._name_of_dataset_owning_tables(state):
-            way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
+            way = f"delete them with ycsbpy drop, the scenario of that load, and {format_command('--table', other)}"
         else:
             names = [*state.existing_table_ids, *await self._tables_of_a_larger_load()]
             way = (
@@ -366,7 +368,7 @@ class ScenarioDbObjectInventory:
                 if created is not None and len(
                     await self.table_manager.tables_with_unchanged_id(created.table_ids_by_name, foreign)
                 ) == len(foreign):
-                    return printable(other)
+                    return other
         return ""
 
     def format_table_names(self, names: Sequence[str]) -> str:
