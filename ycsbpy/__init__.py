@@ -5,11 +5,9 @@ The public names are imported lazily, so that ``ycsbpy --help`` does not have to
 
 from __future__ import annotations
 
-import sys
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from ycsbpy.deprecated import MovedModuleFinder
 from ycsbpy.measure import notebook as _notebook
 from ycsbpy.version import __version__
 
@@ -115,7 +113,6 @@ _EXPORTED_NAMES_BY_MODULE = {
 }
 _MODULE_BY_EXPORTED_NAME = {name: home for home, names in _EXPORTED_NAMES_BY_MODULE.items() for name in names}
 
-sys.meta_path.append(MovedModuleFinder())
 _notebook.render_summary_html = lambda summary: import_module("ycsbpy.report.notebook").html(summary)
 _notebook.save_report = lambda document, path: import_module("ycsbpy.api").save_report(document, path)
 

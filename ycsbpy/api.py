@@ -10,9 +10,10 @@
     )
     print(ycsbpy.table(summary))
 
-Pass properties as keyword arguments, or in ``properties={"tikv.pd": "10.0.1.5:2379"}`` if their name contains a dot.
-Values can be Python values (``target=1000``) or strings; ``None`` sets nothing. Flags that set a property work as
-arguments too: ``threads=16``, ``pd="10.0.1.5:2379"``, ``duration="30s"``, ``warmup=10``, ``allow_errors="1%"``.
+Pass properties as keyword arguments, or in ``properties={"tikv.pd": "10.0.1.5:2379"}`` if their name contains a dot
+or is also that of an argument. Values can be Python values (``target=1000``) or strings; ``None`` sets nothing. Flags
+that set a property work as arguments too: ``threads=16``, ``pd="10.0.1.5:2379"``, ``duration="30s"``, ``warmup=10``,
+``allow_errors="1%"``.
 
 Invalid settings raise the exceptions of ``ycsbpy.errors``. Failed operations and missed SLOs do not raise, so check the
 summary's ``problems`` before you use its metrics.
@@ -173,7 +174,7 @@ def run(
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.using_workload():
-        return _last_phase_summary(call.run(call.build_run_job(during, steady), earlier, junit))
+        return _last_phase_summary(call.run(call.build_job("run", plan_during(during, steady)), earlier, junit))
 
 
 async def load_async(
@@ -242,9 +243,8 @@ async def run_async(
     )
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.using_workload():
-        return _last_phase_summary(
-            await call.run_async(await asyncio.to_thread(call.build_run_job, during, steady), earlier, junit)
-        )
+        job = await asyncio.to_thread(call.build_job, "run", plan_during(during, steady))
+        return _last_phase_summary(await call.run_async(job, earlier, junit))
 
 
 def capacity(
@@ -390,7 +390,7 @@ def table(summary: Summary | Document) -> str:
         if not summary.phases:
             raise UsageError("table: this report has no measurements; its headlines say why")
         summary = _last_phase_summary(summary)
-    report = getattr(summary, "_report", None)
+    report = summary._report  # noqa: SLF001  hidden from users
     return as_text(
         ResultView(summary, problems_with_those_of_job(summary), notes=format_report_footer(report) if report else ())
     )
@@ -407,8 +407,8 @@ class _BenchmarkRequest:
     workload: Workload | type[Workload] | Scenario | None = None
     worker_count_or_dask_address: str | int | None = None
     report_path: str | Path | None = None
-    stop: object = None
-    on_progress: object = None
+    stop: StopSignal | None = None
+    on_progress: Callable[[Progress], object] | None = None
     go_ycsb: str | Path | None = None
 
     def __post_init__(self) -> None:
@@ -419,6 +419,10 @@ class _BenchmarkRequest:
         if workload is not None and not isinstance(workload, Workload | Scenario | type):
             to_name = 'write properties={"workload": "closedeconomy"}'
             raise UsageError(f"workload: pass a Workload object, not {workload!r:.80}; to name one, {to_name}")
+        if not isinstance(self.stop, StopSignal | None):
+            raise UsageError(f"stop: pass a ycsbpy.StopSignal, not {self.stop!r:.80}")
+        if self.on_progress is not None and not callable(self.on_progress):
+            raise UsageError(f"on_progress: pass a function, not {self.on_progress!r:.80}")
         if inspect.iscoroutinefunction(self.on_progress):
             raise UsageError("on_progress: is called on a thread of its own; write def instead of async def")
 
@@ -440,7 +444,7 @@ class _BenchmarkRequest:
         return workloads[0] if workloads else None
 
     def build_workload_config(self, *, may_be_endless: bool = False) -> Config:
-        values = {**self.property_values, **self._parameters_named_like_arguments()}
+        values = dict(self.property_values)
         duration, check = values.pop("duration", None), values.pop("check", None)
         flags: dict[str, str] = {}
         database: str | DriverBase | None = self.driver
@@ -458,27 +462,11 @@ class _BenchmarkRequest:
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter
         return config.with_value(name, str(check).lower(), "check")
 
-    def known_property_names(self) -> set[str]:
-        return set(self.build_workload_config(may_be_endless=True).properties)
-
     def config_without_workload_object(self) -> Config:
         """Build the configuration for a function that would ignore a ``Workload`` object, and its table."""
         if self.custom_workload is not None:
             raise UsageError("only load, run and capacity take a Workload object; pass its class or its file")
         return self.build_workload_config()
-
-    def _parameters_named_like_arguments(self) -> dict[str, object]:
-        """Return the values of ``stop`` and ``on_progress`` that are meant for a scenario's parameters."""
-        values = {}
-        for name, value, wanted, is_ours in (
-            ("stop", self.stop, "a ycsbpy.StopSignal", isinstance(self.stop, StopSignal)),
-            ("on_progress", self.on_progress, "a function", callable(self.on_progress)),
-        ):
-            if value is not None and not is_ours:
-                if name not in replace(self, stop=None, on_progress=None).known_property_names():
-                    raise UsageError(f"{name}: pass {wanted}, not {value!r:.80}")
-                values[name] = value
-        return values
 
     @contextmanager
     def using_workload(self) -> Iterator[None]:
@@ -501,13 +489,6 @@ class _BenchmarkRequest:
             during=during,
         )
 
-    def build_run_job(self, during: object, steady: object) -> Job:
-        given = {name: value for name, value in {"during": during, "steady": steady}.items() if value is not None}
-        declared = self.known_property_names() if given else set()
-        parameters = {name: given.pop(name) for name in list(given) if name in declared}  # a scenario keeps its names
-        request = replace(self, property_values={**self.property_values, **parameters})
-        return request.build_job("run", plan_during(given.get("during"), given.get("steady")))
-
     def build_resume_job(self) -> Job:
         if self.custom_workload is not None:
             raise UsageError("resume: the workload is made from the stored properties; name it instead of passing it")
@@ -517,9 +498,9 @@ class _BenchmarkRequest:
         executor = make_worker_executor(
             None if self.worker_count_or_dask_address is None else str(self.worker_count_or_dask_address)
         )
-        if isinstance(self.stop, StopSignal):
+        if self.stop is not None:
             executor = with_stop_signal(executor, self.stop)
-        return with_progress_callback(executor, self.on_progress) if callable(self.on_progress) else executor
+        return executor if self.on_progress is None else with_progress_callback(executor, self.on_progress)
 
     def run(
         self,
@@ -581,7 +562,7 @@ def _last_phase_summary(document: Document) -> Summary:
     if document.is_embedded:
         problems.append(make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones"))
     problems += [make_problem(ProblemKind.WARNING, text) for text in deduplicated_warnings(document)]
-    summary = replace(document.phases[-1], problems=tuple(problems))
+    summary = replace(document.phases[-1], problems=tuple(problems), _job_problems=())
     object.__setattr__(summary, "_report", document)
     return summary
 

@@ -20,8 +20,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.deprecated import install_deprecated_aliases
-
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from typing import Self
@@ -166,6 +164,3 @@ def did_you_mean(word: str, known: Iterable[str]) -> str:
     near = difflib.get_close_matches(word, list(known), n=2, cutoff=0.6)
     similar = [difflib.SequenceMatcher(None, one, word).ratio() for one in near]
     return f'; did you mean "{near[0]}"?' if near and similar[0] not in similar[1:] else ""
-
-
-install_deprecated_aliases(__name__)

@@ -80,7 +80,7 @@ def test_parameters_of_a_scenario_keep_their_names():
         seen.append((stop, on_progress))
         await db.put("k", "v")
 
-    ycsbpy.run(scenario, database="memory", operationcount=1, stop=0, on_progress="b")
+    ycsbpy.run(scenario, database="memory", operationcount=1, properties={"stop": 0, "on_progress": "b"})
     assert set(seen) == {(0, "b")}
 
 

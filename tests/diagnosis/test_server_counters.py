@@ -181,7 +181,8 @@ def test_counters_of_time_divide_it_without_samples():
     seconds = summary.series["UPDATE"].service.sum_ns / 1e9
     diagnosis = diagnosed(summary, running_s=0.2 * seconds, table_lock_s=0.7 * seconds, round_trip_s=0.001).diagnosis
     (update,) = diagnosis.breakdowns
-    assert [round(update.of(part) / MS) for part in ("running", "lock_waits", "network", "server")] == [4, 14, 1, 20]
+    assert [round(update.of(part) / MS) for part in ("running", "lock_waits", "network")] == [4, 14, 1]
+    assert round(update.service_ns / MS) == 20
     assert [finding.rule for finding in diagnosis.findings] == ["conflicts"]
 
 

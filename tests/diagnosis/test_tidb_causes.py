@@ -64,7 +64,6 @@ def test_only_the_planted_cause_is_named(name, rule):
         series = [one.latencies() for name, one in summary.series.items() if name.partition("-")[0] == each.operation]
         mean_ns = sum(one.sum_ns for one in series) / sum(one.total for one in series)
         assert each.mean_ns == pytest.approx(mean_ns, rel=1e-3)
-        assert each.of("server") == pytest.approx(each.service_ns - each.of("scenario", "locks"))
 
 
 @pytest.mark.parametrize(

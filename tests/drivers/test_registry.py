@@ -85,8 +85,7 @@ def test_built_in_drivers_are_those_of_the_metadata() -> None:
     from pathlib import Path
 
     project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())
-    old = {"tikv-python": registry._BUILT_IN_DRIVERS["python"]}
-    assert {**registry._BUILT_IN_DRIVERS, **old} == project["project"]["entry-points"]["ycsbpy.drivers"]
+    assert project["project"]["entry-points"]["ycsbpy.drivers"] == registry._BUILT_IN_DRIVERS
 
 
 def test_a_third_party_is_found_by_its_entry_point(declared: dict[str, Any]) -> None:

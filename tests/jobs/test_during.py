@@ -213,7 +213,7 @@ def test_a_scenario_keeps_its_parameters():
         seen.add((during, steady))
         await db.get(b"a")
 
-    summary = ycsbpy.run(scenario, database="memory", during="night", steady=3, operationcount=2)
+    summary = ycsbpy.run(scenario, database="memory", properties={"during": "night", "steady": 3}, operationcount=2)
     assert (seen, summary.impacts) == ({("night", 3)}, ())
 
 

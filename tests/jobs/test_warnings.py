@@ -1,11 +1,8 @@
 """A job has one way to warn, which reaches its report, its page and ``summary.problems``."""
 
 import copy
-import csv
-import io
 import json
 import pickle
-from dataclasses import asdict, astuple
 
 import pytest
 from click.testing import CliRunner
@@ -49,9 +46,7 @@ def test_a_warning_stays_one_on_its_way_from_a_worker():
     assert (type(line), line, line.message) == (WarningLine, "warning: late", "late")
 
 
-def test_a_problem_has_five_fields_and_keeps_its_server_in_copies():
+def test_a_problem_keeps_its_server_in_copies():
     problem, other = (make_problem(ProblemKind.CONNECTIONS_LOST, "2 broke", subject=name) for name in ("db1", "db2"))
-    csv.DictWriter(io.StringIO(), ["title", "text", "exit_code", "kind", "cause"]).writerow(asdict(problem))
-    assert astuple(problem) == ("Connections lost", "2 broke", 0, "connections_lost", "")
     for same in (pickle.loads(pickle.dumps(problem)), copy.deepcopy(problem), quote_problem(problem, "worker 1")):
         assert problem_group_key(same) == problem_group_key(problem) != problem_group_key(other)

@@ -118,4 +118,3 @@ def test_nothing_recorded_is_all_zero() -> None:
     stats = LatencyStats.of(LatencyCounts())
     assert (stats.count, stats.mean_ns, stats.min_ns, stats.max_ns) == (0, 0, 0, 0)
     assert set(stats.percentiles_ns.values()) == {0}
-    assert LatencyStats.quick(LatencyCounts()) == stats

@@ -1,6 +1,5 @@
 """The files of released versions can be read whole. Those of newer versions are refused."""
 
-import dataclasses
 import json
 import pickle
 from itertools import product
@@ -50,15 +49,6 @@ def test_a_report_loses_nothing(release, tmp_path):
         assert_within(json.loads(path.read_text()) | {"schema": 2}, json.loads(copy.read_text()))
 
 
-def read_every_field(value):
-    if dataclasses.is_dataclass(value):
-        value = [getattr(value, field.name) for field in dataclasses.fields(value)]
-    assert value is not dataclasses.MISSING
-    if isinstance(value, dict | list | tuple):
-        for part in value.values() if isinstance(value, dict) else value:
-            read_every_field(part)
-
-
 @pytest.mark.parametrize(
     ("release", "name"),
     [
@@ -67,15 +57,12 @@ def read_every_field(value):
         *product(RELEASES[RELEASES.index("6b790a5e") :], ["lost"]),
     ],
 )
-def test_a_pickled_result_loses_nothing(release, name, tmp_path):
-    """A new field must come last, with a default, in a module that ends with ``install_deprecated_aliases``."""
+def test_a_report_of_each_kind_loses_nothing(release, name, tmp_path):
     report, copy = unpacked(release, "pickles", tmp_path) / f"{name}.json", tmp_path / "copy.json"
-    result = pickle.loads(report.with_suffix(".pickle").read_bytes())
-    read_every_field(result)
+    document = read_document(str(report))
     if name in ("summary", "during", "lost"):
-        assert "UPDATE" in result._repr_html_()
-        result = dataclasses.replace(read_document(str(report)), phases=(result,))
-    write_document(pickle.loads(pickle.dumps(result)), str(copy))
+        assert "UPDATE" in document.phases[-1]._repr_html_()
+    write_document(pickle.loads(pickle.dumps(document)), str(copy))  # as workers send it
     assert_within(json.loads(report.read_text()), json.loads(copy.read_text()))
 
 

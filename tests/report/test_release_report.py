@@ -12,7 +12,6 @@ import reportkit
 import ycsbpy
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.problems import Problem, ProblemKind
-from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.measure.summary import Accounting, ClientLoad
 from ycsbpy.report.compare_documents import RegressionThreshold, compare_run_reports
 from ycsbpy.report.comparison.unused_settings import unused_settings
@@ -305,11 +304,3 @@ def test_the_best_variants_are_those_that_the_table_calls_faster():
 def test_two_runs_that_agree_prove_little_if_the_other_tests_are_noisy(noise, verdict):
     result = two_servers(([0, 0.01], [0.15, 0.16]), ([0, noise], [noise, 0]))
     assert (records(result)[1]["rate_verdict"], bool(result.best)) == (verdict, verdict == "faster")
-
-
-@pytest.mark.parametrize(("sql", "earlier"), [("-- one\nSELECT 1", "-- one SELECT 1"), ("x" * 301, "x" * 300 + "…")])
-def test_a_statement_is_found_by_its_earlier_name(sql, earlier):
-    named = report(calls={"READ": CallCounts(statements={statement_name(sql): StatementCounts(7)})})
-    statements = from_json(to_json(named.document)).phases[0].calls["READ"].statements
-    assert (statements[earlier].count, statements.get(earlier).count, statements.get("other")) == (7, 7, None)
-    assert list(statements) == [statement_name(sql)]

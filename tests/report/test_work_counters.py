@@ -1,6 +1,5 @@
 """Every counter says whether it describes work. Other work is never faster, and equal work passes its gate."""
 
-import pickle
 import random
 from dataclasses import fields, replace
 from itertools import permutations
@@ -224,13 +223,3 @@ def test_a_failing_variant_is_left_out_and_the_rest_are_ranked(speeds, best):
     result = sweep_of(failing, *map(report, speeds[1:]))
     assert [each.values["variant"] for each in result.best] == best
     assert result.notes[0].startswith("variant=0 is left out")
-
-
-def test_the_work_in_a_pickle_of_an_earlier_release_is_still_compared():
-    def unpickled(failed):
-        work = Work.__new__(Work)
-        work.__setstate__([{}, "", 1, {"READ": N}, Ratio(failed, N), Ratio(), Ratio(), Ratio()])
-        return [pickle.loads(pickle.dumps(work))]
-
-    assert find_work_difference(unpickled(0), unpickled(0)) is None
-    assert find_work_difference(unpickled(0), unpickled(N // 2)).at_fault == "new"

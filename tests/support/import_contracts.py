@@ -27,8 +27,6 @@ def _named_modules() -> list[dict]:
     imports = []
     for path in (PROJECT / "ycsbpy").rglob("*.py"):
         importer = ".".join(path.relative_to(PROJECT).with_suffix("").parts).removesuffix(".__init__")
-        if importer == "ycsbpy.deprecated":  # it leads from old names in any layer to the present ones
-            continue
         source = path.read_text(encoding="utf-8")
         for node in ast.walk(ast.parse(source)):
             named = _MODULE.fullmatch(str(node.value)) if isinstance(node, ast.Constant) else None

@@ -18,8 +18,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.deprecated import install_deprecated_aliases
-
 if TYPE_CHECKING:
     from ycsbpy.cluster.playground import Playground
     from ycsbpy.cluster.topology import Display, Instance, Spec, Topology
@@ -56,6 +54,3 @@ def __getattr__(name: str) -> Any:
     from importlib import import_module
 
     return getattr(import_module(LAZY_EXPORTS[name]), name)
-
-
-install_deprecated_aliases(__name__)

@@ -23,7 +23,6 @@ from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy.cluster import control, statedir
 from ycsbpy.cluster.topology import Display, Instance, Spec, Topology, has_default_store_count
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.child import PARENT_PIPE_FD_PLACEHOLDER, READINESS_PIPE_FD_PLACEHOLDER, Child, python_environment
 
@@ -185,6 +184,3 @@ class Playground:
             host.stop(STOP_TIMEOUT_S)
         if not keeps_data:
             home.remove_if_dead()
-
-
-install_deprecated_aliases(__name__)

@@ -33,7 +33,6 @@ from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.verify_data import FULL_TABLE_READ_PROPERTIES, check_all_records_read
 from ycsbpy.config import load_config
 from ycsbpy.config.user_folders import state_folder
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError, Interrupted, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.jobs.build import build_job
@@ -482,6 +481,3 @@ def metrics_during_scale_out(phase: Summary, timeline_began_at: float, joined_s:
         "seconds": seconds,
         "impacts": to_json_value(phase.impacts),
     }  # fmt: skip
-
-
-install_deprecated_aliases(__name__)

@@ -43,7 +43,6 @@ from ycsbpy.config.property_class import AUTO_CLIENTS, ENDLESS, Property
 from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_misspelt_kwarg, hint_for_property
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
 from ycsbpy.config.variable_expansion import deferred_variables, expand_references, find_references, substitute
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean, format_assignment
 
 if TYPE_CHECKING:
@@ -136,9 +135,6 @@ class Config:
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
     _written: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False, repr=False, kw_only=True)
     """The text of each property that was set, by its name as spelt. It is not masked."""
-    # Earlier releases accepted these two keywords. They have no effect.
-    _own_field_names: dataclasses.InitVar[object] = dataclasses.field(default=(), kw_only=True)
-    _columns: dataclasses.InitVar[object] = dataclasses.field(default=None, kw_only=True)
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""
@@ -875,6 +871,3 @@ def to_property_text(value: object) -> str:
 
 def _wrong_type_error(name: str, value: object, wanted: str) -> TypeError:
     return TypeError(f"the property {name} is {value!r}, not {wanted}")
-
-
-install_deprecated_aliases(__name__)

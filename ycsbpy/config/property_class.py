@@ -10,7 +10,6 @@ import re
 from dataclasses import dataclass, field
 
 from ycsbpy.config.values import Bounds, Kind, Value, format_value, parse_value
-from ycsbpy.deprecated import resolve_deprecated_driver_name
 
 __all__ = ["Property", "Refusal", "Role", "Section", "Tool"]
 
@@ -140,7 +139,7 @@ class Property:
         Raises ``ValueError`` with a message such as "is empty", to which the caller prepends the property's name.
         """
         if self.aliases:
-            text = resolve_deprecated_driver_name(text.strip()) if self.name == "tikv.driver" else text.strip()
+            text = text.strip()
             text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)
         if self.name == "threadcount" and text.strip().lower() == AUTO_CLIENTS:
             return AUTO_CLIENTS

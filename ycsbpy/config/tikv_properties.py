@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.values import Kind
-from ycsbpy.deprecated import RENAMED_DRIVERS
 
 __all__ = ["TIKV_PROPERTIES"]
 
@@ -34,7 +33,6 @@ TIKV_PROPERTIES = (
         "another installed driver. auto chooses the fastest available one that supports the settings.",
         _TIKV_DOC_SECTION,
         choices=("auto", "native", "tikv-client", "python"),
-        aliases=tuple(RENAMED_DRIVERS.items()),
         extensible=True,
         _role=Role.CLIENT,
     ),

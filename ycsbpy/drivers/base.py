@@ -39,7 +39,6 @@ import inspect
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
@@ -321,4 +320,3 @@ for _name, _method in vars(SyncDriver).items():
 DriverBase.name = _DefaultName()  # type: ignore[assignment]
 for _name in ("modifies_in_two_calls", "unwrapped"):
     setattr(DriverBase, _name, AssignablePropertyDescriptor(getattr(DriverBase, _name)))
-install_deprecated_aliases(__name__)

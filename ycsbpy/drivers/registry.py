@@ -26,7 +26,6 @@ from ycsbpy.config.go_ycsb import GO_YCSB_ONLY_DATABASES
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_hints import UnsupportedDriverProperty
 from ycsbpy.config.values import Kind
-from ycsbpy.deprecated import RENAMED_DRIVERS, resolve_deprecated_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import Capabilities, capabilities_of
 from ycsbpy.drivers.database_names import unknown_database_hint
@@ -111,7 +110,7 @@ def with_checkout(database: str, checkout: object) -> str:
 
     ycsbpy's drivers and plugins keep their names. Raises ``UsageError`` if the folder is not a checkout.
     """
-    if checkout is None or database in (*driver_names(), *RENAMED_DRIVERS, _YCSB_DUMMY_DATABASE):
+    if checkout is None or database in (*driver_names(), _YCSB_DUMMY_DATABASE):
         return database
     return as_binding(database, checkout)
 
@@ -129,7 +128,6 @@ def driver_class(name: str, origin: str = Origin.PROPERTY_FLAG) -> type[DriverBa
         return made
     if is_class_name(name):
         return _import_driver_class(name, origin)
-    name = resolve_deprecated_driver_name(name)
     if name in _BUILT_IN_DRIVERS:
         return _built_in_class(name, _BUILT_IN_DRIVERS[name])
     entries = _entry_points().get(name, [])
@@ -312,7 +310,7 @@ def _entry_points_in(_folders: object) -> dict[str, list[importlib.metadata.Entr
     folder of packages has changed."""
     entries: dict[str, list[importlib.metadata.EntryPoint]] = {}
     for entry in importlib.metadata.entry_points(group=ENTRY_POINT_GROUP):
-        if entry.name not in (*_BUILT_IN_DRIVERS, *RENAMED_DRIVERS, DATABASE_TIKV):
+        if entry.name not in (*_BUILT_IN_DRIVERS, DATABASE_TIKV):
             entries.setdefault(entry.name, []).append(entry)
     return entries
 

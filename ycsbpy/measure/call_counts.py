@@ -10,10 +10,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.measure.merge_rules import Ratio, WorkCounter, make_counter_field
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.statement_names import to_legacy_statement_name
 from ycsbpy.measure.windows import added
 
 if TYPE_CHECKING:
@@ -60,21 +58,6 @@ class StatementCounts:
         count, failed, sum_ns = self.count + other.count, self.failed + other.failed, self.sum_ns + other.sum_ns
         places = tuple(sorted({*self.places, *other.places}))
         return StatementCounts(count, failed, sum_ns, max(self.max_ns, other.max_ns), places)
-
-
-class _StatsByFullOrLegacySqlText(dict[str, StatementCounts]):
-    """A dictionary of statistics by SQL text, which also accepts the truncated texts that were keys before 0.7.0."""
-
-    def __missing__(self, name: str) -> StatementCounts:
-        if name not in self:
-            raise KeyError(name)
-        return sum((each for text, each in self.items() if to_legacy_statement_name(text) == name), StatementCounts())
-
-    def __contains__(self, name: object) -> bool:
-        return super().__contains__(name) or any(name == to_legacy_statement_name(text) for text in self)
-
-    def get(self, name: str, default: Any = None) -> Any:
-        return self[name] if name in self else default  # noqa: SIM401  this is get
 
 
 def _per_operation(amount: int, counts: CallCounts, ended: Accounting) -> Ratio:
@@ -189,10 +172,6 @@ class CallCounts:
     expected: Mapping[str, int] = make_counter_field(work=_EXPECTED_ERRORS, default_factory=dict)
     rows_changed: int = make_counter_field(work=_CHANGED_ROWS)
 
-    def __post_init__(self) -> None:
-        if any(name != to_legacy_statement_name(name) for name in self.statements):
-            object.__setattr__(self, "statements", _StatsByFullOrLegacySqlText(self.statements))
-
     @property
     def finds_nothing(self) -> bool:
         """Whether there were reads, and none found its key."""
@@ -255,6 +234,3 @@ def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
         f"{share:.0%} of the statements found no row, so the server did less work; the IDs have gaps, or this run or "
         "an earlier one deleted rows",
     )
-
-
-install_deprecated_aliases(__name__)

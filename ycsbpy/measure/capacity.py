@@ -6,7 +6,6 @@ from dataclasses import asdict, dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.objectives import Objective
 
@@ -117,6 +116,3 @@ class CapacitySearchResult:
             "points": points,
         }
         return dataclass_from_json(cls, {**data, **changed})
-
-
-install_deprecated_aliases(__name__)

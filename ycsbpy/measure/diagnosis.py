@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
 from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 from ycsbpy.measure.store_info import Store, stores_from_json, stores_to_json
@@ -105,14 +104,6 @@ PARTS = {
 }
 """All parts of a latency breakdown, with their display names."""
 
-_LEGACY_SERVER_TIME_COMPONENTS = (
-    *CLIENT_LATENCY_COMPONENTS,
-    "network",
-    "running",
-    *SERVER_WAIT_COMPONENTS,
-    *UNEXPLAINED_LATENCY_COMPONENTS,
-)
-
 
 @dataclass(frozen=True, slots=True)
 class Breakdown:
@@ -136,22 +127,7 @@ class Breakdown:
         return self.mean_ns - self.of("client")
 
     def of(self, *parts: str) -> float:
-        """Return the sum of the named latency components, such as ``"network"``, in nanoseconds per operation.
-
-        For backward compatibility, ``of("server")`` returns the total time in database calls. This does not apply to
-        benchmarks of TiKV.
-        """
-        if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_WAITING_FOR_TIKV_LABELS)):
-            parts = (
-                *_LEGACY_SERVER_TIME_COMPONENTS,
-                "timestamps",
-                "retries",
-                *IN_STORES,
-                *TIDB_WAITING_FOR_TIKV_LABELS,
-                "tidb",
-            )
-        elif parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
-            parts = _LEGACY_SERVER_TIME_COMPONENTS
+        """Return the sum of the named latency components, such as ``"network"``, in nanoseconds per operation."""
         return sum(self.parts_ns.get(part, 0.0) for part in parts)
 
 
@@ -334,6 +310,3 @@ def _parse_key_heat_map(data: Mapping[str, Any]) -> KeyMap:
     if [*map(len, keys.rates)] != [len(keys.first_keys)] * len(keys.ends_s):
         raise ValueError("the map of keys needs one rate for each range and time")
     return keys
-
-
-install_deprecated_aliases(__name__)

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ycsbpy.deprecated import install_deprecated_aliases
-
 __all__ = ["ClusterEvent"]
 
 
@@ -34,6 +32,3 @@ class ClusterEvent:
     store_id: int = 0
     region_id: int = 0
     is_recovery: bool = False
-
-
-install_deprecated_aliases(__name__)

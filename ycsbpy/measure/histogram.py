@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING
 from hdrh.histogram import HdrHistogram
 
 from ycsbpy._native.recording import BUCKET_COUNT, MAX_TRACKABLE_NS, MIN_TRACKABLE_NS, SIGNIFICANT_DIGITS, LatencyCounts
-from ycsbpy.deprecated import install_deprecated_aliases
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -125,5 +124,3 @@ def _reduce_for_pickle(counts: LatencyCounts) -> tuple[partial[LatencyCounts], t
 
 
 copyreg.pickle(LatencyCounts, _reduce_for_pickle)  # so that summaries can be pickled and copied
-
-install_deprecated_aliases(__name__)

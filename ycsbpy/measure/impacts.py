@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
@@ -145,6 +144,3 @@ def period_rows(impacts: Iterable[Impact]) -> list[dict[str, object]]:
                 row |= {key: getattr(impact, key) for key in ("returned_s", "settled_s", "recovered_s", "low_s")}
             rows.append(row)
     return rows
-
-
-install_deprecated_aliases(__name__)

@@ -6,19 +6,18 @@ determines the exit code.
 
 from __future__ import annotations
 
-from dataclasses import InitVar, astuple, dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import StrEnum, auto
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.masking import sanitize_for_output
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, ObjectiveMissed, RunError, YcsbpyError
 from ycsbpy.measure.diagnosis import KEYS_EVICTED_RULE_ID, SERVER_RESTARTED_RULE_ID
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["FEW_CLIENTS_AT_TIMES", "PYTHON_DELAYS", "TARGET_MISSED", "TOO_FEW_CLIENTS", "Problem", "worst_first"]
+__all__ = ["Problem", "worst_first"]
 
 
 class ProblemKind(StrEnum):
@@ -178,12 +177,6 @@ PROBLEM_KIND_BY_DIAGNOSIS = {
 }
 """The warning to show when the diagnosis detects a server restart or evicted keys, by the detecting rule's name."""
 
-# Titles that earlier releases exported as constants.
-TARGET_MISSED = ProblemKind.TARGET_MISSED.heading
-TOO_FEW_CLIENTS = ProblemKind.TOO_FEW_CLIENTS.heading
-FEW_CLIENTS_AT_TIMES = ProblemKind.FEW_CLIENTS.heading
-PYTHON_DELAYS = ProblemKind.DELAYED_BY_PYTHON.heading
-
 BUSY_MACHINE_TITLE = ProblemKind.BUSY_MACHINE.heading
 """The title shown when the client and the servers share a machine that has no idle CPU core."""
 
@@ -191,20 +184,8 @@ _ERRORS_BY_SEVERITY = (DataIntegrityError, Interrupted, ClusterError, RunError, 
 """The errors that a run can end with, the worst first."""
 
 
-class _WithSubject:
-    """Gives a problem a slot for its server, store or worker, if there can be one problem of its kind for each.
-
-    As a field, that would appear in ``asdict`` and ``astuple``.
-    """
-
-    __slots__ = ("_about",)
-
-    def __reduce__(self: Any) -> tuple[object, ...]:
-        return type(self), (*astuple(self), _subject_of(self))
-
-
 @dataclass(frozen=True, slots=True)
-class Problem(_WithSubject):
+class Problem:
     """An error or warning about a run, shown at the top of its result.
 
     - ``title``: a heading of two or three words.
@@ -222,10 +203,10 @@ class Problem(_WithSubject):
     exit_code: int = 0
     kind: str = ""
     cause: str = ""
-    _subject: InitVar[str] = ""
+    _subject: str = field(default="", repr=False, compare=False)
+    """The server, store or worker, if there can be one problem of this kind for each."""
 
-    def __post_init__(self, _subject: str) -> None:
-        object.__setattr__(self, "_about", _subject)
+    def __post_init__(self) -> None:
         for name in ("title", "text"):  # they can quote drivers, servers and files
             object.__setattr__(self, name, sanitize_for_output(getattr(self, name)))
         object.__setattr__(self, "kind", str(self.kind) or self.title.lower().replace(" ", "_"))
@@ -248,18 +229,14 @@ def make_problem(
     return Problem(kind.heading, text, exit_code, kind, cause or "", subject)
 
 
-def _subject_of(problem: Problem) -> str:
-    return getattr(problem, "_about", "")  # a pickle of an earlier release has none
-
-
 def problem_group_key(problem: Problem) -> tuple[str, str, str]:
     """Return a key that is the same for the problems with which several load generators report one event."""
-    return problem.kind, problem.cause, _subject_of(problem)
+    return problem.kind, problem.cause, problem._subject  # noqa: SLF001  hidden from users
 
 
 def quote_problem(problem: Problem, source: str, remark: str = "") -> Problem:
     """Return a problem of one load generator or report, for a result that merges several."""
-    return replace(problem, text=f"{source}: {problem.text}{remark}", _subject=_subject_of(problem))
+    return replace(problem, text=f"{source}: {problem.text}{remark}")
 
 
 def has_problem(problems: Iterable[Problem], kind: str) -> bool:
@@ -272,6 +249,3 @@ def worst_first(problems: Iterable[Problem]) -> tuple[Problem, ...]:
     ranks = {kind.exit_code: rank for rank, kind in enumerate(_ERRORS_BY_SEVERITY)} | {0: len(_ERRORS_BY_SEVERITY)}
     failed = ranks[RunError.exit_code]
     return tuple(sorted(dict.fromkeys(problems), key=lambda problem: ranks.get(problem.exit_code, failed)))
-
-
-install_deprecated_aliases(__name__)

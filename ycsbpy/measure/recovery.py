@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.wording import format_count, format_elapsed_hms, format_rate, format_seconds
 
 __all__ = ["REPLICAS_RESTORED_TEXT", "Recovery", "describe_replicas"]
@@ -67,6 +66,3 @@ def describe_replicas(recovery: Recovery) -> str:
 
 def _format_seconds(ns: int) -> str:
     return format_seconds(ns / NS_PER_SECOND)
-
-
-install_deprecated_aliases(__name__)

@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
@@ -107,11 +106,6 @@ class LatencyStats:
     def of(cls, counts: LatencyCounts, ranks: Iterable[float] = PERCENTILES) -> LatencyStats:
         """Compute a histogram's statistics. This takes microseconds, so it can be done during a run."""
         return cls(counts.total, _mean_latency_ns(counts), counts.min_ns, counts.max_ns, percentiles(counts, ranks))
-
-    @classmethod
-    def quick(cls, counts: LatencyCounts, ranks: Iterable[float] = PERCENTILES) -> LatencyStats:
-        """Compute a histogram's statistics, exactly as ``LatencyStats.of()`` does."""
-        return cls.of(counts, ranks)
 
 
 _EMPTY_STATS = LatencyStats(0, 0.0, 0, 0, {})
@@ -207,27 +201,8 @@ class Interval:
         return in_records(glance, self.batch) if records else glance
 
 
-class _WithReport:
-    """Gives a summary slots for its ``Document`` and its job's problems. As fields, they would be in ``asdict``."""
-
-    __slots__ = ("_job_problems", "_report")
-
-    def __getstate__(self: Any) -> dict[str, object]:
-        return {
-            name: getattr(self, name, None) for name in (*_WithReport.__slots__, *(one.name for one in fields(self)))
-        }
-
-    def __setstate__(self: Any, state: dict[str, Any] | list[Any]) -> None:
-        if isinstance(state, list):  # from an earlier release; fields that were added since get their defaults
-            Summary.__init__(self, *state)
-        else:
-            for name in _WithReport.__slots__:
-                object.__setattr__(self, name, state.pop(name, None))
-            Summary.__init__(self, **state)
-
-
 @dataclass(frozen=True, slots=True, repr=False)
-class Summary(_WithReport):
+class Summary:
     """The result of one phase, such as a load or a run: throughput, latencies, counts and errors.
 
     Check ``problems``, which lists the worst problem first, before you use metrics such as ``throughput`` and
@@ -317,12 +292,15 @@ class Summary(_WithReport):
     own."""
     has_auto_clients: bool = False
     """Whether clients started on demand (``threads="auto"``). ``clients`` is then their limit."""
+    peak_clients: int = 0
+    """With ``has_auto_clients``, how many clients have started, in all processes; otherwise, or if unknown, 0."""
     empty_reads: int = 0
     """The reads, scans and batches for which a plugin or a binding of go-ycsb returned no error, but also lacked a
     record. They count as successful."""
-    peak_clients: int = 0
-    """With ``has_auto_clients``, how many clients have started, in all processes; otherwise, or if unknown, 0."""
     _facts: Any = field(default=None, repr=False, compare=False, kw_only=True)
+    _job_problems: tuple[Problem, ...] = field(default=(), repr=False, compare=False, kw_only=True)
+    _report: Any = field(default=None, repr=False, compare=False, init=False)
+    """The whole ``Document``, if ``load`` or ``run`` has returned this summary. An edited copy has none."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
@@ -558,9 +536,9 @@ class Summary(_WithReport):
 
         Raises ``RunError`` if the file cannot be written.
         """
-        if (report := getattr(self, "_report", None)) is None:
+        if self._report is None:
             raise UsageError("save: this summary has no report of its own; to save a Document, call write_document")
-        notebook.save_report(report, str(path))
+        notebook.save_report(self._report, str(path))
 
     def __repr__(self) -> str:
         verdict = list_verdict_lines(self, problems_with_those_of_job(self))[0]
@@ -612,22 +590,17 @@ class Summary(_WithReport):
         return replace(merged, problems=worst_first((*self.problems, *other.problems)))
 
 
-del Summary.__getstate__, Summary.__setstate__  # those that dataclass generates would hide the inherited ones
-
 _FIELDS_FROM_PHASE_COUNTS = tuple(one.name for one in fields(PhaseCounts) if one.name != "begun")
 
 
 def in_job_with_problems(summary: Summary, problems: tuple[Problem, ...]) -> Summary:
     """Return a phase that shows the ``problems`` of its job too, so that it does not look successful by itself."""
-    if (getattr(summary, "_job_problems", None) or ()) != problems:
-        summary = replace(summary)
-        object.__setattr__(summary, "_job_problems", problems)
-    return summary
+    return summary if summary._job_problems == problems else replace(summary, _job_problems=problems)  # noqa: SLF001
 
 
 def problems_with_those_of_job(summary: Summary) -> tuple[Problem, ...]:
     """Return the problems with which the views of a single phase begin."""
-    others = getattr(summary, "_job_problems", None)
+    others = summary._job_problems  # noqa: SLF001  hidden from users
     return worst_first((*others, *summary.problems)) if others else summary.problems
 
 
@@ -667,6 +640,3 @@ def _metric_columns(
         latencies = dict.fromkeys(latencies, math.nan)
     rate = series.count / seconds if seconds > 0 else 0.0
     return {"count": series.count, "rate": rate, **{f"{name}_ms": ns / 1e6 for name, ns in latencies.items()}}
-
-
-install_deprecated_aliases(__name__)

@@ -6,8 +6,6 @@ from collections.abc import Mapping  # noqa: TC003  reports are read by their an
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from ycsbpy.deprecated import install_deprecated_aliases
-
 __all__ = [
     "ACTIVITY_LABELS",
     "LOCK_ACTIVITIES",
@@ -150,6 +148,3 @@ class SessionWaitStats:
             if WAIT_CATEGORY_BY_ACTIVITY.get(activity) == wait_category
         )
         return found / (sum(self.holders.values()) or 1)
-
-
-install_deprecated_aliases(__name__)

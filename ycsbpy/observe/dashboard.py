@@ -50,8 +50,6 @@ def create_dashboard_http_handlers(
             "/dashboard/picture": lambda _: _make_response(picture(), "text/html"),
             "/dashboard/timeline.json": lambda _: json_response(timeline.to_json()),
             "/dashboard/page.css": lambda _: _make_response(read_page_css(), "text/css"),
-            # The path in earlier releases.
-            "/dashboard/style.css": lambda _: _make_response(read_page_css(), "text/css"),
             "/dashboard/page.js": lambda _: _make_response(read_page_javascript(), "text/javascript"),
         }
     finally:

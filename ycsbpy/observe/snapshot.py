@@ -13,7 +13,6 @@ from itertools import starmap
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.packed import CompressedSequence, CompressedSequenceChunk
 from ycsbpy.observe.pd_http import parse_stores
@@ -317,6 +316,3 @@ def _region_from_tuple(row: tuple[Any, ...]) -> RegionFacts:
     return RegionFacts(
         region_id, start, end, conf_ver, version, peers, leader, frozenset(pending), frozenset(down), size_mib
     )
-
-
-install_deprecated_aliases(__name__)

@@ -11,7 +11,6 @@ from array import array
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
@@ -175,6 +174,3 @@ def _region_layout_fingerprint(snapshot: Snapshot) -> object:
 
 def _region_counts_per_store(snapshot: Snapshot) -> list[tuple[int, int]]:
     return [(store.regions, store.leaders) for store in snapshot.tikv_stores]
-
-
-install_deprecated_aliases(__name__)

@@ -6,7 +6,6 @@ import math
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
@@ -557,6 +556,3 @@ def _advice_for_inconclusive(
     shortest = min(each.measured_phase.seconds for each in (*old, *new))
     if shortest < 0.9 * _RECOMMENDED_DURATION_S and row.name != CAPACITY_METRIC_NAME:
         yield f"the shortest run took {format_seconds(shortest)}; runs of 2 minutes show more (--duration 2m)"
-
-
-install_deprecated_aliases(__name__)

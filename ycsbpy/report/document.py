@@ -27,7 +27,6 @@ from ycsbpy.config.masking import (
     sanitize_for_output,
 )
 from ycsbpy.config.values import printable
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.capacity import CapacitySearchResult
@@ -336,6 +335,3 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
         Document, data, **(infer_failures_in_legacy_report(data, phases) if schema == 1 else {"phases": phases})
     )
     return replace(document, events=mark_recoveries_in_legacy_report(document.events))
-
-
-install_deprecated_aliases(__name__)

@@ -27,13 +27,6 @@ NOTHING_TO_ROLL_BACK_MESSAGE = (
     "Rollback works only in a transaction of an operation, not in a load step or with tikv.type=raw"
 )
 
-_LEGACY_ERROR_NAMES = {
-    "too_many_requests": "resource_exhausted", "host_unreachable": "error_6", "host_not_found": "error_7",
-    "network_timeout": "error_89", "failed_to_satisfy_read_preference": "error_133", "stale_config": "error_13388",
-    "network_interface_exceeded_time_limit": "error_202", "exceeded_time_limit": "error_262",
-    "socket_exception": "error_9001",
-}  # fmt: skip
-"""The names that errors of etcd and MongoDB had in earlier releases, which ``expect=`` still accepts."""
 _DUPLICATE_KEY = "duplicate_key"
 _DUPLICATE_KEY_ALIASES = (
     "unique_violation",
@@ -94,8 +87,6 @@ def match_expected_error(error: BaseException, expected: Collection[str]) -> str
     name = error.result.error
     if name not in expected and name in _DUPLICATE_KEY_ALIASES:
         name = _DUPLICATE_KEY
-    if name not in expected:
-        name = _LEGACY_ERROR_NAMES.get(name, name)
     return name if name in expected else ""
 
 

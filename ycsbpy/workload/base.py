@@ -11,7 +11,6 @@ from abc import ABC, abstractmethod
 from inspect import signature
 from typing import TYPE_CHECKING, Protocol
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES
 
@@ -277,6 +276,3 @@ class Workload(ABC):
 
     def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional
         """Raise an error if the driver cannot run the workload's custom operations. The driver need not be open."""
-
-
-install_deprecated_aliases(__name__)

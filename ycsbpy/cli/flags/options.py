@@ -15,7 +15,6 @@ from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.env_vars import OptionWithGlobalEnvVar, RepeatableOption, tag_with_source_env_var
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_config_file
-from ycsbpy.deprecated import hide_flag_if_deprecated
 from ycsbpy.errors import ClusterError, UsageError
 
 if TYPE_CHECKING:
@@ -483,7 +482,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
 
 def remove_options(command: click.Command, *names: str) -> None:
     """Remove the named flags from a command. Used for shared benchmark flags that do not apply to that command."""
-    command.params = [one for one in command.params if one.name not in names or hide_flag_if_deprecated(command, one)]
+    command.params = [one for one in command.params if one.name not in names]
 
 
 def override_flag_help(command: click.Command, **texts: str) -> None:

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
@@ -291,6 +290,3 @@ def format_change_verdict(change: MetricChange, decimals: int = 0) -> str:
         if change.speed is PerformanceVerdict.SAME
         else change.speed.value
     )
-
-
-install_deprecated_aliases(__name__)

@@ -47,8 +47,6 @@ _KIND_TOLERANCE = 0.4
 _RARE_KIND_SHARE = 0.1
 """The amounts of a kind of operation that is rarer than this may differ by twice the usual factor."""
 
-_Share = Ratio  # in the pickles of version 0.9.0
-
 
 class _Check(NamedTuple):
     """The comparison of a ``WorkCounter`` for one kind of operation, or for ``TOTAL``."""
@@ -125,25 +123,6 @@ class Work:
     def without_failures(self) -> Work:
         """Return the work without the share of failed operations, which is a result if an outage is measured."""
         return replace(self, ratios={check: one for check, one in self.ratios.items() if check.text != FAILURES.text})
-
-    def __setstate__(self, state: dict[str, Any] | list[Any]) -> None:
-        if isinstance(state, list):
-            state = vars(_from_legacy_pickle(*state))
-        vars(self).update(state)
-
-
-def _from_legacy_pickle(
-    settings: Mapping[str, str], checksum: str, batch_size: int, completed: Mapping[str, int], *shares: Ratio
-) -> Work:
-    """Convert the fields of version 0.9.0."""
-    *undone, records_left = shares
-    checks = (
-        _Check.of(FAILURES, TOTAL),
-        _Check("of the rows were not found", 0.02, 0, TOTAL),
-        _Check("of the keys were not found", 0.1, 0, TOTAL),
-    )
-    mix = {kind: Ratio(count, sum(completed.values())) for kind, count in completed.items()}
-    return Work(settings, checksum, batch_size, mix, dict(zip(checks, undone, strict=True)), records_left)
 
 
 def _measure_run(document: Document) -> dict[_Check, Ratio]:

@@ -6,7 +6,6 @@ import shlex
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.deprecated import install_deprecated_aliases
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.report.comparison.statement_changes import find_bottleneck_command
 from ycsbpy.report.comparison.unused_settings import unused_settings
@@ -123,6 +122,3 @@ def describe_client_environment(document: Document) -> list[tuple[str, str]]:
             shlex.join(["ycsbpy", *environment["arguments"]]) if environment.get("arguments") else "",
         ),
     ]
-
-
-install_deprecated_aliases(__name__)

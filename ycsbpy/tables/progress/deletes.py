@@ -250,7 +250,6 @@ class _DeleteTracker:
         )
         entry = {
             **DELETED_RANGES_FORMAT.version_field,
-            "oldest": end,  # the only key that earlier releases read
             "done": [[part.start, part.stop] for part in now.certainly_deleted],
             "doubtful": [[part.start, part.stop] for part in now.possibly_deleted],
             "suspect": now.has_unexplained_missing_records,

@@ -15,7 +15,7 @@ from shared_servers import TIKV, on
 import ycsbpy
 from ycsbpy import Operation, OpKind
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.measure.problems import PYTHON_DELAYS
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.runner import look_ahead
 from ycsbpy.testing.driver_contract import Session
 
@@ -258,7 +258,7 @@ def test_a_slow_draw_is_said_and_lengthens_no_service_time(server, table, target
 
     summary = work(ycsbpy.run, server, Drawing(table, operation), operationcount=30, target=target, threadcount=1)
     assert 0 < summary.series["READ"].service.sum_ns <= time.monotonic_ns() - wait_ended_ns[0]
-    [delayed] = [problem.text for problem in summary.problems if problem.title == PYTHON_DELAYS]
+    [delayed] = [problem.text for problem in summary.problems if problem.kind == ProblemKind.DELAYED_BY_PYTHON]
     assert (summary.engine, summary.accounting.ok) == ("native", 30)
     assert ("response times include that wait" if target else "the throughput is not the database's") in delayed
     assert not target or summary.series["READ"].response.max_ns >= 500_000_000

@@ -76,9 +76,13 @@ def test_a_run_that_deletes_still_notices_missing_records(server, loaded, thread
 @on_all
 @pytest.mark.in_ci_with(server=[Redis])
 def test_what_a_killed_run_may_have_deleted_is_in_doubt(server, loaded):
+    def count_noted():
+        ranges = json.loads(notes(server, loaded).get("deletes", "{}")).get("done", ())
+        return sum(stop - start for start, stop in ranges)
+
     with started(server, "run --target 4", table=loaded, operationcount=90, **DELETES):
-        assert until(lambda: json.loads(notes(server, loaded).get("deletes", "{}")).get("oldest", 0) > 1)
-    noted = json.loads(notes(server, loaded)["deletes"])["oldest"]
+        assert until(lambda: count_noted() > 1)
+    noted = count_noted()
     lose(server, loaded, range(noted + 1))
     found = re.search(r"deleted (\d+) records?, now in doubt; (\d+) of", said(server, "verify data", table=loaded))
     assert noted + int(found[1]) + int(found[2]) == 100
