@@ -1,37 +1,18 @@
-"""A plugin gets all that a built-in driver gets, and its own attributes are never taken for ours."""
+"""A plugin gets all that a built-in driver gets."""
 
 import time
 
 import pytest
 from blocking import BlockingMemoryDriver
-from click.testing import CliRunner
-from releases import RELEASED, RELEASES
 
 import ycsbpy
-from ycsbpy.cli.app import app
 from ycsbpy.drivers import registry
-from ycsbpy.drivers.base import DriverBase
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.errors import NotSupportedError, PropertyError
 
 CALLS = ("read", "scan", "insert", "update", "delete")
-
-
-def members(release, place):
-    lines = (RELEASED / release / "interface.txt").read_text().splitlines()
-    return {line.partition(":")[0].rpartition(".")[2] for line in lines if line.startswith(f"python {place}.")}
-
-
-def later_members(place):
-    return sorted(members(RELEASES[-1], place) - members(RELEASES[0], place))
-
-
-@pytest.mark.parametrize("base", [DriverBase, ycsbpy.Driver, ycsbpy.SyncDriver, ycsbpy.Workload, Catalog])
-def test_new_members_of_base_classes_have_our_prefix(base):
-    own = {name for name in (*vars(base), *base.__annotations__) if not name.startswith(("__", "_abc_", "_ycsbpy_"))}
-    assert own <= members("b1cd6dfe", f"{base.__module__} {base.__name__}")
 
 
 class Notes(Catalog):
@@ -173,68 +154,14 @@ def test_the_hooks_of_a_database_are_called_in_the_order_of_the_steps(monkeypatc
     assert kind.events == ["check", "open", "check", ({"INSERT"}, 1000), "begin", 4, "close"]
 
 
-def unrelated(_self, one, two, three, four, five):
-    raise AssertionError
-
-
-def unready(_self):
-    raise RuntimeError
-
-
-NAMESAKES = ["text", {"a": 1}, None, unrelated, property(unready)]
-
-
-def with_namesakes(kind, name):
-    """Subclasses that use a name for something else: in the class, and in the object."""
-    for value in NAMESAKES:
-        yield type("Old", (kind,), {name: value})
-    yield type("Old", (kind,), {"__init__": lambda self: setattr(self, name, "main")})
-
-
-def command(*words):
-    result = CliRunner().invoke(app, [*words, "-P", "workloadf", "-p", "recordcount=5", "-p", "operationcount=9"])
-    assert result.exit_code == 0, (result.output, result.exception)
-
-
-@forms
-@pytest.mark.parametrize("name", [*later_members("ycsbpy.drivers.base Driver"), "settings", "reports_waits_to"])
-@pytest.mark.each_value_once
-@pytest.mark.long
-def test_an_old_driver_may_use_any_later_name(base, name, monkeypatch):
-    for kind in with_namesakes(plugin(base, monkeypatch), name):
-        monkeypatch.setitem(globals(), "Mine", kind)
-        command("load", "mine")
-        command("run", "mine", "--dry-run")
-        assert ycsbpy.run("workloadf", driver=kind(), recordcount=5, operationcount=9).accounting.ok == 9
-    if base is ycsbpy.Driver:
-        place = {"driver": kind(), "recordcount": 5, "table": "money"}
-        ycsbpy.load("closedeconomy", **place)
-        assert ycsbpy.run("closedeconomy", **place, operationcount=20).accounting.ok == 20
-
-
-@forms
-def test_a_method_catalog_that_returns_something_else(base, monkeypatch):
-    plugin(base, monkeypatch, catalog=lambda _: ["main"])
-    command("load", "mine")
-    command("run", "mine")
-    with pytest.raises(NotSupportedError, match="--resume"):
-        ycsbpy.load(database="mine", recordcount=5, resume=True)
-
-
 class Inserts(ycsbpy.Workload):
+    settings = "its own"
+
     def draw(self, phase, number):
         return ycsbpy.Operation(number, ycsbpy.OpKind.INSERT, b"%d" % number, values={"field0": b"v"})
 
 
-@pytest.mark.parametrize("name", [*later_members("ycsbpy.workload.base Workload"), "settings"])
-@pytest.mark.long
-def test_an_old_workload_may_use_any_later_name(name, monkeypatch):
-    kinds = list(with_namesakes(Inserts, name))
-    if name in ("load_bytes", "explanation", "load_keys"):
-        kinds.append(type("Old", (Inserts,), {name: lambda _: "text"}))
-    for kind in kinds:
-        monkeypatch.setitem(globals(), "Old", kind)
-        command("load", "memory", "-p", f"workload={__name__}:Old")
-        command("run", "memory", "-p", f"workload={__name__}:Old", "--dry-run")
-        driver = BlockingMemoryDriver(MemoryTables())
-        assert ycsbpy.run(workload=kind(), driver=driver, recordcount=5, operationcount=9).accounting.ok == 9
+@forms
+def test_plugins_may_have_settings_of_their_own(base, monkeypatch):
+    driver = plugin(base, monkeypatch, settings="its own")()
+    assert ycsbpy.run(workload=Inserts(), driver=driver, recordcount=5, operationcount=9).accounting.ok == 9

@@ -25,7 +25,6 @@ from ycsbpy.tables.columns import ColumnManager
 from ycsbpy.tables.lifecycle.factory import open_table
 from ycsbpy.wording import WarningLine, format_count
 from ycsbpy.workload.gaps import MissingRecordRanges
-from ycsbpy.workload.legacy import is_defined_by_ycsbpy
 from ycsbpy.workload.registry import (
     BANK_TRANSFER_WORKLOAD_NAME,
     CORE_WORKLOAD_NAMES,
@@ -33,6 +32,7 @@ from ycsbpy.workload.registry import (
     declared_fields,
     make_workload,
 )
+from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -42,7 +42,6 @@ from typing import TYPE_CHECKING, ClassVar
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.plugin_members import AssignablePropertyDescriptor
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -318,5 +317,3 @@ for _name, _method in vars(SyncDriver).items():
     if inspect.isfunction(_method) and not _method.__doc__:
         _method.__doc__ = getattr(Driver, _name, _method).__doc__
 DriverBase.name = _DefaultName()  # type: ignore[assignment]
-for _name in ("modifies_in_two_calls", "unwrapped"):
-    setattr(DriverBase, _name, AssignablePropertyDescriptor(getattr(DriverBase, _name)))

@@ -1,7 +1,7 @@
 """Describes which optional features each database driver supports.
 
 A built-in driver declares its ``Capabilities`` in the attribute ``_ycsbpy_capabilities``. For a plugin, they are
-inferred from its class attributes and overridden methods (see ``ycsbpy.plugin_members``).
+inferred from its class attributes and overridden methods.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -34,22 +33,10 @@ __all__ = [
     "engine_adapter_of",
     "get_table_admin",
     "get_underlying_driver",
-    "splits_read_modify_write",
 ]
 
-_CAPABILITY_ATTRIBUTE_TYPES = {
-    "needs_tikv": object,
-    "keeps_data": object,
-    "batches": object,
-    "has_server": int,
-    "any_loop": int,
-    "data_limits": DataLimits,
-}
-"""The expected type of each attribute with which a driver declares a capability. An attribute of the wrong type is
-ignored.
-
-``object`` means that any value is accepted, for compatibility with early plugins.
-"""
+_DECLARED_CAPABILITIES = ("needs_tikv", "keeps_data", "batches", "has_server", "any_loop", "data_limits")
+"""The capabilities that a plugin declares as attributes of its driver."""
 
 _TIKV_CATALOG_IMPORT_PATH = "ycsbpy.databases.tikv.catalog:TikvCatalog"
 _TIKV_DATABASE_IMPORT_PATH = "ycsbpy.databases.tikv.database:TikvDatabase"
@@ -224,7 +211,7 @@ class Capabilities:
     def __set_name__(self, driver: type, _name: str) -> None:
         """Copy the public flags and ``data_limits`` to the driver class, so that users can read, for example,
         ``MysqlDriver.has_server``. Default values are skipped."""
-        for name in _CAPABILITY_ATTRIBUTE_TYPES:
+        for name in _DECLARED_CAPABILITIES:
             if getattr(self, name) != getattr(_DEFAULT_CAPABILITIES, name):
                 setattr(driver, name, getattr(self, name))
 
@@ -253,19 +240,21 @@ _DEFAULT_CAPABILITIES = Capabilities()
 
 def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
     """Return the capabilities of a driver or driver class."""
-    flags: dict[str, Any] = {}
-    for name, kind in _CAPABILITY_ATTRIBUTE_TYPES.items():
-        flags[name] = getattr(driver if has_attribute_of_type(driver, name, kind) else _DEFAULT_CAPABILITIES, name)
+    flags = {name: getattr(driver, name, getattr(_DEFAULT_CAPABILITIES, name)) for name in _DECLARED_CAPABILITIES}
     if inspect.getattr_static(driver, "scan", None) in (Driver.scan, SyncDriver.scan):
         flags["data_limits"] = replace(flags["data_limits"], scans=False)
     return replace(
         getattr(driver, "_ycsbpy_capabilities", _DEFAULT_CAPABILITIES),
-        can_manage_tables=overrides_method(driver, Driver, "catalog") or bool(driver.needs_tikv),
-        has_key_value_api=overrides_method(driver, Driver, "access"),
-        can_preconnect_clients=overrides_method(driver, Driver, "expect_clients"),
-        can_list_unreachable_stores=overrides_method(driver, Driver, "unreachable_stores"),
+        can_manage_tables=_overrides(driver, "catalog") or bool(driver.needs_tikv),
+        has_key_value_api=_overrides(driver, "access"),
+        can_preconnect_clients=_overrides(driver, "expect_clients"),
+        can_list_unreachable_stores=_overrides(driver, "unreachable_stores"),
         **flags,
     )
+
+
+def _overrides(driver: DriverBase | type[DriverBase], method: str) -> bool:
+    return inspect.getattr_static(driver, method, None) not in (None, getattr(Driver, method))
 
 
 def get_table_admin(
@@ -276,7 +265,7 @@ def get_table_admin(
     ``known_metadata_names`` returns the names of the expected metadata entries. The TiKV driver falls back on these
     names if it cannot scan for the entries.
     """
-    if overrides_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
+    if (own := driver.catalog()) is not None:
         return own
     if not driver.needs_tikv:
         return None
@@ -292,12 +281,4 @@ def engine_adapter_of(driver: DriverBase) -> NativeEngineAdapter | None:
 
 def get_underlying_driver(driver: DriverBase) -> DriverBase:
     """Return the underlying driver of a wrapper, or else the driver itself."""
-    return driver.unwrapped if has_attribute_of_type(driver, "unwrapped", DriverBase) else driver
-
-
-def splits_read_modify_write(driver: DriverBase) -> bool:
-    """Return whether the driver implements a read-modify-write as a separate read and update."""
-    if has_attribute_of_type(driver, "modifies_in_two_calls", int):
-        return driver.modifies_in_two_calls
-    own = inspect.getattr_static(driver, "read_modify_write")
-    return own in (Driver.read_modify_write, SyncDriver.read_modify_write)
+    return driver.unwrapped

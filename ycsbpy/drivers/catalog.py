@@ -84,7 +84,7 @@ class Catalog(ABC):
     separator: ClassVar[str] = ":"
     """The separator between the table name and the record key, for messages that show a stored key."""
     _ycsbpy_drop_is_atomic: ClassVar[bool] = False
-    """Whether ``drop`` is all or nothing. The name's prefix avoids collisions with the attributes of plugins."""
+    """Whether ``drop`` is all or nothing."""
 
     @abstractmethod
     async def notes(self, table: str) -> dict[str, str]:

@@ -10,7 +10,7 @@ from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
 from ycsbpy.runner.blocking import call_lifecycle_method
 from ycsbpy.wording import WarningLine
@@ -47,7 +47,7 @@ async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[
 
     If some requests may still be running, pass a warning to ``report``.
     """
-    inner = get_underlying_driver(driver)
+    inner = driver.unwrapped
     finish = capabilities_of(inner).wait_for_cancellations
     if finish is not None and (problem := await finish(inner)) is not None:
         report(problem)

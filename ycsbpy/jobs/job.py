@@ -23,9 +23,9 @@ from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.workload.gaps import MissingRecordRanges
-from ycsbpy.workload.legacy import adapt_legacy_workload_plugin, settings_of
-from ycsbpy.workload.registry import ConfigWithWorkload, make_workload, workload_property_names
+from ycsbpy.workload.registry import ConfigWithWorkload, make_workload, settings_of, workload_property_names
 from ycsbpy.workload.table_override import warnings_if_table_option_ignored
+from ycsbpy.workload.user_errors import check_draw_method
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Iterable, Mapping
@@ -161,7 +161,10 @@ class Job:
             settings = replace(settings, threadcount=settings.shard.count)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_object = workload is not None
-        workload = make_workload(config, seed) if workload is None else adapt_legacy_workload_plugin(workload)
+        if workload is None:
+            workload = make_workload(config, seed)
+        else:
+            check_draw_method(type(workload))
         if is_auto:
             from ycsbpy.jobs.auto_clients import max_auto_clients
 

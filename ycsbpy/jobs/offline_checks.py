@@ -26,8 +26,7 @@ from ycsbpy.runner.engine_choice import (
 )
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.wording import format_count
-from ycsbpy.workload.legacy import settings_of
-from ycsbpy.workload.registry import ConfigWithWorkload
+from ycsbpy.workload.registry import ConfigWithWorkload, settings_of
 
 if TYPE_CHECKING:
     from ycsbpy.config.settings import WorkloadSettings

@@ -32,8 +32,8 @@ from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, with_record_range
-from ycsbpy.workload.legacy import is_defined_by_ycsbpy
 from ycsbpy.workload.table_override import inherit_table_override
+from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

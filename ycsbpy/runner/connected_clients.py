@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.runner.blocking import call_lifecycle_method
@@ -54,7 +54,7 @@ class ConnectedClients:
         self.python_fallback_reason = reason
         if self.operation_pregenerator is not None:
             self.workload = self.operation_pregenerator.workload_for_rest_of_phase()
-        driver = get_underlying_driver(self.driver)
+        driver = self.driver.unwrapped
         connect = self.workload._ycsbpy_try_open_client_sessions(  # noqa: SLF001
             self.driver, self.plan.phase, self.plan.expected_client_count
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver, splits_read_modify_write
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload
 
@@ -26,7 +26,7 @@ class EmptyReads:
     def __init__(self, driver: Driver | SyncDriver) -> None:
         self.count = 0
         self._driver = driver
-        real = get_underlying_driver(driver)
+        real = driver.unwrapped
         is_ours = type(real).__module__.startswith("ycsbpy.")
         self._is_plugin = not is_ours and not capabilities_of(real).is_built_from_source
 
@@ -35,7 +35,7 @@ class EmptyReads:
         if not self._is_plugin:
             return handlers
         kinds = {OpKind.READ, OpKind.SCAN, OpKind.BATCH_READ}
-        if splits_read_modify_write(self._driver):  # a single call need not return what it has read
+        if self._driver.modifies_in_two_calls:  # a single call need not return what it has read
             kinds |= {OpKind.READ_MODIFY_WRITE, OpKind.BATCH_READ_MODIFY_WRITE}
         return tuple(self._wrap(call, workload) if kind in kinds else call for kind, call in enumerate(handlers))
 

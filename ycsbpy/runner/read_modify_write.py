@@ -9,7 +9,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import splits_read_modify_write
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
 
 if TYPE_CHECKING:
@@ -29,7 +28,7 @@ def time_read_and_update_separately(methods: HandlersByOperationType, phase: Pha
     Nothing changes if the driver reads and writes in one call.
     """
     driver = phase.driver
-    if not splits_read_modify_write(driver) or phase.plan.batch_size > 1:
+    if not driver.modifies_in_two_calls or phase.plan.batch_size > 1:
         return methods
     modify = (
         _make_async_rmw_handler(driver, phase)

@@ -8,14 +8,12 @@ written, money is lost or created. Isolated transactions prevent this. ``ycsbpy 
 from __future__ import annotations
 
 import random
-from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError, PropertyError, UsageError
 from ycsbpy.ops import Operation, OpKind, Phase
-from ycsbpy.plugin_members import overrides_method
 from ycsbpy.workload.core import CoreWorkload, initial_record_range
 
 if TYPE_CHECKING:
@@ -71,8 +69,7 @@ class BankTransferWorkload(CoreWorkload):
             raise NotSupportedError(
                 f"closedeconomy: {driver.name} cannot change two records together; choose another workload or database"
             )
-        change = driver.change if overrides_method(driver, Driver, "change") else partial(Driver.change, driver)
-        return {OpKind.READ_MODIFY_WRITE: lambda operation: change(self.table, *self.plan_transfer(operation))}
+        return {OpKind.READ_MODIFY_WRITE: lambda operation: driver.change(self.table, *self.plan_transfer(operation))}
 
     def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:
         self.own_calls(driver, Phase.RUN)

@@ -18,12 +18,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import PROPERTY_TABLE, Config, Placed, Property
 from ycsbpy.config.property_class import Role
+from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.config.user_code import format_error_with_location, hint_if_shadowed, import_path_for
 from ycsbpy.errors import UsageError, YcsbpyError, did_you_mean, format_assignment
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.wording import format_command
 from ycsbpy.workload.base import Fields, Workload
-from ycsbpy.workload.legacy import adapt_legacy_workload_plugin
 from ycsbpy.workload.table_override import instantiate_workload
 from ycsbpy.workload.user_errors import check_draw_method, locate_workload_errors
 
@@ -42,6 +42,7 @@ __all__ = [
     "make_workload",
     "properties_of_named_workload",
     "properties_of_workload",
+    "settings_of",
     "workload_names",
     "workload_property_names",
 ]
@@ -114,6 +115,12 @@ def declared_fields(workload: Workload | type[Workload]) -> Fields | None:
     return declared if isinstance(declared, Fields) else None
 
 
+def settings_of(workload: Workload) -> WorkloadSettings | None:
+    """Return the settings of a ``CoreWorkload``, or of a class that wraps one and has its ``settings``."""
+    settings = getattr(workload, "settings", None)
+    return settings if isinstance(settings, WorkloadSettings) else None
+
+
 def find_user_workload_class(config: Config) -> type[Workload] | None:
     """Return the user's class that the configuration names, or ``None`` for a built-in workload or a scenario.
 
@@ -166,10 +173,12 @@ def make_workload(config: Config, seed: int) -> Workload:
     assert workload_class is not None
     with locate_workload_errors():
         try:
-            return adapt_legacy_workload_plugin(instantiate_workload(workload_class, config, seed))
+            workload = instantiate_workload(workload_class, config, seed)
         except TypeError:
             check_draw_method(workload_class)  # only now, because an abstract class's from_config may choose a subclass
             raise
+    check_draw_method(type(workload))
+    return workload
 
 
 def _import_workload_class(name: str, origin: str) -> type[Workload]:

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from types import FrameType
 
-__all__ = ["WorkloadCodeError", "check_draw_method", "locate_workload_errors"]
+__all__ = ["WorkloadCodeError", "check_draw_method", "is_defined_by_ycsbpy", "locate_workload_errors"]
 
 
 class WorkloadCodeError(RunError):
@@ -33,6 +33,11 @@ def check_draw_method(workload_class: type[Workload]) -> None:
             inspect.signature(draw, follow_wrapped=False).bind("self", "phase", "number")
         except TypeError:
             raise UsageError(f"{location_of(draw)}: draw has the wrong arguments; {usage}") from None
+
+
+def is_defined_by_ycsbpy(defined: object) -> bool:
+    """Return whether a class or a function is one of ours, rather than a user's."""
+    return str(getattr(defined, "__module__", "")).startswith("ycsbpy.")
 
 
 def _is_in_user_workload(frame: FrameType) -> bool:
@@ -56,7 +61,7 @@ def locate_workload_errors(workload: Workload | None = None) -> Iterator[None]:
         if trace is not None:
             message = format_error_with_location(error, trace.tb_frame.f_code.co_filename)
             raise (WorkloadCodeError if error is raised else RunError)(message) from error.with_traceback(trace)
-        is_custom = workload is not None and not type(workload).__module__.startswith("ycsbpy.")
+        is_custom = workload is not None and not is_defined_by_ycsbpy(type(workload))
         if is_custom and isinstance(error, AttributeError) and error.name == "kind":  # what clients read first
             assert workload is not None
             raise RunError(

@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy.config.values import format_value
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import UsageError
-from ycsbpy.workload.legacy import settings_of
-from ycsbpy.workload.registry import declared_fields
+from ycsbpy.workload.registry import declared_fields, settings_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -16,13 +16,12 @@ from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, get_underlying_driver
+from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.ops import Outcome
-from ycsbpy.plugin_members import has_attribute_of_type
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -102,7 +101,7 @@ class TikvCatalog(Catalog):
         """Store one named metadata entry for a table. It does not expire, whatever ``tikv.ttl`` says."""
         insert: Callable[..., Any] = self._driver.insert
         if self._settings().ttl:
-            driver = get_underlying_driver(self._driver)
+            driver = self._driver.unwrapped
             get_insert = capabilities_of(driver).get_ttl_insert_function
             if get_insert is not None and (insert_with_ttl := get_insert(driver)) is not None:
                 insert = partial(insert_with_ttl, ttl=0)
@@ -181,10 +180,8 @@ class TikvCatalog(Catalog):
         raise DatabaseCallError(": ".join(filter(None, (result.error, result.detail))), result.error)
 
     def _settings(self) -> TikvSettings:
-        if not has_attribute_of_type(self._driver, "settings", TikvSettings):
-            return TikvSettings.from_config(self._config)
-        settings: TikvSettings = self._driver.settings  # type: ignore[union-attr]
-        return settings
+        settings = getattr(self._driver, "settings", None)
+        return settings if isinstance(settings, TikvSettings) else TikvSettings.from_config(self._config)
 
 
 async def _reject_mixing_raw_and_txn(table: str, tikv: TikvSettings, prefix: bytes) -> None:

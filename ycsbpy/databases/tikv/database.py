@@ -21,9 +21,8 @@ from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.ops import Phase
-from ycsbpy.plugin_members import has_attribute_of_type
 from ycsbpy.wording import WarningLine
-from ycsbpy.workload.legacy import settings_of
+from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
@@ -58,8 +57,8 @@ class TikvDatabase(DatabaseUnderTest):
         different cluster or none.
         """
         super().__init__(choice, config, given)
-        if given is not None and has_attribute_of_type(given, "settings", TikvSettings):
-            settings = given.settings  # type: ignore[union-attr]
+        if isinstance(drivers_own := getattr(given, "settings", None), TikvSettings):
+            settings = drivers_own
         self._explicit_settings = settings
         self.tikv = self._explicit_settings or choice.tikv_settings or TikvSettings.from_config(config)
         self._discovered_pd: tuple[str, str] | None = None

@@ -25,8 +25,8 @@ from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY, Manifest
 from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
 from ycsbpy.wording import format_count
-from ycsbpy.workload.legacy import is_defined_by_ycsbpy
 from ycsbpy.workload.registry import declared_fields
+from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
