@@ -59,6 +59,9 @@ def sweep_of(old, new):
         ({}, {"empty": 400_000}, "inconclusive"),
         ({"records_left": [900, 900]}, {"records_left": [800, 900]}, "inconclusive"),
         ({}, {"records_left": [900, 900]}, "passed"),
+        ({"table_size": 1000}, {"table_size": 10_000}, "inconclusive"),
+        ({"table_size": 1000}, {"table_size": 1000}, "passed"),
+        ({}, {"table_size": 1000}, "passed"),
         ({"settings": {"maxkeylength": "90"}}, {"settings": {"maxkeylength": "30"}}, "inconclusive"),
     ],
 )

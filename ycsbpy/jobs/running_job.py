@@ -62,6 +62,8 @@ class RunningJob:
     """Whether a sample of reads before the run found none of the expected records."""
     records_left: Sequence[int] = ()
     """How many of how many loaded records were left when the run began; empty if that is unknown."""
+    table_size: int = 0
+    """The records that loads had left in the table when the job began, according to its manifest; 0 if unknown."""
     is_table_ingested: bool = False
     """Whether the table's records came as SST files, according to its manifest when the job began."""
     closing_ns: int = 0
@@ -154,6 +156,8 @@ class RunningJob:
         )
         left = self.records_left or getattr(self.job.workload, "_ycsbpy_records_left", ())
         environment = {**document.environment, "records_left": list(left)} if left else document.environment
+        if job.command == "run" and self.table_size:
+            environment = {**environment, "table_size": self.table_size}
         if job.ingests or (job.command == "run" and self.is_table_ingested):
             environment = {**environment, "ingested": True}
         return replace(document, environment=environment)

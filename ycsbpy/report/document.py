@@ -70,6 +70,7 @@ _ENVIRONMENT_FIELD_TYPES = {
     "unused_settings": dict[str, str],
     "load_parameters": list[str],
     "records_left": list[int],
+    "table_size": int,
     "ingested": bool,
     "sweep_block": str,
     "python": str,

@@ -67,6 +67,7 @@ class Work:
 
     - ``mix``: each kind's share of the operations.
     - ``ratios``: the values of the counters that describe work.
+    - ``table_size``: the records that loads have left in the table, which may exceed ``recordcount``; 0 if unknown.
     """
 
     settings: Mapping[str, str] = field(default_factory=dict)
@@ -75,6 +76,7 @@ class Work:
     mix: Mapping[str, Ratio] = field(default_factory=dict)
     ratios: Mapping[_Check, Ratio] = field(default_factory=dict)
     records_left: Ratio = field(default_factory=Ratio)
+    table_size: int = 0
 
     @classmethod
     def from_report(cls, named: NamedReport) -> Work:
@@ -99,6 +101,7 @@ class Work:
             mix=_with_block_variance(mix, [_shares_of_kinds(dict.fromkeys(mix, Accounting()) | one) for one in blocks]),
             ratios=_with_block_variance(_measure_run(document), [_measure_kinds(one, one) for one in blocks]),
             records_left=Ratio(*document.environment.get("records_left", ())[:2]),
+            table_size=document.environment.get("table_size", 0),
         )
 
     def to_json(self) -> dict[str, Any]:
@@ -201,6 +204,8 @@ def find_work_difference(old: Sequence[Work], new: Sequence[Work]) -> WorkDiffer
         return failures[0]
     if names := differing_settings([run.settings for run in runs]):
         return WorkDifference(f"unequal {format_truncated_list(names)}")
+    if len(sizes := sorted({run.table_size for run in runs} - {0})) > 1:
+        return WorkDifference(f"the tables had {sizes[0]:,} and {sizes[-1]:,} records")
     if changed_statement_warnings([{CHECKSUM_PROPERTY: run.scenario_checksum} for run in runs]):
         return WorkDifference("the runs sent different statements")
     before, after = ([run.records_left for run in side if run.records_left.whole > 0] for side in (old, new))
