@@ -17,6 +17,7 @@ from ycsbpy.formats import VersionedFormat
 from ycsbpy.jobs.strict_checks import build_data_verification_workload
 
 FIRST, SECOND = (RELEASED / release / "report.json" for release in RELEASES[:2])
+WITH_PICKLES = RELEASES[RELEASES.index("dd26457a") : RELEASES.index("059bea54")]
 
 
 def command(*arguments, exit_code=0):
@@ -52,9 +53,9 @@ def test_a_report_loses_nothing(release, tmp_path):
 @pytest.mark.parametrize(
     ("release", "name"),
     [
-        *product(RELEASES[RELEASES.index("dd26457a") :], ["summary", "tikv", "tpcc", "capacity"]),
-        *product(RELEASES[RELEASES.index("9e89d579") :], ["during"]),
-        *product(RELEASES[RELEASES.index("6b790a5e") :], ["lost"]),
+        *product(WITH_PICKLES, ["summary", "tikv", "tpcc", "capacity"]),
+        *product(WITH_PICKLES[WITH_PICKLES.index("9e89d579") :], ["during"]),
+        *product(WITH_PICKLES[WITH_PICKLES.index("6b790a5e") :], ["lost"]),
     ],
 )
 def test_a_report_of_each_kind_loses_nothing(release, name, tmp_path):

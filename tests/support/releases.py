@@ -25,6 +25,7 @@ RELEASES = (
     "2271ee0c",
     "e1329192",
     "6ced4072",
+    "059bea54",
 )
 """The oldest first."""
 

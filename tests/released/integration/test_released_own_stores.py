@@ -172,3 +172,10 @@ def test_a_finished_sweep_keeps_its_gates_result_until_its_server_changes(monkey
     assert "gate 'cpu +5%': failed" in command(*arguments, exit_code=5)
     Path("start.sh").write_text("exit 1")
     assert "start.sh has changed" in command(*arguments, exit_code=2)
+
+
+@pytest.mark.parametrize("in_released_files", ["059bea54"], indirect=True)
+@pytest.mark.parametrize(("folder", "gate"), [("gate-failed", "rate -10%"), ("gate-passed", "rate -99%")])
+def test_a_folder_keeps_its_gate_and_the_verdict(folder, gate):
+    assert verdicts_of(result_in(folder)) == released_verdicts(folder)
+    assert f"gate '{gate}': {folder.removeprefix('gate-')}" in command("report", folder)

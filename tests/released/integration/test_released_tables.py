@@ -139,7 +139,7 @@ def test_a_table_with_the_columns_of_a_workload_is_run_and_dropped(restored, tmp
 
 
 @pytest.mark.parametrize("kind", SQL_KINDS, ids=lambda kind: kind.name)
-@pytest.mark.parametrize("release", ["2271ee0c", "e1329192", "6ced4072"])
+@pytest.mark.parametrize("release", ["2271ee0c", "e1329192", "6ced4072", "059bea54"])
 def test_the_noted_fields_give_a_row_its_names_and_let_the_table_be_dropped(restored, tmp_path, release):
     """PostgreSQL has the column ``itemlist``, and only the run's note says that ``coupon`` is not the user's."""
     database, rows = restored("columns-run", release), []
