@@ -1,17 +1,19 @@
-"""The choice of a backend: ``auto`` selects the first available one. If the user names one, no other is used."""
+"""The choice of a backend: ``auto`` prefers real servers, and never runs ``tiup playground``.
+
+If the user names one, no other is used.
+"""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
 
 import pytest
 
 from ycsbpy.cluster.backends import choose_backend
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.errors import ClusterError, UsageError
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 TIUP = ("tiup",)
 SERVERS = ("pd-server", "tikv-server")
@@ -35,17 +37,18 @@ def programs(tmp_path: Path) -> Path:
         ((), {}, "minicluster"),
         (SERVERS, {}, "binaries"),
         (("pd-server",), {}, "minicluster"),
-        ((*TIUP, *SERVERS), {}, "tiup"),
-        ((*TIUP, *SERVERS), {"data_dir": "data"}, "binaries"),
-        ((*TIUP, *SERVERS), {"version": "v8.5.0"}, "tiup"),
+        (TIUP, {}, "binaries"),
+        ((*TIUP, *SERVERS), {}, "binaries"),
+        (TIUP, {"version": "v8.5.0", "data_dir": "data"}, "binaries"),
+        ((*TIUP, *SERVERS), {"version": "v8.5.0"}, "binaries"),
         ((*TIUP, *SERVERS), {"bin_dir": ""}, "binaries"),
         ((), {"bin_dir": ""}, "binaries"),
-        ((), {"tiup": "tiup"}, "tiup"),
+        ((), {"tiup": "tiup"}, "binaries"),
         ((), {"pd_binpath": "pd-server", "kv_binpath": "tikv-server"}, "binaries"),
         (TIUP, {"pd_binpath": "pd-server", "kv_binpath": "tikv-server"}, "binaries"),
-        (TIUP, {"kv_binpath": "tikv-server"}, "tiup"),  # which finds a PD by itself
+        (TIUP, {"kv_binpath": "tikv-server"}, "binaries"),
         (SERVERS, {"kv_binpath": "tikv-server"}, "binaries"),
-        ((*TIUP, *SERVERS), {"version": "v8.5.0", "kv_binpath": "tikv-server"}, "tiup"),
+        ((*TIUP, *SERVERS), {"version": "v8.5.0", "kv_binpath": "tikv-server"}, "binaries"),
     ],
 )
 def test_what_auto_takes(
@@ -61,10 +64,8 @@ def test_what_auto_takes(
     ("in_path", "flags", "message"),
     [
         (SERVERS, {"version": "v8.5.0"}, "--version: .*: no tiup in PATH"),
-        (TIUP, {"version": "v8.5.0", "data_dir": "data"}, "--version: .*: tiup does not support --data-dir"),
-        (SERVERS, {"bin_dir": "elsewhere"}, "--bin-dir: .*: no pd-server and no tikv-server in .*/elsewhere"),
-        ((), {"kv_binpath": "tikv-server"}, "--kv.binpath: .*: no pd-server in PATH; no tiup in PATH"),
-        (TIUP, {"version": "v8.5.0", "bin_dir": ""}, "--version and --bin-dir: .*: no backend supports all of them"),
+        ((*TIUP, *SERVERS), {"bin_dir": "elsewhere"}, "--bin-dir: .*: no pd-server and no tikv-server in .*/elsewhere"),
+        ((), {"kv_binpath": "tikv-server"}, "--kv.binpath: .*: no pd-server and no tiup in PATH"),
     ],
 )
 def test_a_real_one_that_was_asked_for_is_not_replaced_by_the_embedded_one(
@@ -75,10 +76,14 @@ def test_a_real_one_that_was_asked_for_is_not_replaced_by_the_embedded_one(
         choose_backend(spec(in_path, flags, programs, tmp_path, monkeypatch))
 
 
-@pytest.mark.parametrize("backend", ["minicluster", "binaries"])
-def test_only_tiup_has_versions(backend: str) -> None:
-    with pytest.raises(UsageError, match=r"cannot choose a version"):
-        choose_backend(Spec(backend=backend, version="v8.5.0"))
+@pytest.mark.parametrize("flags", [{"backend": "minicluster"}, {"bin_dir": Path("bin")}])
+def test_a_version_is_not_ignored(flags) -> None:
+    with pytest.raises(UsageError, match="version"):
+        choose_backend(Spec(version="v8.5.0", **flags))
+
+
+def test_tiups_playground_runs_only_on_request(programs, tmp_path, monkeypatch) -> None:
+    assert choose_backend(replace(spec(TIUP, {}, programs, tmp_path, monkeypatch), backend="tiup"))[0] == "tiup"
 
 
 def spec(

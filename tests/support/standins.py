@@ -72,6 +72,20 @@ HOME = os.environ.get("TIUP_HOME") or os.path.expanduser("~/.tiup")
 if sys.argv[1:] == ["--version"]:
     print("1.16.5 tiup\\nGo Version: go1.21.13")
     sys.exit(0)
+if sys.argv[1] in ("--binary", "install"):
+    component, _, version = sys.argv[2].partition(":")
+    versions = os.path.join(HOME, "components", component)
+    installed = sorted(os.listdir(versions)) if os.path.isdir(versions) else []
+    if sys.argv[1] == "--binary":
+        if version not in installed and (version or not installed):
+            sys.exit(f"Error: use `tiup install {sys.argv[2]}` to install specified version: component not installed")
+        print(os.path.join(versions, version or installed[-1], component + "-server"))
+    elif version == "v0.0.0":
+        sys.exit(f"Error: version v0.0.0 on linux/amd64 for component {component} not found: unknown version")
+    else:
+        os.makedirs(os.path.join(versions, version or "v8.5.0"))
+        shutil.copy(os.path.join(HERE, component + "-server"), os.path.join(versions, version or "v8.5.0"))
+    sys.exit(0)
 if sys.argv[1] == "clean":
     folder = os.path.join(HOME, "data", sys.argv[2])
     print(f"Clean instance of `playground`, directory: {folder}")

@@ -69,7 +69,7 @@ class TikvClusters:
         if not self.are_real:
             return ["--backend", "minicluster"]
         if self._tiup_version:
-            return ["--backend", "tiup", "--version", self._tiup_version, "--wait", "600"]
+            return ["--version", self._tiup_version, "--wait", "600"]
         programs = ["--pd.binpath", os.environ[PD_SERVER], "--kv.binpath", os.environ[TIKV_SERVER]]
         return ["--backend", "binaries", *programs]
 

@@ -13,6 +13,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import psutil
 import pytest
 from click.testing import CliRunner
 from processes import port_is_open, until
@@ -363,6 +364,38 @@ def test_processes_that_die_are_reported_and_a_dead_pd_is_named(state: Path) -> 
     assert running.process.communicate()[1] == "ycsbpy: all processes of the playground have ended\n"
     assert left() == []
     assert not statedir.list_playgrounds()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("installed", "version", "used"),
+    [
+        ((), [], "v8.5.0"),
+        (("tikv:v7.5.1", "pd:v8.1.0"), [], "v7.5.1"),
+        (("tikv:v7.5.1",), ["--version=8.1.0"], "v8.1.0"),
+    ],
+)
+def test_auto_runs_tiups_servers_without_its_playground(state, monkeypatch, installed, version, used) -> None:
+    monkeypatch.setenv("TIUP_HOME", str(state / "tiup-home"))
+    tiup = make_tiup(state / "stand-ins")
+    (state / "path").mkdir()
+    (state / "path" / "tiup").write_text(f'#!/bin/sh\nexec "{tiup}" "$@"\n')
+    (state / "path" / "tiup").chmod(0o755)
+    monkeypatch.setenv("PATH", str(state / "path"), prepend=os.pathsep)
+    for component in installed:
+        subprocess.run([tiup, "install", component], check=True)
+    ports = backend_flags("auto", state)[2:]
+    failed = ycsbpy("playground", "v0.0.0", *ports)
+    assert (failed.returncode, "unknown version" in failed.stderr) == (4, True), failed.stderr
+    started = ycsbpy("playground", *version, *ports, "--kv", "1", "-d")
+    assert started.returncode == 0, started.stderr
+    with Playground.attach() as playground:
+        topology = playground.topology
+        programs = [psutil.Process(instance.pid).cmdline()[1] for instance in topology.instances]
+    assert ycsbpy("playground", "stop").returncode == 0
+    assert topology.backend == "binaries"
+    assert programs == [str(tiup_home() / "components" / name / used / f"{name}-server") for name in ("pd", "tikv")]
+    assert not (tiup_home() / "data").exists()  # where each of TiUP's playgrounds has a folder
 
 
 @pytest.mark.release

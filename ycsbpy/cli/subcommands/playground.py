@@ -61,7 +61,7 @@ def playground(ctx: click.Context, /, background: bool, without_monitor: bool, *
 
     \b
     ycsbpy playground                         three stores, until Ctrl-C
-    ycsbpy playground v8.5.0 --backend tiup   a real cluster, with TiUP
+    ycsbpy playground v8.5.0                  real servers, which TiUP downloads
     ycsbpy playground -T t1 -d                in the background, with a name
     ycsbpy playground scale-out --kv 2        add two stores
     ycsbpy playground display -v              the processes and their Regions

@@ -81,7 +81,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
 
     \b
     ycsbpy walk --more-records 200000 --region-split-size 8MB
-    ycsbpy walk --version v8.5.0 --backend tiup --report walk.html
+    ycsbpy walk --version v8.5.0 --report walk.html
 
     The exit code is 4 if a step fails, and 3 if data are missing or wrong.
     """

@@ -1,10 +1,7 @@
 """The backends that can run a local TiKV cluster: ``tiup``, ``binaries`` and ``minicluster``.
 
-``--backend auto`` uses the first available backend in that order, so it prefers a real TiKV to the embedded one. The
-user's flags can change the choice:
-
-- A backend is skipped if it does not support a flag that selects the TiKV installation, such as ``--version``.
-- ``binaries`` is tried first if the user gives the path of a server program.
+``--backend auto`` prefers ``binaries`` to the embedded cluster, and never falls back to that if the user has asked for
+a particular TiKV. It never chooses ``tiup``, whose command port lets anyone on the network start programs.
 """
 
 from __future__ import annotations
@@ -22,18 +19,14 @@ __all__ = ["AUTO_BACKEND", "BACKEND_NAMES", "choose_backend", "create_backend"]
 
 AUTO_BACKEND = "auto"
 BACKEND_NAMES = ("tiup", "binaries", "minicluster")
-TIKV_VERSION_AND_PATH_FLAGS: dict[str, tuple[str, tuple[str, ...]]] = {
-    "--version": ("version", ("tiup",)),
-    "--tiup": ("tiup", ("tiup",)),
-    "--bin-dir": ("bin_dir", ("binaries",)),
-    "--pd.binpath": ("pd_binpath", ("binaries", "tiup")),
-    "--kv.binpath": ("kv_binpath", ("binaries", "tiup")),
+TIKV_VERSION_AND_PATH_FLAGS = {
+    "--version": "version",
+    "--tiup": "tiup",
+    "--bin-dir": "bin_dir",
+    "--pd.binpath": "pd_binpath",
+    "--kv.binpath": "kv_binpath",
 }
-"""The command-line flags that select a TiKV installation.
-
-Each maps to the ``Spec`` field that holds its value, and to the backends (cluster launchers) that support it.
-``--backend auto`` only considers backends that support all the user's flags.
-"""
+"""The command-line flags that ask for a real TiKV, each with the ``Spec`` field that holds its value."""
 
 BACKEND_IMPORT_PATHS = {
     "tiup": "ycsbpy.cluster.backends.tiup:TiupBackend",
@@ -48,12 +41,10 @@ def choose_backend(spec: Spec) -> tuple[str, str]:
     Raises ``UsageError`` if the user's ``--backend`` is unknown or cannot install a requested TiKV version. Raises
     ``ClusterError`` if no suitable launcher is available.
     """
-    if (
-        spec.version
-        and spec.backend in BACKEND_NAMES
-        and spec.backend not in TIKV_VERSION_AND_PATH_FLAGS["--version"][1]
-    ):
-        raise UsageError(f"the backend {spec.backend} cannot choose a version ({spec.version}): use --backend tiup")
+    if spec.version and spec.backend == "minicluster":
+        raise UsageError(f"the backend minicluster cannot choose a version ({spec.version}); leave out --backend")
+    if spec.version and spec.bin_dir is not None:
+        raise UsageError("--version and --bin-dir both choose the programs; leave one of them out")
     if spec.backend in BACKEND_NAMES:
         availability = _backend_class(spec.backend).availability(spec)
         if not availability.available:
@@ -64,19 +55,13 @@ def choose_backend(spec: Spec) -> tuple[str, str]:
         raise UsageError(
             f'unknown backend "{spec.backend}" (choose from {AUTO_BACKEND}, {", ".join(BACKEND_NAMES)}){near}'
         )
-    given = {
-        flag: supporting for flag, (field, supporting) in TIKV_VERSION_AND_PATH_FLAGS.items() if getattr(spec, field)
-    }
-    unavailable_reasons: list[str] = []
-    named = not given.keys().isdisjoint({"--pd.binpath", "--kv.binpath"})
-    order = sorted(BACKEND_NAMES, key="binaries".__ne__) if named else BACKEND_NAMES
-    for name in [name for name in order if all(name in supporting for supporting in given.values())]:
-        availability = _backend_class(name).availability(spec)
-        if availability.available:
-            return name, "; ".join([availability.reason, *unavailable_reasons])
-        unavailable_reasons.append(availability.reason)
-    why = "; ".join(unavailable_reasons) or "no backend supports all of them"
-    raise ClusterError(f"{' and '.join(given)}: need a real TiKV, and none is available: {why}")
+    real = _backend_class("binaries").availability(spec)
+    if real.available:
+        return "binaries", real.reason
+    given = [flag for flag, field in TIKV_VERSION_AND_PATH_FLAGS.items() if getattr(spec, field)]
+    if given:
+        raise ClusterError(f"{' and '.join(given)}: need a real TiKV, and none is available: {real.reason}")
+    return "minicluster", f"{_backend_class('minicluster').availability(spec).reason}; {real.reason}"
 
 
 def create_backend(name: str, context: ClusterLaunchContext) -> Backend:

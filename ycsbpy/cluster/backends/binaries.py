@@ -1,4 +1,4 @@
-"""The backend ``binaries``: runs installed pd-server and tikv-server programs. It needs neither TiUP nor a network."""
+"""The backend ``binaries``: runs pd-server and tikv-server itself. TiUP supplies those that it cannot find."""
 
 from __future__ import annotations
 
@@ -14,9 +14,10 @@ from ycsbpy.cluster.backends.local_processes import (
     ProcessBackend,
     environment_without_proxies,
 )
+from ycsbpy.cluster.backends.tiup_installer import TiupInstaller, find_tiup
 from ycsbpy.cluster.server_config import pd_command, pd_config, read_toml, tikv_command, tikv_config, write_toml
 from ycsbpy.cluster.topology import Role
-from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import ClusterLaunchContext
@@ -25,7 +26,8 @@ if TYPE_CHECKING:
 
 __all__ = ["InstalledTikvBackend"]
 
-PD_PROGRAM, TIKV_PROGRAM = "pd-server", "tikv-server"
+PROGRAM_NAMES = {Role.TIKV: "tikv-server", Role.PD: "pd-server"}
+"""TiKV comes first, because without ``--version``, PD gets TiKV's version from TiUP."""
 
 
 class InstalledTikvBackend(ProcessBackend):
@@ -35,25 +37,34 @@ class InstalledTikvBackend(ProcessBackend):
 
     def __init__(self, context: ClusterLaunchContext) -> None:
         super().__init__(context)
-        pd, tikv = find_server_binaries(context.cluster_spec)
-        missing = [name for name, path in ((PD_PROGRAM, pd), (TIKV_PROGRAM, tikv)) if path is None]
-        if pd is None or tikv is None:
-            raise ClusterError(f"no {' and no '.join(missing)} in {_describe_search_path(context.cluster_spec)}")
-        self._programs = {Role.PD: pd, Role.TIKV: tikv}
+        self._programs = _find_programs(context.cluster_spec)
         self._pd_config = pd_config(read_toml(context.cluster_spec.pd_config))
         self._kv_config = tikv_config(read_toml(context.cluster_spec.kv_config), context.cluster_spec.region_split_size)
 
     @staticmethod
     def availability(spec: Spec) -> BackendAvailability:
-        """Check that pd-server and tikv-server are installed. Raises ``UsageError`` if a given path is not
-        executable."""
-        pd, tikv = find_server_binaries(spec)
-        if pd is not None and tikv is not None:
-            return BackendAvailability(available=True, reason=f"{pd} and {tikv}")
-        missing = [name for name, path in ((PD_PROGRAM, pd), (TIKV_PROGRAM, tikv)) if path is None]
-        return BackendAvailability(
-            available=False, reason=f"no {' and no '.join(missing)} in {_describe_search_path(spec)}"
-        )
+        """Check that both programs are installed, or that TiUP can supply them. Raises ``UsageError`` if a given path
+        is not executable."""
+        found = _find_programs(spec)
+        sources = [str(path) for path in found.values()]
+        missing = sorted(name for role, name in PROGRAM_NAMES.items() if role not in found)
+        if missing and spec.bin_dir is not None:
+            return BackendAvailability(available=False, reason=f"no {' and no '.join(missing)} in {spec.bin_dir}")
+        if missing:
+            tiup = find_tiup(spec)
+            if tiup is None:
+                wanted = ["tiup"] if spec.version else [*missing, "tiup"]
+                return BackendAvailability(available=False, reason=f"no {' and no '.join(wanted)} in PATH")
+            sources.append(f"{' and '.join(missing)} from {tiup}")
+        return BackendAvailability(available=True, reason=" and ".join(sources))
+
+    def start(self) -> None:
+        missing = [role for role in PROGRAM_NAMES if role not in self._programs]
+        if missing:
+            tiup = find_tiup(self._context.cluster_spec)
+            assert tiup is not None  # the backend is available
+            self._programs |= TiupInstaller(tiup, self._context).get_programs(missing)
+        super().start()
 
     def _pd_launch_spec(self, layout: ServerFolderAndPorts) -> LaunchSpec:
         config = write_toml(layout.folder / "pd.toml", self._pd_config)
@@ -69,25 +80,22 @@ class InstalledTikvBackend(ProcessBackend):
         return str(self._programs[role])
 
 
-def find_server_binaries(spec: Spec) -> tuple[Path | None, Path | None]:
-    """Return the paths of pd-server and tikv-server, with None for a missing one.
+def _find_programs(spec: Spec) -> dict[Role, Path]:
+    """Return the programs that need not come from TiUP.
 
-    ``--pd.binpath`` and ``--kv.binpath`` take priority. Otherwise ``bin_dir`` is searched if it is set, else PATH.
+    ``--pd.binpath`` and ``--kv.binpath`` take priority, then ``--bin-dir``. PATH is not searched if the user has asked
+    for TiUP's programs with ``--version`` or ``--tiup``.
     """
-    return _find_program(PD_PROGRAM, spec.pd_binpath, spec.bin_dir), _find_program(
-        TIKV_PROGRAM, spec.kv_binpath, spec.bin_dir
-    )
-
-
-def _find_program(name: str, explicit_path: Path | None, folder: Path | None) -> Path | None:
-    if explicit_path is not None:
-        path = explicit_path.absolute()
-        if not path.is_file() or not os.access(path, os.X_OK):
-            raise UsageError(f"{explicit_path} is not an executable program")
-        return path
-    path_found = shutil.which(name, path=str(folder) if folder is not None else None)
-    return Path(path_found).absolute() if path_found else None
-
-
-def _describe_search_path(spec: Spec) -> str:
-    return str(spec.bin_dir) if spec.bin_dir is not None else "PATH"
+    given_paths = {Role.TIKV: spec.kv_binpath, Role.PD: spec.pd_binpath}
+    programs = {}
+    for role, name in PROGRAM_NAMES.items():
+        given = given_paths[role]
+        if given is not None:
+            if not given.is_file() or not os.access(given, os.X_OK):
+                raise UsageError(f"{given} is not an executable program")
+            programs[role] = given.absolute()
+        elif spec.bin_dir is not None or not (spec.version or spec.tiup):
+            found = shutil.which(name, path=spec.bin_dir)
+            if found is not None:
+                programs[role] = Path(found).absolute()
+    return programs

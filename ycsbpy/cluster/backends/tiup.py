@@ -34,10 +34,11 @@ from ycsbpy.cluster.backends.local_processes import (
     describe_exit_status,
     format_exit_message,
 )
+from ycsbpy.cluster.backends.tiup_installer import find_tiup
 from ycsbpy.cluster.ports import with_port_offset
 from ycsbpy.cluster.server_config import pd_config, read_toml, tikv_config, write_toml
 from ycsbpy.cluster.topology import Instance, Role
-from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
+from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import log_tail
@@ -121,7 +122,9 @@ class TiupBackend:
 
     def __init__(self, context: ClusterLaunchContext) -> None:
         self._context = context
-        self._program = _find_tiup(context.cluster_spec)
+        program = find_tiup(context.cluster_spec)
+        assert program is not None  # the backend is available
+        self._program = program
         self._tag = TIUP_TAG_PREFIX + (context.cluster_spec.tag or context.data_dir.parent.name)
         self._folder = tiup_home() / "data" / self._tag
         self._child: Child | None = None
@@ -138,9 +141,9 @@ class TiupBackend:
         """Check that tiup is installed and usable. Raises ``UsageError`` if a given path is not executable."""
         if spec.data_dir is not None:
             return BackendAvailability(available=False, reason="tiup does not support --data-dir")
-        if not spec.tiup and shutil.which("tiup") is None:
+        program = find_tiup(spec)
+        if program is None:
             return BackendAvailability(available=False, reason="no tiup in PATH")
-        program = _find_tiup(spec)
         try:
             completed = subprocess.run([program, "--version"], capture_output=True, timeout=30, check=False, text=True)
         except (OSError, subprocess.TimeoutExpired) as error:
@@ -177,7 +180,7 @@ class TiupBackend:
         self._context.notify(
             WarningLine(
                 "TiUP opens its command port (9527, or another free one) on all interfaces, without a password. "
-                "Whoever can reach it can start programs as you; use a firewall or --backend binaries"
+                "Whoever can reach it can start programs as you; use a firewall, or leave out --backend"
             )
         )
         environment = {**os.environ, "NO_PROXY": _no_proxy_hosts(), "no_proxy": _no_proxy_hosts()}
@@ -480,15 +483,6 @@ def run_tiup_clean(program: str, tag: str, notify: Callable[[str], None]) -> Non
     except (OSError, subprocess.TimeoutExpired) as error:
         notify(f"tiup clean {tag}: {error}")
     shutil.rmtree(folder, ignore_errors=True)
-
-
-def _find_tiup(spec: Spec) -> str:
-    path = shutil.which(spec.tiup or "tiup")
-    if path is None:
-        if spec.tiup:
-            raise UsageError(f"{spec.tiup} is not an executable program")
-        raise ClusterError("no tiup in PATH")
-    return str(Path(path).absolute())
 
 
 def _no_proxy_hosts() -> str:
