@@ -129,6 +129,8 @@ class Config:
     """The unknown properties that were tolerated, with their unparsed values."""
     as_go_ycsb: bool = False
     """Whether go-ycsb compatibility mode is on, because the program was started through a link named ``go-ycsb``."""
+    is_through_link: bool = dataclasses.field(default=False, kw_only=True)
+    """Whether the program was started through a link named ``go-ycsb`` or ``ycsb``."""
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
