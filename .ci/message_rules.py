@@ -1,11 +1,13 @@
 """Keeps verdicts derived from facts: no code decides by a message's text, or edits a finished message or result.
 
 It also keeps warnings from being lost: they are typed, so only ``WarningLine`` may know their prefix.
+And it keeps suggested commands safe to paste: only ``format_command`` may put a value into one.
 """
 
 from __future__ import annotations
 
 import ast
+import re
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -28,6 +30,12 @@ _TEXT_METHODS = {
     *("partition", "rpartition", "removeprefix", "removesuffix"),
 }
 _REGEX_FUNCTIONS = {"search", "match", "fullmatch", "findall", "sub"}
+_COMMANDS = "load|run|drop|clean|report|compare|merge|sweep|replay|shell|verify data|playground stop"
+_VALUE_IN_COMMAND = re.compile(
+    rf"\b(ycsbpy ({_COMMANDS})|tiup clean)( -[\w-]+( \S+)?)* \S*\0(?!:)"
+    r"|\b(write|add|with|and) (-P|--table|--tag|--out|--json|--report) \S*\0"
+)
+"""Matches an f-string, in which NUL stands for each value."""
 
 _EXCEPTIONS = {
     "api.py:_last_phase_summary": "shows a report's problems in the one summary that the API returns",
@@ -55,6 +63,8 @@ def broken_message_rules(path: str, tree: ast.Module) -> Iterator[tuple[int, str
     if path != "wording.py":
         for text in filter(_has_warning_prefix, ast.walk(tree)):
             yield getattr(text, "lineno", 1), "a warning as plain text reaches no report; pass a WarningLine to notify"
+        for command in filter(_writes_command, ast.walk(tree)):
+            yield getattr(command, "lineno", 1), "write a suggested command with format_command, which quotes it"
     if path.startswith(_UNCHECKED) or path.endswith("/legacy.py"):  # old reports have only their texts
         return
     for function in _outermost_functions(tree):
@@ -76,6 +86,19 @@ def broken_message_rules(path: str, tree: ast.Module) -> Iterator[tuple[int, str
 def _has_warning_prefix(node: ast.AST) -> bool:
     is_text = isinstance(node, ast.Constant) and isinstance(node.value, str)
     return is_text and ast.literal_eval(node).lstrip().lower().startswith("warning:")
+
+
+def _writes_command(node: ast.AST) -> bool:
+    match node:
+        case ast.Attribute(value=ast.Name(id="shlex"), attr="quote" | "join"):
+            return True
+        case ast.JoinedStr(values=parts):
+            return bool(_VALUE_IN_COMMAND.search("".join(map(_text_or_nul, parts))))
+    return False
+
+
+def _text_or_nul(part: ast.expr) -> str:
+    return str(part.value) if isinstance(part, ast.Constant) else "\0"
 
 
 def _edits_warnings_of_report(node: ast.Call) -> bool:

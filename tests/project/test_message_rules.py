@@ -26,6 +26,11 @@ TOOLS = Path(__file__).parents[2] / ".ci"
         ("databases/sql/catalog.py", 'notify(WarningLine(f"lost {index}"))', False),
         ("commands/chaos.py", "replace(document, warnings=more)", True),
         ("commands/chaos.py", "replace(phase, recovery=better)", True),
+        ("jobs/job.py", 'f"remove it with ycsbpy drop --yes --table {table}"', True),
+        ("jobs/job.py", 'f"to recover it: ycsbpy report {folder}"', True),
+        ("jobs/job.py", 'f"write -P {file}"', True),
+        ("jobs/job.py", "shlex.join(words)", True),
+        ("jobs/job.py", 'f"ycsbpy drop deletes {table}"', False),
         ("report/legacy.py", "problem.text.startswith(example)", False),
     ],
 )

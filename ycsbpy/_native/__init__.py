@@ -10,6 +10,8 @@ import sys
 from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path
 
+from ycsbpy.wording import format_command
+
 __all__ = ["NativeModuleMissingError"]
 
 _REQUIRED_MODULES = ("workload", "recording")
@@ -25,9 +27,10 @@ def _check_modules_built(folder: Path) -> None:
             continue
         others = sorted(path.name.split(".")[1] for path in folder.glob(f"{name}.*.so"))
         only = f", only for {', '.join(others)}" if others else ""
+        install = format_command(sys.executable, "-m", "pip", "install", "-e", ".")
         raise NativeModuleMissingError(
             f"ycsbpy's native module {name} is not built for {sys.implementation.cache_tag}{only}; in the checkout "
-            f"run '{sys.executable} -m pip install -e .' (needs a C++20 compiler and Python's headers)",
+            f"run {install} (needs a C++20 compiler and Python's headers)",
             name=f"{__name__}.{name}",
         )
 

@@ -48,7 +48,7 @@ from ycsbpy.observe.timeline import ClusterStateSample, PdSampler, Timeline
 from ycsbpy.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.runner.plan import AUTOMATIC_READS_PER_BATCH
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.wording import format_count, format_rate
+from ycsbpy.wording import format_command, format_count, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -342,7 +342,8 @@ class _TutorialRunner:
             tag = self.plan.spec.tag
             self._sampling.stop()
             self._playground.stop()
-            step.saw = f"stopped; its data are kept (remove them with ycsbpy clean {tag})" if tag else "stopped"
+            clean = format_command("ycsbpy", "clean", tag)
+            step.saw = f"stopped; its data are kept (remove them with {clean})" if tag else "stopped"
 
     # ---- shared parts ----
 

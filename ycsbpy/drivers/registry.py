@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, Placed, Property, TikvSettings
 from ycsbpy.config.go_ycsb import GO_YCSB_ONLY_DATABASES
+from ycsbpy.config.masking import mask_secrets
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_hints import UnsupportedDriverProperty
 from ycsbpy.config.values import Kind
@@ -39,6 +40,7 @@ from ycsbpy.drivers.server_names import (
 from ycsbpy.drivers.user_drivers import IsolatedPlugin, import_class, is_class_name
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -268,7 +270,8 @@ def _unknown_driver_error(name: str) -> UsageError:
             "HOST:PORT; in --vary, put a URL with commas in double quotes"
         )
     if "=" in name:
-        return UsageError(f"{name} is a property, not a database; write -p {name}")
+        shown = mask_secrets(name)  # before the quoting, which can hide a secret from the masks
+        return UsageError(f"{shown} is a property, not a database; write {format_command('-p', shown)}")
     available = f"available: {', '.join(names)}; {_OTHER_DATABASES_HINT}"
     return UsageError(f'unknown database "{name}"; {available}{did_you_mean(name, names)}')
 

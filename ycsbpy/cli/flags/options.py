@@ -16,6 +16,7 @@ from ycsbpy.cli.flags.env_vars import OptionWithGlobalEnvVar, RepeatableOption, 
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_config_file
 from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -261,7 +262,7 @@ def _choose_database(name: str, checkout: str | None) -> str:
 
     database = name if find_builtin_workload(name) else with_checkout(name, checkout)
     if find_builtin_workload(name) or (os.path.isfile(database) and name not in driver_names()):  # noqa: PTH113
-        raise UsageError(f"{name} is a workload, not a database; write -P {name}")
+        raise UsageError(f"{name} is a workload, not a database; write {format_command('-P', name)}")
     is_varied = any(text.startswith("database=") for text in click.get_current_context().params.get("vary", ()))
     if (
         checkout

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
@@ -16,7 +15,7 @@ from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_measured_server
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
 from ycsbpy.report.formatting.durability import find_database_setup, has_writes
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_command, format_count
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -119,6 +118,6 @@ def describe_client_environment(document: Document) -> list[tuple[str, str]]:
         ("Versions", ", ".join(f"{name} {version}" for name, version in versions.items() if version)),
         (
             ReportLineTitle.COMMAND,
-            shlex.join(["ycsbpy", *environment["arguments"]]) if environment.get("arguments") else "",
+            format_command("ycsbpy", *environment["arguments"]) if environment.get("arguments") else "",
         ),
     ]
