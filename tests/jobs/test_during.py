@@ -9,7 +9,6 @@ from simulated_timelines import ORIGIN_S, SECOND, TimeLine, queue
 
 import ycsbpy
 from ycsbpy.config import load_config
-from ycsbpy.config.masking import mask_command_line, mask_shell_command
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.build import build_job
@@ -43,8 +42,6 @@ def steer(monkeypatch):
         @property
         def returned_s(self):
             return at if (at := self.started_s + float(self.seconds)) <= ORIGIN_S + len(seen) else None
-
-        def mask_log(self): ...
 
     def run(timeline, *commands, steady_s=10, **properties):
         async def replay(request):
@@ -215,23 +212,3 @@ def test_a_scenario_keeps_its_parameters():
 
     summary = ycsbpy.run(scenario, database="memory", properties={"during": "night", "steady": 3}, operationcount=2)
     assert (seen, summary.impacts) == ({("night", 3)}, ())
-
-
-@pytest.mark.parametrize(
-    "line",
-    [
-        "mysql -h db -phunter2 -e 'DO 1'",
-        "PGPASSWORD=hunter2 psql -p 5432",
-        "psql postgres://app:hunter2@db/x -c 'SELECT 1'",
-        "kubectl --token 'hunter2' patch tc",
-        "tool --password=hunter2 run",
-        "redis-cli -p 6379 -a hunter2 failover",
-        "curl -u admin:hunter2 http://db/failover",
-        "etcdctl --user=root:hunter2 defrag",
-        "mysql -e \"ALTER USER a IDENTIFIED BY 'hunter2'\"",
-    ],
-)
-def test_only_the_secret_of_a_command_is_masked(line):
-    masked = line.replace("hunter2", "***")
-    assert mask_command_line(["--during", line, f"--during={line}"]) == ["--during", masked, f"--during={masked}"]
-    assert mask_shell_command(line) == masked

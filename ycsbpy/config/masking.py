@@ -24,11 +24,13 @@ import hashlib
 import json
 import re
 from functools import lru_cache
+from itertools import pairwise
 from typing import TYPE_CHECKING
 from urllib.parse import quote, quote_plus, unquote
 
 from ycsbpy.config.database_url import BAD_PORT_PATTERN
 from ycsbpy.config.properties import PROPERTY_TABLE
+from ycsbpy.config.shell_commands import program_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
@@ -40,7 +42,6 @@ __all__ = [
     "mask_command_line",
     "mask_secrets",
     "mask_secrets_by_legacy_rules",
-    "mask_shell_command",
     "mask_unless_property_name",
     "masked",
     "register_secrets",
@@ -104,15 +105,7 @@ _ADDRESS_IN_VALUE_PATTERN, _ADDRESS_IN_TEXT_PATTERN = (
 )
 _DOTTED_NAME_PATTERN = re.compile(r"[a-z]+(?:[._][a-z]+)+")
 _PROPERTY_FLAG_PATTERN = re.compile(r"--prop=|-[a-oq-z]*p=?|")
-_SHELL_WORD_PATTERN = r"""(?:'([^']+)'|"([^"]+)"|([^\s;|&'"]+))"""
-_LONG_FLAG_PATTERN = re.compile(rf"(?<!\S)(--[\w-]+)\s+(?!-){_SHELL_WORD_PATTERN}")
-_CLIENT_PASSWORD_PATTERN = re.compile(
-    r"(?:\b(?:mysql|mariadb)[^;|&]*?\s-p|\b(?:mongo|sshpass|dumpling)[^;|&]*?\s-p\s*|\b(?:redis|valkey)-[^;|&]*?\s-a\s+"
-    rf"""|\s(?:-u|--user)[\s=]*['"]?[\w.@-]+:|\b(?i:identified by|password)\s+(?=['"])"""
-    rf"|\b(?:requirepass|masterauth)[ =]+(?!--)){_SHELL_WORD_PATTERN}"
-)
-"""Matches the ways in which well-known programs and SQL take a password."""
-_SHELL_COMMAND_FLAGS = ("--before", "--during")
+_SHELL_COMMAND_FLAGS = ("--before", "--during", "--server")
 _CONTROL_CHARS_PATTERN = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 _MIN_SECRET_LENGTH = 4
 """The minimum length for masking a secret wherever it occurs.
@@ -238,15 +231,6 @@ def mask_secrets(text: str) -> str:
     return _mask_detected_secrets(_mask_known_secrets(text))
 
 
-def mask_shell_command(line: str) -> str:
-    """Mask the secrets in a shell command, and register them, because the command's output may repeat them."""
-    flags = (flag for flag in _LONG_FLAG_PATTERN.finditer(line) if is_secret(flag[1], flag[flag.lastindex or 0]))
-    spans = [found.span(found.lastindex or 0) for found in (*flags, *_CLIENT_PASSWORD_PATTERN.finditer(line))]
-    for begin, end in (*spans, *_secret_spans(line, "")):
-        register_secrets("password", line[begin:end])
-    return sanitize_for_output(_mask_spans(line, spans))
-
-
 def make_record_text_printable(text: str) -> str:
     """Mask registered secrets and replace control characters in text that contains database keys or values.
 
@@ -261,16 +245,21 @@ def replace_control_chars(text: str) -> str:
 
 
 def mask_command_line(arguments: Sequence[str], secret: Collection[str] = ()) -> list[str]:
-    """Return a command line with secrets masked. ``secret`` has additional names of secret properties."""
+    """Return a command line with secrets masked, and with only the program of each shell command.
+
+    ``secret`` has additional names of secret properties.
+    """
     shown: list[str] = []
     hide_next = False
-    for argument in arguments:
+    for previous, argument in pairwise(["", *arguments]):
         name, equals, value = _PROPERTY_FLAG_PATTERN.sub("", argument, count=1).partition("=")
         name = name.strip()
         if hide_next:
             shown.append(MASK)
-        elif name in _SHELL_COMMAND_FLAGS or (shown and shown[-1] in _SHELL_COMMAND_FLAGS):
-            shown.append(mask_shell_command(argument))
+        elif previous in _SHELL_COMMAND_FLAGS:
+            shown.append(program_of(argument))
+        elif equals and name in _SHELL_COMMAND_FLAGS:
+            shown.append(f"{name}={program_of(value)}")
         elif equals and ":" not in name:
             shown.append(
                 argument.removesuffix(value) + (MASK if name.lower() in map(str.lower, secret) else masked(name, value))

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from pathlib import Path
 
-__all__ = ["cache_folder", "config_folder", "state_folder"]
+__all__ = ["cache_folder", "config_folder", "new_private_log", "state_folder"]
 
 
 def state_folder() -> Path:
@@ -21,6 +22,18 @@ def config_folder() -> Path:
 def cache_folder() -> Path:
     """Return ``$XDG_CACHE_HOME/ycsbpy``, which holds the builds of go-ycsb's checkouts. It may not exist yet."""
     return _xdg_base_dir("XDG_CACHE_HOME", ".cache") / "ycsbpy"
+
+
+def new_private_log(kind: str) -> Path:
+    """Create an empty log that only the user can read, for the output of a user's command. Raises ``OSError``."""
+    import tempfile
+
+    folder = None
+    with suppress(OSError):  # without a writable home, the log is a temporary file
+        state_folder().mkdir(parents=True, exist_ok=True)
+        folder = state_folder()
+    with tempfile.NamedTemporaryFile(prefix=f"{kind}-", suffix=".log", dir=folder, delete=False) as log:
+        return Path(log.name)
 
 
 def _xdg_base_dir(variable: str, default: str) -> Path:

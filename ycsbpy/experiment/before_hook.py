@@ -9,6 +9,7 @@ import subprocess
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.shell_commands import describe_function_error
 from ycsbpy.errors import RunError
 from ycsbpy.experiment.store_rules import env_var_name
 from ycsbpy.processes import reaper
@@ -38,7 +39,7 @@ async def execute_pre_run_command(
         try:
             await asyncio.to_thread(command, dict(run.case.varied_settings))
         except Exception as error:
-            raise RunError(f"before raised {type(error).__name__}: {error}") from error
+            raise RunError(f"before raised {describe_function_error(error)}") from error
         return
     values = {"pd": pd, "repetition": str(run.repetition), **run.case.varied_settings}
     variables = {env_var_name(name): value for name, value in values.items()} | dict(store_variables)

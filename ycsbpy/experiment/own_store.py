@@ -8,15 +8,15 @@ import signal
 import sys
 import tempfile
 import time
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
+from ycsbpy.config.user_folders import new_private_log
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, RunError, YcsbpyError
 from ycsbpy.experiment.executed_code import describe_server_files, with_executed_files
-from ycsbpy.experiment.server_output import read_server_output
 from ycsbpy.experiment.store_rules import DATA_VARIABLE, PORT_VARIABLE, env_var_name
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.table_queries import fetch_table_config, is_table_empty
@@ -25,7 +25,6 @@ from ycsbpy.processes import subreaper
 from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.processes.listeners import choose_free_port, listener_inodes
 from ycsbpy.processes.process_tree import ProcessTree
-from ycsbpy.report.files import write_whole
 from ycsbpy.wording import WarningLine, format_seconds
 
 if TYPE_CHECKING:
@@ -44,21 +43,23 @@ _POLL_INTERVAL_S = 0.05
 _STOP_TIMEOUT_S = 5.0
 _SHARED_FOLDER_MODE = 0o1777
 """The mode of ``/tmp``. A server may switch to another user."""
-_MAX_OUTPUT_LINES, _MAX_OUTPUT_CHARS = 5, 800
+_MAX_KEPT_LOG_BYTES = 1 << 20
 
 
 class OwnStore:
     """The store of one run. At the end of its ``with`` block, the server is stopped and the folder deleted.
 
     ``config`` is the run's configuration with the folder and the port. ``variables`` is for the user's commands.
-    If the run fails, the server's output is kept beside the run's report.
+    If the run fails, the server's output is kept. It may repeat the secrets of its command, so no result quotes it.
     """
 
     def __init__(self, plan: SweepPlan, run: SweepRun, parent: Path, reserved_ports: Collection[int] = ()) -> None:
         self._options, self.run = plan.options, run
         self.server: ProcessTree | None = None
         self._child: Child | None = None
-        self._kept_log, self._has_failed = (parent / run.report_file_name).with_suffix(".log"), False
+        self._kept_log: Path | None = None
+        self._has_failed = False
+        self._notify: Notify = lambda _line: None
         self._executed_files: dict[str, ExecutedFile] = {}
         self.port = choose_free_port(reserved_ports) if plan.options.server else 0
         with ExitStack() as stack:
@@ -84,16 +85,14 @@ class OwnStore:
         with self.supervisor:
             if self.server is not None:
                 self.server.end(_STOP_TIMEOUT_S)
-                with suppress(OSError, RunError):  # the run's own error matters more
-                    if self._has_failed or isinstance(error, Exception):
-                        write_whole(str(self._kept_log), [self._read_output(), "\n"], private=True)
-                    else:
-                        self._kept_log.unlink(missing_ok=True)
+                if self._kept_log is None and (self._has_failed or isinstance(error, Exception)):
+                    self._notify(f"--server: {self._keep_output()}")
 
     async def start(self, notify: Notify) -> bool:
         """Start the server, if there is one, and return whether the store has the table. Raises ``YcsbpyError``."""
         if not self._options.server:
             return bool(self._options.before) and await self._has_table()
+        self._notify = notify
         self._start_command(self._options.server)
         deadline, reason = time.monotonic() + self._options.server_timeout, f"nothing listens on its port {self.port}"
         limit = format_seconds(self._options.server_timeout)
@@ -201,11 +200,20 @@ class OwnStore:
         self.config = await asyncio.to_thread(fetch_table_config, database, self.config)
         return True
 
-    def _read_output(self) -> str:
-        return "" if self._child is None else read_server_output(self._child.log, self._options.server or "")
+    def _keep_output(self) -> str:
+        """Copy the end of the server's output to a private file, and say where that is."""
+        assert self._child is not None
+        try:
+            with self._child.log.open("rb") as log:
+                log.seek(max(0, self._child.log.stat().st_size - _MAX_KEPT_LOG_BYTES))
+                output = log.read(_MAX_KEPT_LOG_BYTES)
+            if not output:
+                return "it printed nothing"
+            self._kept_log = self._kept_log or new_private_log("server")
+            self._kept_log.write_bytes(output)
+        except OSError as error:  # the run's own error matters more
+            return f"its output cannot be kept: {error.strerror}"
+        return f"its output is in {printable(str(self._kept_log), 400)}"
 
     def _server_error(self, text: str) -> ClusterError:
-        self._has_failed = True
-        end = " | ".join(self._read_output().splitlines()[-_MAX_OUTPUT_LINES:])[-_MAX_OUTPUT_CHARS:]
-        output = f"its output is in {printable(str(self._kept_log), 400)}, and ends: {end}"
-        return ClusterError(f"--server {text}; {output if end else 'it printed nothing'}")
+        return ClusterError(f"--server {text}; {self._keep_output()}")

@@ -78,8 +78,6 @@ class DuringRun:
         clear_stop_after_measurement(self._running.stop)
         if not self._commands and find_script_errors(summary):
             return summary
-        for command in self._commands:
-            command.mask_log()
         titles = tuple(map(describe_action, self._plan.actions))
         slos = self._running.job.slos
         commands = CommandFacts(titles, tuple(self._impacts), self._plan.steady_s, slos, bool(self._awaited))

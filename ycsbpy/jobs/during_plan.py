@@ -79,7 +79,8 @@ def plan_during(during: object, steady: object) -> DuringPlan | None:
     actions = tuple(during) if isinstance(during, list | tuple) else () if during is None else (during,)
     for action in actions:
         if not (action.strip() if isinstance(action, str) else callable(action)):
-            raise UsageError(f"{_FLAG}: needs a command or a function, not {action!r:.80}")
+            given = "an empty one" if isinstance(action, str) else type(action).__name__  # a list may have secrets
+            raise UsageError(f"{_FLAG}: needs a command or a function, not {given}")
     if steady is None:
         return DuringPlan(actions) if actions else None
     if not actions:

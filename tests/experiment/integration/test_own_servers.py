@@ -154,25 +154,13 @@ def test_a_function_shares_the_exported_temporary_folder_with_the_server(tmp_pat
     assert sweep(server, before=lambda _: Path(os.environ["TMPDIR"], "redis.conf").touch()).exit_code == 0
 
 
-@pytest.mark.parametrize(
-    "printing",
-    [
-        "echo --requirepass first-s3cret",
-        "printf 'bad word second-s3cret\\nrequirepass \"second-s3cret\"\\n'",
-        "true --password third-s3cret; echo no third-s3cret",
-        "echo no $STORE_PASSWORD",
-    ],
-)
-def test_a_failed_servers_log_is_kept_without_secrets_until_it_succeeds(printing, monkeypatch):
-    monkeypatch.setenv("STORE_PASSWORD", "fourth-s3cret")
-    server = f"[ -e mended ] && exec {SERVER}; echo the cause; seq 100; {printing}; exit 1"
-    result = sweep(server, junit_file="out/gate.xml")
-    log = Path("out/env.build=old.1.log")
-    assert (str(log) in result.problems[0].text, log.read_text().splitlines()[0]) == (True, "the cause")
+def test_a_failed_servers_output_is_kept_privately_and_in_no_result(tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    result = sweep("echo bad word s3cret; exit 1", junit_file="out/gate.xml", quiet=False)
+    [log] = [log for log in tmp_path.glob("state/ycsbpy/server-*.log") if str(log) in result.problems[0].text]
+    assert (log.read_text(), log.stat().st_mode & 0o077) == ("bad word s3cret\n", 0)
     assert not [file.name for file in Path("out").iterdir() if "s3cret" in file.read_text()]
-    assert "s3cret" not in str(result) + result.to_markdown()
-    Path("mended").touch()
-    assert (sweep(server).exit_code, list(Path("out").glob("*.log"))) == (0, [])
+    assert "s3cret" not in str(result) + result.to_markdown() + capsys.readouterr().err
 
 
 @pytest.mark.parametrize("password", ["", ":wrong-word@"])

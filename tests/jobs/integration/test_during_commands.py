@@ -35,22 +35,20 @@ def test_ctrl_c_leaves_the_command_running(tmp_path):
 
 
 def test_a_failed_command_keeps_the_result_and_its_secret(tmp_path):
-    words = [
-        *RUN,
-        "--steady",
-        "1s",
-        "--during",
-        "echo --token hunter22; exit 7",
-        "--json",
-        "r.json",
-        "--report",
-        "r.html",
-    ]
+    line = """KEY=hunter21 echo -H "Authorization: Bearer hunter22" -d {"pin":"hunter23"}; exit 7"""
+    outputs = ["--json", "r.json", "--report", "r.html", "--junit", "r.xml"]
+    words = [*RUN, "--steady", "1s", "--during", line, "--during=true hunter24", *outputs]
     done = subprocess.run(words, cwd=tmp_path, capture_output=True, text=True, check=False)
     [phase] = json.loads((tmp_path / "r.json").read_text())["phases"]
-    assert (done.returncode, phase["problems"][0]["kind"]) == (1, "command_failed")
-    files = (tmp_path / "r.json", tmp_path / "r.html", Path(phase["impacts"][0]["log"]))
-    assert all("***" in text and "hunter22" not in text for text in (done.stderr, *map(Path.read_text, files)))
+    assert (done.returncode, phase["problems"][0]["kind"], phase["impacts"][0]["title"]) == (
+        1,
+        "command_failed",
+        "echo",
+    )
+    results = [done.stdout, done.stderr, *((tmp_path / name).read_text() for name in outputs[1::2])]
+    assert not any("hunter" in text for text in results)
+    log = Path(phase["impacts"][0]["log"])
+    assert ("hunter23" in log.read_text(), log.stat().st_mode & 0o077) == (True, 0)
 
 
 @pytest.mark.parametrize("flags", [["--duration", "0.1"], ["--dry-run", "--during", "touch ran"]])

@@ -11,6 +11,7 @@ from statistics import fmean, variance
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.shell_commands import program_of
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.report.comparison.rows import PeriodRow
@@ -57,8 +58,9 @@ def period_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
         yield f"the runs differ in their number of commands or outages ({counts}), so their periods are not compared"
         return
     for same in zip(*impacts, strict=True):
-        if len(titles := dict.fromkeys(one.title for one in same if one.kind == "command")) > 1:
-            yield f"the runs differ in the command: {', '.join(titles)}"
+        # The reports of earlier releases have whole commands.
+        if len(programs := dict.fromkeys(program_of(one.title) for one in same if one.kind == "command")) > 1:
+            yield f"the runs differ in the command: {', '.join(programs)}"
 
 
 def unrecovered_runs(old: Sequence[NamedReport], new: Sequence[NamedReport]) -> Iterator[Problem]:
