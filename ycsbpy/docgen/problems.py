@@ -46,6 +46,7 @@ _PROBLEM_KINDS_BY_DOC_LINK = {
     "../databases/go-ycsb-bindings.md": "empty_reads binding_failed",
     "../databases/redis.md": "slower_updates",
     "outages.md": "connections_lost logins_rejected connections_renewed server_left_out member_left_out",
+    "loads.md#ingest-sst-files": "files_left",
     "formats.md#a-full-disk": "file_not_written",
     "formats.md#recover-the-results-of-a-killed-run": "incomplete",
     "../guide/target-rates.md#choose-the-number-of-clients": "too_few_clients few_clients target_missed",

@@ -118,6 +118,7 @@ class ProblemKind(StrEnum):
     CHECK_OVERRIDDEN = "check_overridden", "The command could harm the cluster, and ran with --force."
     MIXED_DATA = "mixed_data", "The command mixes kinds of data on the user's own playground."
     DISK_ALMOST_FULL = "disk_almost_full", "A load was stopped before a store was full."
+    FILES_LEFT = "files_left", "An ingest has uploaded files in vain, and the stores may still have them."
     # replays
     TRACE_DAMAGED = "trace_damaged", "The trace has a line that cannot be read."
     TRACE_REPEATED = "trace_repeated", "The part of the trace that was read had too few operations."

@@ -4,6 +4,7 @@ import asyncio
 import threading
 from collections import Counter
 from dataclasses import replace
+from itertools import count
 
 import grpc
 import pytest
@@ -13,7 +14,8 @@ from ycsbpy.config import TikvSettings, make_config
 from ycsbpy.databases.tikv.ingest import loader, sst_client
 from ycsbpy.databases.tikv.ingest.key_ranges import plan_passes
 from ycsbpy.databases.tikv.ingest.loader import TableLoader
-from ycsbpy.databases.tikv.ingest.sst_client import UnsafeRegionError
+from ycsbpy.databases.tikv.ingest.other_data import ingests_race_with_writes
+from ycsbpy.databases.tikv.ingest.sst_client import IngestStoppedError, UnsafeRegionError
 from ycsbpy.databases.tikv.txn.timestamps import TsoClient
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.ops import Phase
@@ -40,6 +42,7 @@ def _small_and_quick(monkeypatch):
     monkeypatch.setattr(TsoClient, "next", timestamp)
     monkeypatch.setattr(loader, "MESSAGE_BYTES", 4000)
     monkeypatch.setattr(sst_client, "RETRY_DELAYS_S", (0.001,))
+    monkeypatch.setattr(loader, "_DELAYS_AFTER_FAILED_UPLOADS_S", (0.001,) * 4)
 
 
 @pytest.fixture(params=["raw", "txn"])
@@ -204,6 +207,27 @@ def test_an_ingest_with_an_unknown_outcome_is_never_sent_again(raw, answer):
     assert len(raw.uploads) == 3 * len(raw.ingests) == 3 * (REGIONS + 1)
 
 
+@pytest.mark.parametrize("event", ["meta", "batch", "confirm", "ingest"])
+def test_a_store_that_keeps_refusing_costs_the_others_five_uploads(raw, event):
+    raw.before = lambda happening, _: abort("ResourceNotEnough") if happening == event else None
+    table_loader = new_loader(raw, [])
+    with pytest.raises(ExceptionGroup) as raised:
+        asyncio.run(table_loader.load(plan_passes(WORKLOAD, REGIONS, ()), 1))
+    assert raised.group_contains(IngestStoppedError, match="5 uploads")
+    assert max(Counter(store_id for store_id, _ in raw.uploads).values(), default=0) <= 5
+    assert (table_loader.abandoned.count, table_loader.abandoned.store_ids) == (5, {1, 2, 3})
+
+
+def test_each_file_may_fail_four_times(raw):
+    def before(event, store_id):
+        if (event, store_id) == ("confirm", 2) and next(attempts) % 5:
+            abort("ResourceNotEnough")
+
+    attempts = count(1)
+    raw.before = before
+    assert load(raw) == {"server_is_busy": 4 * REGIONS}
+
+
 def test_a_silent_peer_times_out(raw):
     released = threading.Event()
     once(raw, "confirm", lambda: released.wait(60) and None, store=2)
@@ -216,15 +240,16 @@ def test_while_a_peer_is_down_the_others_get_nothing(raw, monkeypatch):
 
     async def pause(retries):
         waits.append((len(raw.uploads), table_loader.in_flight[0].error.store.id))
-        if retries == 3:
+        if retries == 7:  # more often than an upload may fail
             raw.start_store(3)
 
     monkeypatch.setattr(loader, "pause_before_retry", pause)
     raw.stop_store(3).wait()
     table_loader = new_loader(raw, [])
     asyncio.run(table_loader.load(plan_passes(WORKLOAD, REGIONS, ()), 1))
-    assert waits == [(0, 3)] * 4
-    assert table_loader.retries == {"store_unreachable": 4}
+    assert waits == [(0, 3)] * 8
+    assert table_loader.retries == {"store_unreachable": 8}
+    assert not table_loader.abandoned.count
     assert raw.records() == TABLE
 
 
@@ -282,3 +307,9 @@ def test_it_stops_at_a_peer_that_could_crash(raw, store, peer):
 )
 def test_stores_need_version_7_5(version, is_safe):
     assert (not sst_client.why_store_is_too_old(metapb.Store(version=version))) == is_safe
+
+
+def test_the_versions_whose_ingests_race_with_writes():
+    racing = ["7.5.7", "v7.5.7", "7.5.6-20250711-ccd150c", "8.5.3", "8.5.4-20251130-c38c58d", "8.5.7", "9.0.0-beta.1"]
+    others = ["7.5.0", "7.5.6", "7.5.8", "7.5.70", "8.1.2", "8.5.2", "8.5.8", "8.5.30", "9.0.0"]
+    assert list(filter(ingests_race_with_writes, racing + others)) == racing

@@ -17,7 +17,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import Property, make_config
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.tikv.find_cluster import Cluster
-from ycsbpy.databases.tikv.ingest import checks
+from ycsbpy.databases.tikv.ingest import checks, loader
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.errors import RunError, UsageError
@@ -82,6 +82,10 @@ def service(table, monkeypatch):
         yield running
 
 
+def kinds_of(summary):
+    return [problem.kind for problem in summary.problems]
+
+
 def interrupted_load(table, service, files=2):
     """Stop a load when it begins the upload after this many files."""
     stop, ended = StopSignal(), threading.Event()
@@ -110,6 +114,7 @@ def test_the_table_is_that_of_an_ordinary_load(cluster, table, service, properti
     assert len(service.regions) == REGIONS
     assert not any(problem.exit_code for problem in summary.problems)
     assert json.loads(table.notes()[""])["ingested"]
+    assert ProblemKind.FILES_LEFT not in kinds_of(summary)
     assert "ingested" not in table.notes()
     assert table.resume().accounting.planned == 0
 
@@ -165,6 +170,7 @@ def test_later_reports_say_so_and_still_rank(cluster, table, service, tmp_path):
 def test_an_interrupted_load_resumes_with_the_ranges_that_are_left(table, service):
     first = interrupted_load(table, service)
     assert (first.records, first.accounting.not_started) == (200, 200)
+    assert ProblemKind.FILES_LEFT in kinds_of(first)
     notes = table.notes()
     assert [json.loads(text)["next"] for name, text in notes.items() if name.startswith("load-")] == [0]
     assert json.loads(notes["ingested"])["records"] == 200
@@ -229,6 +235,22 @@ def test_a_file_whose_ingest_got_no_response_has_an_unknown_outcome(table, servi
     service.before = lose_response
     ended = table.load(ingest=True, threads=1, give_up_after=2).accounting
     assert (ended.ok, ended.unknown, ended.not_started) == (0, 100, 300)
+
+
+def test_it_gives_up_on_a_store_that_refuses_uploads_and_names_what_is_left(table, service, monkeypatch):
+    def refuse(event, store_id):
+        if (event, store_id) == ("confirm", 3):
+            raise Abort(grpc.StatusCode.UNKNOWN, "DiskSpaceNotEnough")
+
+    monkeypatch.setattr(loader, "_DELAYS_AFTER_FAILED_UPLOADS_S", (0.001,) * 4)
+    service.before = refuse
+    summary = table.load(ingest=True, threads=1)
+    assert (summary.problems[0].kind, summary.problems[0].exit_code) == (ProblemKind.GAVE_UP, 1)
+    assert ProblemKind.FILES_LEFT in kinds_of(summary)
+    assert len(service.stores[1].files) == 5
+
+    service.before = lambda event, store_id: None
+    assert table.resume().records == RECORDS
 
 
 def test_it_stops_at_a_witness(table, service):

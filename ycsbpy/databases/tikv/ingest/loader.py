@@ -1,17 +1,26 @@
-"""Splits a table into Regions, and ingests several of them at a time. It retries until it is cancelled."""
+"""Splits a table into Regions, and ingests several of them at a time.
+
+It waits for PD and for stores until it is cancelled. But a range gets only a few uploads, because the stores keep each.
+"""
 
 from __future__ import annotations
 
 import asyncio
 from bisect import bisect_left
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.tikv.errors import PD_UNREACHABLE_FAILURE, Failure, WriteOutcome
 from ycsbpy.databases.tikv.ingest.key_ranges import find_records, first_key_of
-from ycsbpy.databases.tikv.ingest.sst_client import IngestError, SstClient, SstFile, pause_before_retry
+from ycsbpy.databases.tikv.ingest.sst_client import (
+    IngestError,
+    IngestStoppedError,
+    SstClient,
+    SstFile,
+    pause_before_retry,
+)
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.pd_client import credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
@@ -29,10 +38,21 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.ingest.key_ranges import KeyRange
     from ycsbpy.workload.core import CoreWorkload
 
-__all__ = ["MESSAGE_BYTES", "RangeInFlight", "TableLoader"]
+__all__ = ["MESSAGE_BYTES", "AbandonedUploads", "RangeInFlight", "TableLoader"]
 
 MESSAGE_BYTES = 256 << 10
 """A store buffers 128 messages of each stream, whatever their size."""
+_DELAYS_AFTER_FAILED_UPLOADS_S = (0.2, 1.0, 4.0, 15.0)
+"""The pauses before a file's second to last upload. Together, they outlast an election or the start of a store."""
+
+
+@dataclass(slots=True)
+class AbandonedUploads:
+    """The uploads that were not ingested, and so may still be on the disks of these stores."""
+
+    count: int = 0
+    sent_bytes: int = 0
+    store_ids: set[int] = field(default_factory=set)
 
 
 @dataclass(eq=False, slots=True)
@@ -47,6 +67,8 @@ class RangeInFlight:
     """The records of a file whose ingest has not been answered."""
     error: IngestError | None = None
     """Why the last attempt has failed, until the next one makes progress."""
+    failed_uploads: int = 0
+    """The uploads since the last file that was ingested."""
 
 
 class TableLoader:
@@ -70,10 +92,11 @@ class TableLoader:
         self.splitting = RangeInFlight()
         """Has the error that keeps the next ranges from being split."""
         self.files = 0
+        self.abandoned = AbandonedUploads()
         self.retries = Counter[str]()
 
     async def load(self, passes: Sequence[Sequence[KeyRange]], concurrency: int) -> None:
-        """Ingest all ranges, ``concurrency`` at a time. Raises ``UnsafeRegionError`` in an exception group."""
+        """Ingest all ranges, ``concurrency`` at a time. Raises ``IngestStoppedError`` in an exception group."""
         free_slots = asyncio.Semaphore(concurrency)
         try:
             async with asyncio.TaskGroup() as tasks:
@@ -141,17 +164,25 @@ class TableLoader:
         file = SstFile(key_at(first), key_at(stop - 1), batches())
         try:
             await self._client.ingest(target, file)
-        finally:
+        except BaseException:
             if file.may_be_ingested:
                 state.in_doubt = max(state.in_doubt, stop - first)
+            if file.sent_bytes:
+                state.failed_uploads += 1
+                self.abandoned.count += 1
+                self.abandoned.sent_bytes += file.sent_bytes
+                self.abandoned.store_ids.update(target.stores)
+            raise
+        state.failed_uploads = 0
         state.ingested = stop
         state.in_doubt = max(0, state.in_doubt - (stop - first))
         self.files += 1
 
     async def _retry(self, attempt: Callable[[], Awaitable[None]], state: RangeInFlight) -> None:
-        """Repeat an attempt until it succeeds. The phase's monitor decides when to give up."""
+        """Repeat an attempt until it succeeds. Unless it uploads in vain, the phase's monitor decides when to stop."""
         retries = 0
         while True:
+            failed_before = state.failed_uploads
             try:
                 await attempt()
             except IngestError as error:
@@ -164,7 +195,16 @@ class TableLoader:
                 state.error = None
                 return
             self._count_retry(state.error.failure)
-            await pause_before_retry(retries)
+            if state.failed_uploads == failed_before:
+                await pause_before_retry(retries)
+            elif failed_before < len(_DELAYS_AFTER_FAILED_UPLOADS_S):
+                await asyncio.sleep(_DELAYS_AFTER_FAILED_UPLOADS_S[failed_before])
+            else:
+                where = "" if state.error.store is None else f" on store {state.error.store.id}"
+                last_error = f"{state.error.failure.name}{where}"
+                raise IngestStoppedError(
+                    f"{state.failed_uploads} uploads of one file failed, the last with {last_error}"
+                )
             retries += 1
 
     def _count_retry(self, failure: Failure) -> None:

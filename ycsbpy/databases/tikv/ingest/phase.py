@@ -6,6 +6,7 @@ Its operations are records, and they have no latencies. So its summary has neith
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from collections import Counter
 from dataclasses import replace
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.tikv.ingest.key_ranges import plan_passes
 from ycsbpy.databases.tikv.ingest.loader import TableLoader
-from ycsbpy.databases.tikv.ingest.sst_client import RETRY_DELAYS_S, UnsafeRegionError
+from ycsbpy.databases.tikv.ingest.sst_client import RETRY_DELAYS_S, IngestStoppedError
 from ycsbpy.errors import RunError
 from ycsbpy.measure.count_types import Accounting, Attempts, ErrorCount, merge_errors
 from ycsbpy.measure.facts import with_observed
@@ -29,12 +30,15 @@ from ycsbpy.runner.driver_calls import INTERRUPTED_ERROR_NAME
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.stop import NO_PROGRESS, monitored_by
 from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer
+from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.ingest.checks import IngestPlan
+    from ycsbpy.databases.tikv.ingest.loader import AbandonedUploads
     from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import RunPhaseArguments
 
@@ -57,16 +61,16 @@ async def run_ingest_phase(
     passes = await asyncio.to_thread(plan_passes, workload, ingest.regions, checkpointer.finished.ranges)
     loader = TableLoader(settings, workload, request.notify, checkpointer.add_range)
     phase = _IngestPhase(request, loader, workload.settings.recordcount - checkpointer.finished.records, ingest)
-    unsafe = ""
+    why_stopped = ""
     async with monitored_by(phase.report_every_second(), stop):
         try:
             await stop.unless_requested(loader.load(passes, ingest.concurrency))
-        except* UnsafeRegionError as errors:
-            unsafe = str(errors.exceptions[0])
-    if not unsafe:
+        except* IngestStoppedError as errors:
+            why_stopped = str(errors.exceptions[0])
+    if not why_stopped:
         return phase.build_summary()
     stop.request(NO_PROGRESS)
-    text = f"{unsafe}; load --resume -p tikv.ingest=false completes the table"
+    text = f"{why_stopped}; load --resume tries again, and with -p tikv.ingest=false it sends no files"
     return with_observed(phase.build_summary(), make_problem(ProblemKind.GAVE_UP, text, RunError.exit_code))
 
 
@@ -185,4 +189,17 @@ class _IngestPhase:
             errors=errors,
             stopped_by=stopped_by,
         )
-        return with_observed(self._plan.build_summary(counts), *self._monitor.problems(self._clock.now_ns()))
+        problems = list(self._monitor.problems(self._clock.now_ns()))
+        if self._loader.abandoned.count:
+            problems.append(_warn_of_files_left(self._loader.abandoned))
+        return with_observed(self._plan.build_summary(counts), *problems)
+
+
+def _warn_of_files_left(uploads: AbandonedUploads) -> Problem:
+    stores = ", ".join(map(str, sorted(uploads.store_ids)))
+    return make_problem(
+        ProblemKind.FILES_LEFT,
+        f"{format_count(uploads.count, 'upload')} did not end in an ingest, so up to "
+        f"{math.ceil(uploads.sent_bytes / 1e6):,} MB may be left in the folder import of each of the stores {stores}; "
+        "a store deletes unfinished files when it restarts, and whole ones after their Region splits, merges or moves",
+    )

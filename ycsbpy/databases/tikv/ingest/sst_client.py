@@ -38,6 +38,7 @@ if TYPE_CHECKING:
 __all__ = [
     "RETRY_DELAYS_S",
     "IngestError",
+    "IngestStoppedError",
     "SstClient",
     "SstFile",
     "UnsafeRegionError",
@@ -71,7 +72,11 @@ class IngestError(Exception):
         self.store = store
 
 
-class UnsafeRegionError(Exception):
+class IngestStoppedError(Exception):
+    """The load must not send further files."""
+
+
+class UnsafeRegionError(IngestStoppedError):
     """A Region has a peer that an ingest could crash."""
 
 
@@ -83,6 +88,8 @@ class SstFile:
     last_key: bytes
     batches: Iterable[bytes]
     may_be_ingested: bool = False
+    sent_bytes: int = 0
+    """What each peer has got at most. The stores keep it even if the file is never ingested."""
 
 
 class _Connection(NamedTuple):
@@ -129,13 +136,13 @@ class SstClient:
                 store = target.stores[peer.store_id]
                 channel = await stack.enter_async_context(connect(store.address, self.credentials))
                 peers.append(_Connection(peer, store, channel))
-            first, *others = await self._upload(peers, meta, file.batches)
+            first, *others = await self._upload(peers, meta, file)
             if not first or any(one.uuid != meta.uuid for one in first) or any(other != first for other in others):
                 raise IngestError(Failure("file_not_confirmed", WriteOutcome.NOT_APPLIED, "the peers' files differ"))
             await self._send_ingest(peers, target.leader.id, first, file)
 
     async def _upload(
-        self, peers: Sequence[_Connection], meta: import_sstpb.SSTMeta, batches: Iterable[bytes]
+        self, peers: Sequence[_Connection], meta: import_sstpb.SSTMeta, file: SstFile
     ) -> list[list[import_sstpb.SSTMeta]]:
         """Stream a file to all peers. Return what each has confirmed: one file for each column family."""
         method = f"{_SERVICE}/{'Write' if self.is_txn else 'RawWrite'}"
@@ -144,7 +151,8 @@ class SstClient:
             for store, stream in streams:  # while one store is down, the others shall not begin files in vain
                 async with self._waiting_for(store):
                     await stream.wait_for_connection()
-            for message in chain([import_sstpb.WriteRequest(meta=meta).SerializeToString()], batches, [None]):
+            for message in chain([import_sstpb.WriteRequest(meta=meta).SerializeToString()], file.batches, [None]):
+                file.sent_bytes += len(message or b"")
                 for store, stream in streams:
                     async with self._waiting_for(store):
                         await _write(stream, message)
