@@ -7,12 +7,10 @@ from typing import Any
 
 import pytest
 from blocking import BlockingMemoryDriver
-from hypothesis import given
-from hypothesis import strategies as st
 
 from ycsbpy.config import make_config
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.memory import MemoryDriver, MemoryTables, SortedKeys
+from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.ops import Outcome
 from ycsbpy.testing.driver_contract import DriverContract, Session
 
@@ -56,34 +54,6 @@ def test_a_false_declaration_of_upserts_fails_the_contract(base: type, upserts: 
     driver = type("Mine", (base,), {"data_limits": DataLimits(upserts=upserts)})()
     with Session(driver) as session, pytest.raises(AssertionError):
         DriverContract().test_an_update_of_a_missing_record_makes_none(session, "table")
-
-
-small_keys = st.binary(max_size=2)
-
-
-@given(st.sets(small_keys), st.lists(st.tuples(st.booleans(), small_keys)), small_keys)
-def test_sorted_keys_stay_sorted(first: set[bytes], changes: list[tuple[bool, bytes]], start: bytes) -> None:
-    keys, model = SortedKeys(sorted(first)), set(first)
-    for add, key in changes:
-        if add and key not in model:
-            keys.add(key)
-            model.add(key)
-        elif not add and key in model:
-            keys.remove(key)
-            model.remove(key)
-    assert list(keys.starting_at(start)) == sorted(key for key in model if key >= start)
-
-
-@pytest.mark.parametrize("step", [1, -1, 7919], ids=["ascending", "descending", "scattered"])
-def test_sorted_keys_in_many_blocks(step: int) -> None:
-    keys = SortedKeys()
-    numbers = [(number * step) % 10_000 for number in range(10_000)]
-    for number in numbers:
-        keys.add(b"%04d" % number)
-    assert list(keys.starting_at(b"")) == [b"%04d" % number for number in range(10_000)]
-    for number in numbers[:9_000]:
-        keys.remove(b"%04d" % number)
-    assert list(keys.starting_at(b"2")) == sorted(b"%04d" % number for number in numbers[9_000:] if number >= 2_000)
 
 
 def test_a_row_given_out_does_not_change() -> None:

@@ -20,7 +20,6 @@ def scanned(model, start, end, count, reverse):
 @pytest.mark.parametrize("seed", range(6))
 def test_scans_answer_like_a_dictionary_while_others_write(seed, monkeypatch):
     monkeypatch.setattr("ycsbpy.drivers.write_overlay._MAX_SCAN_OVERFETCH_KEYS", 1)
-    monkeypatch.setattr("ycsbpy.drivers.sorted_keys._KEYS_PER_BLOCK", 2)
     dice, keys = random.Random(seed), [b"", b"\0", b"k000001\0", *map(key, range(40))]
 
     async def test():

@@ -11,10 +11,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
+from sortedcontainers import SortedList
+
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.memory_access import InMemoryKeyValueApi, MemoryKeyValueStore, track_memory_use
 from ycsbpy.drivers.rowcodec import field_names
-from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome, Result, Row
 
 if TYPE_CHECKING:
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.ops import Operation
 
-__all__ = ["MemoryDriver", "MemoryTables", "SortedKeys"]
+__all__ = ["MemoryDriver", "MemoryTables"]
 
 _OK_RESULT = Result(Outcome.OK)
 _NOT_FOUND_RESULT = Result(Outcome.NOT_FOUND)
@@ -34,7 +35,7 @@ class _Table:
     def __init__(self) -> None:
         self.rows: dict[bytes, dict[str, bytes]] = {}
         self.pairs = MemoryKeyValueStore()
-        self.order: SortedKeys | None = None
+        self.order: SortedList[bytes] | None = None
 
     def put(self, key: bytes, row: dict[str, bytes]) -> None:
         if self.order is not None and key not in self.rows:
@@ -47,8 +48,8 @@ class _Table:
 
     def keys_from(self, key: bytes) -> Iterator[bytes]:
         if self.order is None:
-            self.order = SortedKeys(sorted(self.rows))
-        return self.order.starting_at(key)
+            self.order = SortedList(self.rows)
+        return self.order.irange(key)
 
 
 class MemoryTables:

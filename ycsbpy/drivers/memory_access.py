@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import math
 import time
-from itertools import islice, takewhile
+from itertools import islice
 from typing import TYPE_CHECKING
+
+from sortedcontainers import SortedList
 
 from ycsbpy.drivers.access import (
     AccessError,
@@ -19,7 +21,6 @@ from ycsbpy.drivers.access import (
     require_bytes,
     unsupported_call_error,
 )
-from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
 from ycsbpy.processes.memory_limit import MemoryLimitChecker
 
@@ -47,7 +48,7 @@ class MemoryKeyValueStore:
     def __init__(self) -> None:
         self._values: dict[bytes, tuple[bytes, float]] = {}
         """The value and expiry time of each key."""
-        self._order = SortedKeys()
+        self._order: SortedList[bytes] = SortedList()
         self.open_transactions: set[_Transaction] = set()
 
     def get(self, key: bytes) -> bytes | None:
@@ -55,9 +56,8 @@ class MemoryKeyValueStore:
         return value if time.monotonic() < expires else None
 
     def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool) -> list[Pair]:
-        keys = self._order.before(end) if reverse else self._order.starting_at(start)
-        inside = takewhile(lambda key: _is_in_range(key, start, end), keys)
-        pairs = ((key, value) for key in inside if (value := self.get(key)) is not None)
+        keys = self._order.irange(start, end or None, inclusive=(True, False), reverse=reverse)
+        pairs = ((key, value) for key in keys if (value := self.get(key)) is not None)
         return list(islice(pairs, min(count, len(self._values))))
 
     def write(self, key: bytes, value: bytes | None, ttl: int | None = None) -> None:
@@ -166,7 +166,3 @@ class _Transaction(Transaction):
 
     async def rollback(self) -> None:
         self._pairs.open_transactions.discard(self)
-
-
-def _is_in_range(key: bytes, start: bytes, end: bytes) -> bool:
-    return start <= key and (not end or key < end)

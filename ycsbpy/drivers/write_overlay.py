@@ -7,7 +7,7 @@ from heapq import merge
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.drivers.sorted_keys import SortedKeys
+from sortedcontainers import SortedList
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Mapping
@@ -33,12 +33,8 @@ class _ScanRange(NamedTuple):
     def is_empty(self) -> bool:
         return self.end is not None and self.start >= self.end
 
-    def keys_in_range(self, keys: SortedKeys) -> Iterator[bytes]:
-        if self.is_empty:
-            return iter(())
-        if self.reverse:
-            return takewhile(lambda key: key >= self.start, keys.before(self.end or b""))
-        return takewhile(lambda key: self.end is None or key < self.end, keys.starting_at(self.start))
+    def keys_in_range(self, keys: SortedList[bytes]) -> Iterator[bytes]:
+        return keys.irange(self.start, self.end, inclusive=(True, False), reverse=self.reverse)
 
     def split_after(self, key: bytes) -> tuple[_ScanRange, _ScanRange]:
         """Split the range into the part scanned up to and including ``key``, and the remainder."""
@@ -75,8 +71,8 @@ class _OverwrittenRanges:
 class _SortedWrites(NamedTuple):
     """A transaction's written keys and deleted keys, as two sorted sets."""
 
-    written_keys: SortedKeys
-    deleted_keys: SortedKeys
+    written_keys: SortedList[bytes]
+    deleted_keys: SortedList[bytes]
 
 
 class UncommittedWrites:
@@ -153,9 +149,9 @@ class UncommittedWrites:
 
     def _get_written_and_deleted_keys(self) -> _SortedWrites:
         if self._order is None:
-            present = sorted(key for key, value in self.values.items() if value is not None)
-            deleted = sorted(key for key, value in self.values.items() if value is None)
-            self._order = _SortedWrites(SortedKeys(present), SortedKeys(deleted))
+            present = SortedList(key for key, value in self.values.items() if value is not None)
+            deleted = SortedList(key for key, value in self.values.items() if value is None)
+            self._order = _SortedWrites(present, deleted)
         return self._order
 
     def _remember_overwritten_range(self, requested: _ScanRange, page: Pairs) -> None:
