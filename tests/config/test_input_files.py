@@ -6,13 +6,12 @@ import io
 import json
 import lzma
 import sys
-from contextlib import suppress
 
 import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
-from ycsbpy.config.input_files import MAX_JSON_DEPTH, MIB, numbered_lines, parse_json, read_json, read_text
+from ycsbpy.config.input_files import MIB, NOT_UTF8, numbered_lines, read_json, read_text
 from ycsbpy.errors import UsageError
 
 if sys.version_info >= (3, 14):
@@ -33,7 +32,7 @@ def file(tmp_path_factory):
 @given(
     lines=st.lists(st.text("aé日😀 ,\x85")),
     end=st.sampled_from(["\n", "\r\n", "\r"]),
-    encoding=st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "utf-32"]),
+    encoding=st.sampled_from(["utf-8", "utf-8-sig", "utf-16"]),
     pack=st.sampled_from([bytes, *PACKERS]),
 )
 def test_the_way_of_saving_changes_nothing(file, lines, end, encoding, pack):
@@ -57,7 +56,7 @@ def test_standard_input_may_arrive_byte_by_byte(monkeypatch):
         def read1(self, size=-1):
             return super().read1(1)
 
-    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(Slow(gzip.compress("é\r\nb".encode("utf-16")))))
+    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(Slow("é\r\nb".encode("utf-16"))))
     assert list(numbered_lines("-", MIB)) == [(1, "é\n"), (2, "b")]
     assert not sys.stdin.closed
 
@@ -72,16 +71,31 @@ def test_sizes_are_limited(tmp_path, packed):
         list(numbered_lines(large.name, MIB))
 
 
-@pytest.mark.parametrize("text", ["NaN", "[-Infinity]", '{"a": 1e999}', "9" * 5000], ids=lambda text: text[:12])
-def test_numbers_are_finite(text):
-    with pytest.raises(ValueError, match=r"not a finite number|the limit is 40 digits"):
-        parse_json(text)
+@pytest.mark.parametrize(
+    ("name", "data"),
+    [
+        ("plain.json.gz", b"[1]"),
+        ("zstd.json.gz", zstd.compress(b"[1]")),
+        ("pzstd.json.zst", b"\x50\x2a\x4d\x18\x04\0\0\0size" + zstd.compress(b"[1]")),
+        ("joined", gzip.compress(b"[") + gzip.compress(b"1]")),
+        ("big-endian", "\ufeff[1]".encode("utf-16-be")),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_files_of_other_programs(tmp_path, name, data):
+    (tmp_path / name).write_bytes(data)
+    assert read_json(tmp_path / name, MIB) == [1]
 
 
-def test_nesting_is_limited():
-    accepted = []
-    for depth in (1, MAX_JSON_DEPTH, MAX_JSON_DEPTH + 1, 100_000):
-        with suppress(ValueError):
-            parse_json("[" * depth + '"[{"' + "]" * depth)
-            accepted.append(depth)
-    assert accepted == [1, MAX_JSON_DEPTH]
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32"])
+def test_other_wide_encodings_are_named(file, encoding):
+    file.write_bytes("a\nb\n".encode(encoding))
+    for read in (read_text, numbered_lines):
+        with pytest.raises(UsageError, match="UTF-16 with a byte order mark"):
+            list(read(file, MIB))
+
+
+def test_json_in_another_encoding_is_refused(file):
+    file.write_bytes('["größe"]'.encode("latin-1"))
+    with pytest.raises(UsageError, match=NOT_UTF8):
+        read_json(file, MIB)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from ycsbpy.config.input_files import NOT_UTF8
 from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
 from ycsbpy.errors import UsageError
 
@@ -56,7 +57,8 @@ HEAD = "the first line has to be BlockSize, a tab and a number of bytes"
         (b"BlockSize\t10\n0\t1\n\n0\t2\n", ":4: bucket 0 occurs twice"),
         (b"BlockSize\t10\n0\t%d\n1\t%d\n" % (2**60, 1), f": its counts sum to {2**60 + 1}; write 1 to {2**60}"),
         (b"BlockSize\t1073741824\n1\t1\n", ":2: its values have 2147483648 bytes; the maximum is 1073741824"),
-        (b"\xff\xfe\x00", ": is not a text file"),
+        (b"\xff\xfe\x00", ": is not a text file in UTF-8, or in UTF-16 with a byte order mark"),
+        (b"# gr\xf6\xdfe\nBlockSize 1\n0 1\xa0000", f":3: {NOT_UTF8}"),
     ],
 )
 def test_what_is_refused(tmp_path: Path, data: bytes, message: str) -> None:

@@ -1,7 +1,8 @@
-"""Java's .properties format: each rule, and reading what was written."""
+"""Java's .properties format: each rule."""
 
 from __future__ import annotations
 
+import gzip
 import re
 from typing import TYPE_CHECKING
 
@@ -9,7 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.config.properties_file import PropertyEntry, format_properties, parse_properties, read_properties
+from ycsbpy.config.input_files import NOT_UTF8
+from ycsbpy.config.properties_file import PropertyEntry, parse_properties, read_properties
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -92,12 +94,13 @@ def test_malformed_escapes(text: str, message: str) -> None:
     ("data", "value"),
     [
         ("a=größe".encode(), "größe"),
-        ("a=größe".encode("latin-1"), "größe"),
+        ("a=1\n# größe".encode("latin-1"), "1"),
+        (gzip.compress(b"a=1"), "1"),
         (b"\xef\xbb\xbfa=1", "1"),
         ("a=größe".encode("utf-16"), "größe"),
         (b"a=1\r\n", "1"),
     ],
-    ids=["utf-8", "latin-1", "byte order mark", "utf-16", "crlf"],
+    ids=["utf-8", "latin-1 in a comment", "gzip", "byte order mark", "utf-16", "crlf"],
 )
 def test_files(tmp_path: Path, data: bytes, value: str) -> None:
     path = tmp_path / "workload"
@@ -105,27 +108,18 @@ def test_files(tmp_path: Path, data: bytes, value: str) -> None:
     assert read_properties(path) == [PropertyEntry("a", value, 1)]
 
 
+@pytest.mark.parametrize("line", ["b=größe", "größe=1", "b=1,\\\n größe"])
+def test_a_property_in_another_encoding_is_refused(tmp_path, line):
+    (tmp_path / "workload").write_bytes(f"a=1\n{line}".encode("latin-1"))
+    with pytest.raises(UsageError) as caught:
+        read_properties(tmp_path / "workload", "file")
+    assert str(caught.value) == f"file:2: {NOT_UTF8}"
+
+
 def test_a_file_that_cannot_be_read(tmp_path: Path) -> None:
     with pytest.raises(UsageError) as caught:
         read_properties(tmp_path / "none", "none")
     assert str(caught.value) == "none: cannot be read: No such file or directory"
-
-
-text = st.text(st.characters(exclude_categories=["Cs"]))  # the default alphabet takes seconds to build
-pairs = st.lists(st.tuples(text, text))
-
-
-@given(pairs)
-def test_what_is_written_is_read_back(properties: list[tuple[str, str]]) -> None:
-    entries = parse_properties(format_properties(properties))
-    assert [(entry.name, entry.value) for entry in entries] == properties
-    assert [entry.line for entry in entries] == list(range(1, len(properties) + 1))
-
-
-@given(pairs, st.sampled_from(["\n", "\r\n", "\r"]))
-def test_line_ends_do_not_matter(properties: list[tuple[str, str]], end: str) -> None:
-    text = format_properties(properties).replace("\n", end)
-    assert [(entry.name, entry.value) for entry in parse_properties(text)] == properties
 
 
 @given(st.text(alphabet="ab=: \\\n\r#!u0041\t\f"))

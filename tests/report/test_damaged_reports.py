@@ -73,7 +73,7 @@ def test_any_value_anywhere(reports, tmp_path_factory, data):
     [
         (("phases", 0, "elapsed_ns"), "1", "phases.0.elapsed_ns is a text, but must be a whole number"),
         (("phases", 0, "elapsed_ns"), -1, "phases.0.elapsed_ns has an impossible value"),
-        (("phases", 0, "target"), float("inf"), "not a finite number"),
+        (("phases", 0, "target"), float("inf"), "phases.0.target is infinite or too large"),
         (("phases", 0, "clients"), GONE, "phases.0.clients is missing"),
         (("config",), [], "config is a list, but must be an object"),
         (("capacity",), reportkit.capacity().to_json() | {"rate": -1}, "capacity has an impossible value"),

@@ -28,7 +28,7 @@ NOT_IN_A_PLAIN_RUN = (
         "tornado",
         "sqlite3",
         "cloudpickle",
-        "xml",
+        "xopen",
     ),
 )
 

@@ -16,6 +16,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.commands.replay import prepare_trace_replay
 from ycsbpy.config import make_config
+from ycsbpy.config.input_files import NOT_UTF8
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.ops import Operation, OpKind, Phase
@@ -114,6 +115,18 @@ def test_the_way_of_saving_changes_nothing(read, text):
     assert read(gzip.compress(other.encode("utf-16"))) == read(other.encode("utf-8-sig")) == read(text)
 
 
+@pytest.mark.parametrize("text", [TWITTER.replace("a:1", "é"), BASIC, OWN], ids=["twitter", "basic", "own"])
+def test_an_operation_in_another_encoding_is_refused(read, text):
+    with pytest.raises(UsageError, match=rf"trace:\d: {NOT_UTF8}"):
+        read(text.encode("latin-1", "replace"))
+
+
+@pytest.mark.parametrize("text", [TWITTER, CACHELIB, BASIC], ids=["twitter", "cachelib", "basic"])
+def test_a_comment_may_have_any_encoding(read, text):
+    comment = "# größe\n".encode("latin-1")
+    assert read(comment + text.encode() + b"\n" + comment) == read(text)
+
+
 def test_the_operations_of_a_second_are_spread_over_it(job_of):
     with job_of(TWITTER) as job:
         times = job.watchers[0].args[0]
@@ -168,9 +181,9 @@ def test_what_is_not_replayed_is_named(job_of, text, warning):
         (OWN + '\n{"kind": "insert", "key": "a"}', ':4: an insert needs "values"'),
         ('{"kind": "read", "key": 5}', ':1: "key" is 5; expected a string'),
         ('{"kind": "scan", "key": "", "scan_length": -1}', "is -1; expected a whole number from 0"),
-        ('{"kind": "read", "key": "", "at": 1e999}', ":1: 1e999 is not a finite number"),
-        ('{"kind": "read", "key": "", "number": NaN}', ":1: NaN is not a finite number"),
-        ('{"kind": "read", "key": "", "at": 1%s}' % ("0" * 400), "is too long; the limit is 40 digits"),
+        ('{"kind": "read", "key": "", "at": 1e999}', ':1: "at" is Infinity; expected a number of seconds'),
+        ('{"kind": "read", "key": "", "at": NaN}', ':1: "at" is NaN; expected a number of seconds'),
+        ('{"kind": "read", "key": "", "at": 1%s}' % ("0" * 400), "; expected a number of seconds"),
         ('{"kind": "read", "key": ""} {}', ":1: not JSON: extra data at column 29"),
         ('{"kind": "read", "key": "", "version": 3}', ":1: this trace has version 3"),
         ('{"key": ' + "[" * 100_000, ":1: arrays and objects are nested too deeply"),

@@ -20,13 +20,14 @@ PD:
 
 from __future__ import annotations
 
+import json
 import re
 import tomllib
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.input_files import read_text
+from ycsbpy.config.input_files import read_text, require_utf8
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -185,11 +186,13 @@ def read_toml(path: Path | None) -> dict[str, Any]:
     if path is None:
         return {}
     try:
-        return tomllib.loads(read_text(path, MIB).encode(errors="surrogateescape").decode())
+        settings = tomllib.loads(read_text(path, MIB))
+        require_utf8(json.dumps(settings, ensure_ascii=False, default=str))
     except RecursionError:
         raise UsageError(f"{path} is not valid TOML: it is nested too deeply") from None
     except ValueError as error:
         raise UsageError(f"{path} is not valid TOML: {error}") from None
+    return settings
 
 
 def write_toml(path: Path, config: Mapping[str, Any]) -> Path:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ycsbpy.config.input_files import parse_json
+from ycsbpy.config.input_files import parse_json, require_utf8
 from ycsbpy.config.values import printable
 
 if TYPE_CHECKING:
@@ -18,6 +18,7 @@ _ChoiceT = TypeVar("_ChoiceT")
 
 def parse_json_object(line: str) -> dict[str, Any]:
     """Parse a line as a JSON object, and convert its keys to lower case."""
+    require_utf8(line)
     try:
         value = parse_json(line)
     except ValueError as error:

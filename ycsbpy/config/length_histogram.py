@@ -17,7 +17,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.input_files import MIB, read_text
+from ycsbpy.config.input_files import MIB, NOT_UTF8, is_utf8, read_text
 from ycsbpy.config.properties import MAX_FIELD_BYTES, MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.config.values import Bounds, Kind, parse_value
 from ycsbpy.errors import UsageError
@@ -67,7 +67,7 @@ def read_length_histogram(path: Path) -> LengthHistogram:
             bucket, count = _parse_bucket(lines[number - 1], block_size, counts)
             counts[bucket] = count
     except ValueError as error:
-        raise UsageError(f"{path}:{number}: {error}") from None
+        raise UsageError(f"{path}:{number}: {error if is_utf8(lines[number - 1]) else NOT_UTF8}") from None
     return _build_histogram(path, block_size, counts)
 
 

@@ -17,7 +17,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import PROPERTIES
-from ycsbpy.config.properties_file import format_properties
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.property_docs import (
     describe_allowed_values,
@@ -146,14 +145,12 @@ def _format_property_with_comments(entry: Property) -> str:
     if refused := unsupported_values(entry):
         lines.append(_wrap_as_comment(f"not supported: {', '.join(refused)}"))
     if entry.default:
-        lines.append(
-            "#" * entry.name.startswith(_PROPERTIES_TO_COMMENT_OUT) + format_properties([(entry.name, entry.default)])
-        )
+        lines.append("#" * entry.name.startswith(_PROPERTIES_TO_COMMENT_OUT) + f"{entry.name}={entry.default}\n")
     others = [choice for choice in entry.choices if choice != entry.default and choice not in refused]
     others += [entry.example] if entry.example else []
-    lines += ["#" + format_properties([(entry.name, other)]) for other in others]
+    lines += [f"#{entry.name}={other}\n" for other in others]
     if not entry.default and not others:
-        lines.append("#" + format_properties([(entry.name, "")]))
+        lines.append(f"#{entry.name}=\n")
     return "".join(lines)
 
 

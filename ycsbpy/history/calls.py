@@ -16,7 +16,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from ycsbpy.config.input_files import MIB, numbered_lines, path_for_display
-from ycsbpy.config.json_lines import get_enum_field, get_field_of_type, parse_json_object
+from ycsbpy.config.json_lines import field_error, get_enum_field, get_field_of_type, parse_json_object
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.ops import Outcome
@@ -125,7 +125,11 @@ def _parse_logged_operations(lines: Iterator[tuple[int, str]], name: str) -> tup
 def _parse_nanoseconds(line: dict[str, Any], name: str) -> int:
     text = line.get(name)
     is_quoted = isinstance(text, str) and text.isdecimal() and len(text) <= 20  # usual for numbers of 64 bits
-    return int(line[name] if is_quoted else get_field_of_type(line, name, (int, float), "a number of nanoseconds"))
+    expected = "a number of nanoseconds"
+    number = int(line[name]) if is_quoted else get_field_of_type(line, name, (int, float), expected)
+    if not abs(number) < 2**64:  # also NaN
+        raise field_error(line, name, expected)
+    return int(number)
 
 
 def _parse_call(line: dict[str, Any]) -> LoggedOperation | None:

@@ -106,7 +106,7 @@ def from_json_value(target_type: Any, value: Any, *path: object) -> Any:
         raise InvalidFieldError(error.reason, *path, *error.path) from None
     except KeyError as error:
         raise InvalidFieldError("is missing", *path, *error.args) from error
-    except (ValueError, TypeError, AttributeError, IndexError, OverflowError) as error:
+    except (ValueError, TypeError, AttributeError, IndexError, OverflowError, RecursionError) as error:
         raise InvalidFieldError("is damaged", *path) from error
 
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
+from ycsbpy.config.input_files import require_utf8
 from ycsbpy.config.values import printable
 from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
@@ -60,6 +61,7 @@ class BasicDbFormat(LineFormat):
             if not _IGNORED_LINE_PATTERN.match(line):
                 self._skipped, self._first_skipped = self._skipped + 1, self._first_skipped or number
             return []
+        require_utf8(line)
         word, table, key, count, inside = operation.groups("")
         kind, scan_length = word.upper(), int(count) if count else 1
         if bool(count) != (kind == "SCAN") or scan_length > MAX_SCAN_LENGTH:
@@ -72,11 +74,7 @@ class BasicDbFormat(LineFormat):
         elif inside.strip().lower() != "<all fields>":
             fields = inside.split() or None
         details = pack_request_arguments((fields, values, scan_length)) if fields or values or count else None
-        return [
-            TraceRequest(
-                None, _KIND_BY_NAME[kind], validate_key(key.encode("utf-8", "surrogateescape")), None, 0, details
-            )
-        ]
+        return [TraceRequest(None, _KIND_BY_NAME[kind], validate_key(key.encode()), None, 0, details)]
 
     def warnings(self) -> list[str]:
         tables = (
@@ -92,7 +90,7 @@ def _parse_field_value_pairs(kind: str, text: str) -> dict[str, bytes]:
         raise _syntax_error(kind)
     parts = iter(beginning_of_field.split(f" {text}"))
     next(parts)  # nothing is before the first field
-    return {name: next(parts).encode("utf-8", "surrogateescape") for name in parts}
+    return {name: next(parts).encode() for name in parts}
 
 
 @lru_cache(maxsize=256)

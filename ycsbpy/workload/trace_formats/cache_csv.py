@@ -128,7 +128,7 @@ class CacheCsvFormat(LineFormat):
             raise _invalid_cell_error(self._columns[self._key], cells[self._key], "a string")
         cells.append("")  # the cell of each column that this trace does not have
         time, size, key_size, ttl, count = self._time, self._size, self._key_size, self._ttl, self._count
-        key = text.encode("utf-8", "surrogateescape").ljust(key_size[cells[key_size.index]], _KEY_PADDING_BYTE)
+        key = text.encode().ljust(key_size[cells[key_size.index]], _KEY_PADDING_BYTE)
         request = TraceRequest(
             time[cells[time.index]], kind, validate_key(key), size[cells[size.index]], ttl[cells[ttl.index]]
         )

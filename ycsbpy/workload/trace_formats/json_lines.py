@@ -43,7 +43,6 @@ _KIND_BY_NAME = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
 _WRITE_KINDS = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))
 _OPERATION_JSON_KEYS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
 _KNOWN_JSON_KEYS = frozenset((*_OPERATION_JSON_KEYS, "number", _TRACE_FILE_FORMAT.version_key))
-_DECODER = json.JSONDecoder()
 _VALUES_SYNTAX_HINT = 'an object with strings, such as {"field0": "x"}'
 
 
@@ -72,17 +71,8 @@ class JsonLinesFormat(LineFormat):
         self._unknown_keys: dict[str, int] = {}
 
     def parse_line(self, line: str, number: int) -> list[TraceRequest]:
-        # The limits of ``parse_json_object`` cost more than parsing. Only unknown members need them: each known one has
-        # stricter limits of its own. A wrong line is parsed again, for the message.
-        try:
-            members, end = _DECODER.raw_decode(line)
-            is_usual = line[end:] in ("\n", "") and type(members) is dict and _KNOWN_JSON_KEYS.issuperset(members)
-            if is_usual and type(members.get("number", 0)) is int:
-                return [self._parse_request(members, line, number)]
-        except (ValueError, OverflowError, RecursionError):
-            pass
         members = parse_json_object(line)
-        if len(self._unknown_keys) <= MAX_FIELD_NAMES_IN_WARNING:
+        if not _KNOWN_JSON_KEYS.issuperset(members) and len(self._unknown_keys) <= MAX_FIELD_NAMES_IN_WARNING:
             self._unknown_keys |= {
                 name: self._unknown_keys.get(name, number) for name in members if name not in _KNOWN_JSON_KEYS
             }
@@ -140,7 +130,7 @@ def _parse_number(members: dict[str, Any], name: str, minimum: float, maximum: f
         return None
     try:
         number = float(value) if type(value) in (float, int, str) else math.nan
-    except ValueError:
+    except (ValueError, OverflowError):
         number = math.nan
     if not minimum <= number <= maximum:
         raise field_error(members, name, expected)

@@ -7,7 +7,7 @@ from contextlib import closing
 from itertools import chain, islice
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.input_files import MIB, numbered_lines, path_for_display
+from ycsbpy.config.input_files import MIB, NOT_UTF8, is_utf8, numbered_lines, path_for_display
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import format_count
 from ycsbpy.workload.trace_formats.basic_db import BasicDbFormat, is_basic_db_line
@@ -125,7 +125,7 @@ class _TraceFile:
             except ValueError as error:
                 following = detect_csv_format(line)
                 if following is None or not following.has_header:
-                    raise UsageError(f"{self.name}:{number}: {error}") from None
+                    raise UsageError(f"{self.name}:{number}: {error if is_utf8(line) else NOT_UTF8}") from None
                 self.formats.append(following)
                 parse = following.parse_line
                 continue
