@@ -5,7 +5,7 @@ import io
 import json
 
 import pytest
-from hypothesis import given, seed, settings
+from hypothesis import assume, given, seed, settings
 from hypothesis import strategies as st
 
 from ycsbpy.errors import UsageError
@@ -43,6 +43,7 @@ def test_a_newer_version_is_refused(file):
     | st.integers(1, 9999).map(lambda n: "[" * n + "]" * n),
 )
 def test_wrong_members_are_refused_with_their_line(file, name, wrong):
+    assume(not (name in ("key", "value") and wrong.isdigit()))  # any whole number may stand for a text
     file.write_text("\n" + json.dumps(CALL | {name: "?"}).replace('"?"', wrong) + "\n")
     with pytest.raises(UsageError, match=r"history:2: not a call of a history: .*; expected"):
         read_history(file)

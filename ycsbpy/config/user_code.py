@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import re
 import sys
 import traceback
 from contextlib import contextmanager
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 __all__ = [
     "call_from_config",
     "format_error_with_location",
+    "hint_if_not_utf8",
     "hint_if_shadowed",
     "import_path_for",
     "location_of",
@@ -51,6 +53,15 @@ def hint_if_shadowed(module: ModuleType) -> str:
     if not own.is_file() or own.resolve() == Path(getattr(module, "__file__", None) or "").resolve():
         return ""
     return f"; Python has found an installed module named {module.__name__} first, so rename your {own.name}"
+
+
+def hint_if_not_utf8(error: BaseException) -> str:
+    """Return advice if Python could not compile a file because of its encoding."""
+    if not isinstance(error, SyntaxError | ValueError):
+        return ""
+    if re.match("source code (string )?cannot contain null bytes", str(error)):
+        return "; Python cannot import a module in UTF-16, so save it as UTF-8"
+    return "; save the file as UTF-8" if isinstance(error, SyntaxError) and "utf-8" in error.msg.lower() else ""
 
 
 def call_from_config(plugin: type[PluginT], base: type, **arguments: object) -> PluginT:
@@ -91,7 +102,7 @@ def format_error_with_location(error: BaseException, file: str, message: str = "
     kind = "" if message or (text and isinstance(error, YcsbpyError | AssertionError)) else type(error).__name__
     if _imports_itself(error, file):
         kind, text = "", f"this file imports itself instead of the library {Path(file).stem}; rename the file"
-    return printable(": ".join(filter(None, (where, kind, text))), 400)
+    return printable(": ".join(filter(None, (where, kind, text))), 400) + hint_if_not_utf8(error)
 
 
 def _imports_itself(error: BaseException, file: str) -> bool:

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy.config.user_code import format_error_with_location, hint_if_shadowed, import_path_for
+from ycsbpy.config.user_code import format_error_with_location, hint_if_not_utf8, hint_if_shadowed, import_path_for
 from ycsbpy.errors import DriverError, UsageError, YcsbpyError, did_you_mean
 
 if TYPE_CHECKING:
@@ -95,6 +95,8 @@ def import_class(name: str, origin: str) -> object:
         for frame, _ in traceback.walk_tb(error.__traceback__):
             if frame.f_code.co_name == "<module>":
                 raise UsageError(format_error_with_location(error, frame.f_code.co_filename)) from error
+        if hint := hint_if_not_utf8(error):
+            raise UsageError(f"{module_name}: {error}{hint}") from error
         if isinstance(error, SyntaxError):
             raise UsageError(f"{error.filename}:{error.lineno}: {error.msg}") from error
         rule = "a driver's module must be installed, or in the current folder and named on the command line"

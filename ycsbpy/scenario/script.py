@@ -12,12 +12,13 @@ from types import ModuleType
 from typing import TYPE_CHECKING, NamedTuple, cast
 
 from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, builtin_scenario_paths
-from ycsbpy.config.user_code import format_error_with_location
+from ycsbpy.config.user_code import format_error_with_location, hint_if_not_utf8
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.module_isolation import ScenarioModules
+from ycsbpy.scenario.python_source import read_python_source, register_source_lines
 from ycsbpy.wording import format_command
 from ycsbpy.workload.base import Workload
 
@@ -32,8 +33,6 @@ __all__ = [
     "source_file_of",
     "source_location_of",
 ]
-
-_MAX_SCRIPT_BYTES = 16 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,17 +54,16 @@ class ScenarioSourceFile:
                 builtin_paths.get("oltp" if name in OLTP_TEST_BY_SYSBENCH_NAME else name)
                 or Path(name).expanduser().absolute()
             )
-            with path.open("rb") as file:
-                source = file.read(_MAX_SCRIPT_BYTES + 1)
+            path.stat()
         except (OSError, RuntimeError, ValueError) as error:
             hint = f"; for the built-in scenario, write {Path(name).stem}" if Path(name).stem in builtin_paths else ""
             raise UsageError(f"{printable(name)}: {getattr(error, 'strerror', None) or error}{hint}") from None
-        if len(source) > _MAX_SCRIPT_BYTES:
-            raise UsageError(f"{printable(name)}: a scenario can have at most {_MAX_SCRIPT_BYTES >> 20} MiB")
+        source = read_python_source(path, printable(name))
         with _script_cache_lock:
             loaded = _loaded_scripts.get((str(path), source))
             if loaded is None or loaded.modules.have_files_changed():
                 loaded = _loaded_scripts[str(path), source] = _execute_script(str(path), source)
+            register_source_lines(str(path), source)  # another version may have run since
         return cls(str(path), source, loaded.modules.checksum)
 
     @property
@@ -133,11 +131,12 @@ def _execute_script(file: str, source: bytes) -> _LoadedScript:
     loading = _is_executing_script.set(True)
     try:
         code = compile(source, file, "exec", dont_inherit=True, optimize=0)  # checks need assert
+        register_source_lines(file, source)
         with modules.isolate_imports(module):
             exec(code, vars(module))  # noqa: S102  the user has named this file
     except SyntaxError as error:
         where = f"{Path(error.filename or path).name}:{error.lineno or 1}"
-        raise UsageError(f"{where}: {type(error).__name__}: {error.msg}") from None
+        raise UsageError(f"{where}: {type(error).__name__}: {error.msg}{hint_if_not_utf8(error)}") from None
     except (Exception, SystemExit) as error:
         raise UsageError(format_error_with_location(error, file)) from error
     finally:

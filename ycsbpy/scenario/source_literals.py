@@ -17,7 +17,9 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.input_files import read_text
 from ycsbpy.drivers.scenario_tables import FSTRING_FIELD_PLACEHOLDER
+from ycsbpy.errors import UsageError
 from ycsbpy.scenario.script import source_file_of
 
 if TYPE_CHECKING:
@@ -94,8 +96,10 @@ class _LiteralCollector:
         with suppress(OSError, ValueError):
             folder = (self._folder / path).parent
             for file in sorted(folder.glob(path.name)) or sorted(folder.glob(f"*/{path.name}")):
-                if file.is_file() and file.stat().st_size <= _MAX_SCHEMA_FILE_BYTES:
-                    yield file.read_text(encoding="utf-8", errors="replace")
+                if file.is_file():
+                    with suppress(UsageError):
+                        text = read_text(file, _MAX_SCHEMA_FILE_BYTES, decompress=False)
+                        yield text.encode(errors="surrogateescape").decode(errors="replace")
 
     def _visit_function(self, function: FunctionType) -> Iterator[str]:
         file = Path(source_file_of(function))

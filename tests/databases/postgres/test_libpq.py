@@ -5,6 +5,7 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
+from ycsbpy.config.input_files import NOT_UTF8
 from ycsbpy.drivers.database_names import parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.errors import UsageError
@@ -84,6 +85,37 @@ def test_a_property_wins_over_a_service_and_that_over_a_variable(configure, tmp_
     assert "options" not in settings_of(configure("postgres://?service=a&options=")).startup_parameters
     with pytest.raises(UsageError, match=r"pg\.service \(.*services:11\): write OPTION=VALUE"):
         configure("pg pg.service=c")
+
+
+@pytest.fixture
+def log_in(configure, tmp_path):
+    """Write a service file and a password file, and return the user and the password that they give."""
+
+    def log_in(services, passwords):
+        (tmp_path / "services").write_bytes(services)
+        (tmp_path / "passwords").write_bytes(passwords)
+        (tmp_path / "passwords").chmod(0o600)
+        files = {"PGSERVICEFILE": tmp_path / "services", "PGPASSFILE": tmp_path / "passwords"}
+        settings = settings_of(configure("postgres://?service=x", **files))
+        return settings.login.user, settings.password_for(settings.servers[0])
+
+    return log_in
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_the_way_of_saving_the_files_changes_nothing(log_in, encoding):
+    services, passwords = "[x]\r\nuser=jörg\r\n", "*:*:*:jörg:süß\r\n"
+    assert log_in(services.encode(encoding), passwords.encode(encoding)) == ("jörg", "süß")
+
+
+def test_another_encoding_matters_only_in_the_values_that_are_used(log_in):
+    services, passwords = b"[y]\nuser=j\xf6rg\n[x]\n# \xe9\nuser=ann", b"# \xe9\n*:*:*:bob:\xe9\n*:*:*:ann:sesame"
+    assert log_in(services, passwords) == ("ann", "sesame")
+    with pytest.raises(UsageError, match=rf"services:2\): {NOT_UTF8}"):
+        log_in(b"[x]\nuser=j\xf6rg", passwords)
+    for user, entry in [("bob", passwords), ("jörg", b"*:*:*:j\xf6rg:sesame")]:
+        with pytest.raises(ConnectionError, match=NOT_UTF8):
+            log_in(f"[x]\nuser={user}".encode(), entry)
 
 
 @pytest.mark.parametrize(

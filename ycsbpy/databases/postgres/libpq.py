@@ -16,9 +16,10 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.config.input_files import MIB, NOT_UTF8, is_utf8, read_text
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.values import format_value, printable
-from ycsbpy.errors import PropertyError
+from ycsbpy.errors import PropertyError, UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -31,6 +32,7 @@ __all__ = [
     "is_socket_folder",
     "merge_ports_into_hosts",
     "password_file",
+    "read_client_file",
 ]
 
 _TARGET_ENV_VARIABLES = {
@@ -72,6 +74,7 @@ _IGNORED_ENV_VARIABLES = {
     "PGGEQO": "workloads have no joins",
 }
 _FILE_ENV_VARIABLES = ("PGPASSFILE", "PGSERVICEFILE", "PGSSLROOTCERT", "PGSSLCERT", "PGSSLKEY", "PGSSLCRL")
+_MAX_FILE_SIZE = 16 * MIB
 _SYSTEM_CONFIG_DIR = "/etc/postgresql-common"
 
 
@@ -192,19 +195,25 @@ def credential_files() -> Iterator[tuple[str, Path | str]]:
         yield f"the file of {variable}", os.environ.get(variable, "")
 
 
+def read_client_file(file: Path) -> list[str]:
+    """Return the lines of a service file or a password file. Raises ``UsageError``."""
+    return read_text(file, _MAX_FILE_SIZE, decompress=False).split("\n")
+
+
 def _read_service_options(config: Config, service: _OptionValue) -> dict[str, _OptionValue]:
     """Read a service's options from the first service file that defines it."""
-    files = _service_files()
+    files, hint = _service_files(), ""
     for file in files:
         try:
-            lines = file.read_text(errors="replace").splitlines() if file.is_file() else []
-        except OSError as error:
-            raise PropertyError("pg.service", f"{printable(str(file))}: {error.strerror}", service.origin) from None
-        lines = [line.strip() for line in lines]
+            lines = [line.strip() for line in read_client_file(file)] if file.is_file() else []
+        except (OSError, UsageError) as error:
+            raise PropertyError("pg.service", str(error), service.origin) from None
         if (heading := f"[{service.text}]") in lines:
             return _parse_service_section(config, file, lines, lines.index(heading) + 1)
+        if any(line.startswith("[") and not is_utf8(line) for line in lines):
+            hint = f"; in a heading of {printable(str(file))}, {NOT_UTF8}"
     paths = " or ".join(printable(str(file)) for file in files)
-    raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {paths}", service.origin)
+    raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {paths}{hint}", service.origin)
 
 
 def _parse_service_section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _OptionValue]:
@@ -217,6 +226,8 @@ def _parse_service_section(config: Config, file: Path, lines: list[str], first: 
         if not line or line.startswith("#"):
             continue
         origin = f"{printable(str(file))}:{number}"
+        if not is_utf8(line):
+            raise PropertyError("pg.service", NOT_UTF8, origin)
         if line.startswith("ldap"):
             raise PropertyError("pg.service", "LDAP is not supported; write the options into the file", origin)
         option, equals, text = line.partition("=")

@@ -9,12 +9,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.config.input_files import NOT_UTF8, is_utf8
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.sampler import session_application_name
 from ycsbpy.databases.common.settings import format_address, parse_host_and_port
 from ycsbpy.databases.common.tls import tls_context
-from ycsbpy.databases.postgres.libpq import is_socket_folder, password_file
+from ycsbpy.databases.postgres.libpq import is_socket_folder, password_file, read_client_file
 from ycsbpy.databases.sql.settings import (
     SqlConnectionSettings,
     database_name,
@@ -22,7 +23,7 @@ from ycsbpy.databases.sql.settings import (
     sslmode_verification_level,
 )
 from ycsbpy.drivers.connection_log import LoginRejectedError
-from ycsbpy.errors import PropertyError
+from ycsbpy.errors import PropertyError, UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -161,11 +162,18 @@ class PostgresSettings:
             raise LoginRefusedError(f"it wants a password, and {file} is not used because others may read it")
         hosts = {server.host, "localhost"} if server.unix_socket_path else {server.host}
         wanted = (hosts, {str(server.port)}, {login.database}, {login.user})
-        for match in filter(None, map(_PGPASS_LINE_PATTERN.match, file.read_text(errors="replace").splitlines())):
+        try:
+            entries = [line for line in read_client_file(file) if not line.startswith("#")]
+        except UsageError as error:
+            raise LoginRefusedError(f"it wants a password, but {error}") from None
+        for match in filter(None, map(_PGPASS_LINE_PATTERN.match, entries)):
             *fields, password = (re.sub(r"\\(.)", r"\1", part) for part in match.groups())
             if all(given == "*" or given in fitting for given, fitting in zip(fields, wanted, strict=True)):
+                if not is_utf8(password):
+                    raise LoginRefusedError(f"it wants a password, but in {file} {NOT_UTF8}")
                 return password
-        raise LoginRefusedError(f"it wants a password, and no line of {file} fits; set pg.password")
+        advice = "set pg.password" if all(map(is_utf8, entries)) else NOT_UTF8
+        raise LoginRefusedError(f"it wants a password, and no line of {file} fits; {advice}")
 
 
 def _parse_servers(config: Config) -> tuple[ServerAddress, ...]:
