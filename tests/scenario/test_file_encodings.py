@@ -60,10 +60,13 @@ def test_the_source_lines_are_those_of_the_version_that_was_read_last(load):
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "latin-1"])
-@pytest.mark.parametrize("arguments", ["memory -P s.py", "memory -p workload=saved_module:Mine", "saved_module:Mine"])
+@pytest.mark.parametrize(
+    "arguments",
+    ["memory -P s.py", "memory -P workloada -p workload=saved_module:Mine", "saved_module:Mine -P workloada"],
+)
 def test_a_module_that_python_cannot_import_gets_advice(tmp_path, monkeypatch, encoding, arguments):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "saved_module.py").write_bytes(WORKLOAD.encode(encoding))
     (tmp_path / "s.py").write_text("import saved_module")
-    done = CliRunner().invoke(app, ["run", *arguments.split(), "-p", "recordcount=1"], catch_exceptions=False)
+    done = CliRunner().invoke(app, ["run", *arguments.split()], catch_exceptions=False)
     assert (done.exit_code, "as UTF-8" in done.output) == (2, True), done.output
