@@ -175,6 +175,7 @@ def test_each_property_that_names_an_input_is_known(database):
 )
 def test_each_property_that_names_an_output_is_known(folder, name):
     names = ["TOTAL.hgrm", "TOTAL.hdr", "TOTAL-percentiles.txt", ""]
+    Path("READ_ERROR-percentiles.txt").unlink()
     for end in names:
         shutil.copy("k.pem", f"x{end}")
     switches = {"hdrhistogram.fileoutput": True, "histogram.percentiles.export": True}
@@ -200,6 +201,42 @@ def test_the_library_refuses_too(folder):
         with pytest.raises(UsageError, match="would replace"):
             call()
     assert contents(folder) == before
+
+
+@pytest.mark.parametrize(
+    ("line", "name"),
+    [
+        ("report b.json", "b.html"),
+        ("report 0.json 1.json", "report.html"),
+        ("report sw", "sw/sweep.html"),
+        ("run memory -P w --hgrm x", "xREAD.hgrm"),
+        ("run memory -P w -p hdrhistogram.fileoutput=true", "READ.hdr"),
+        ("load memory -P w -p histogram.percentiles.export=true", "INSERT-percentiles.txt"),
+    ],
+)
+def test_a_name_that_was_not_typed_replaces_only_our_own_output(folder, line, name):
+    Path("READ_ERROR-percentiles.txt").unlink()
+    for _ in range(2):
+        assert CliRunner().invoke(app, line).exit_code == 0
+    assert Path(name).exists()
+    Path(name).write_text('<!doctype html>\n<html lang="en">\n<title>My notes on ycsbpy</title>\n')
+    before = contents(folder)
+    result = CliRunner().invoke(app, line)
+    assert (result.exit_code, name in result.stderr, contents(folder)) == (2, True, before)
+
+
+def test_a_typed_name_replaces_any_page(folder):
+    Path("b.html").write_text("mine")
+    assert CliRunner().invoke(app, "report b.json -o b.html").exit_code == 0
+    assert Path("b.html").read_text() != "mine"
+
+
+def test_a_sweep_keeps_the_users_files_in_its_folder(folder):
+    for name in ("sweep.html", "sweep.csv", "sweep.json"):
+        (out := Path(name.replace(".", "-"))).mkdir()
+        (out / name).write_text("mine")
+        assert CliRunner().invoke(app, f"sweep memory -P w --repeat 2 --out {out}").exit_code == 2
+        assert contents(out) == {out / name: b"mine"}
 
 
 def test_the_message_names_both_files(folder):

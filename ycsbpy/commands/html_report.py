@@ -38,13 +38,14 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
     If a run was killed, its JSON report is first recovered from its journal file.
     """
     names = [recover_report(name, notify) for name in dict.fromkeys(names or [""])]
+    is_typed = bool(output)
     folder = Path(names[0]) if len(names) == 1 and os.path.isdir(names[0]) else None  # noqa: PTH112  it raises nothing
     if len(names) == 1 and folder is None and not csv_file:
         document = next(read_reports(names)).document
         output = output or str(Path(names[0]).with_suffix(".html"))
         check_no_overwrites(
             attach_description_to_paths("the JSON report", *names),
-            attach_description_to_paths("the HTML report", output),
+            attach_description_to_paths("the HTML report", output, is_typed=is_typed),
         )
         write_html_report(document, output)
         return output
@@ -58,7 +59,7 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
     check_no_overwrites(
         documents,
         [
-            *attach_description_to_paths("the HTML report", output),
+            *attach_description_to_paths("the HTML report", output, is_typed=is_typed),
             *attach_description_to_paths("the CSV file", csv_file),
         ],
     )

@@ -120,12 +120,14 @@ def _settings_changed_error(file: Path, difference: str, advice: str) -> UsageEr
 
 def _check_no_file_collisions(path: Path, plan: SweepPlan, junit_file: str | None) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
-    names = [CSV_FILE, HTML_REPORT_FILE, *(run.report_file_name for run in plan.runs)]
+    names = [CSV_FILE, *(run.report_file_name for run in plan.runs)]  # the state says whether these are the sweep's
+    others = [HTML_REPORT_FILE]
     if plan.options.functions:
-        names += [FUNCTIONS_FILE, *{run.recording_file_name for run in plan.runs}]
+        others += [FUNCTIONS_FILE, *{run.recording_file_name for run in plan.runs}]
     outputs = [
         *attach_description_to_paths(SWEEP_STATE_FILE_LABEL, path / STATE_FILE),
         *attach_description_to_paths("a result of the sweep", *(path / name for name in names)),
+        *attach_description_to_paths("a result of the sweep", *(path / name for name in others), is_typed=False),
         *attach_description_to_paths("the JUnit file", junit_file),
     ]
     for measurements in dict.fromkeys(tuple(measurement_output_files(case.job)) for case in plan.cases):

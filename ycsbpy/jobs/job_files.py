@@ -100,9 +100,8 @@ def measurement_output_files(job: Job) -> list[PathWithDescription]:
         ("an interval log", outputs.logs, ".hdr"),
     ):
         if prefix is not None:
-            files += attach_description_to_paths(
-                role, *(f"{prefix}{name}{suffix}" for name in _latency_series_names(job.workload.kind_names))
-            )
+            paths = (f"{prefix}{name}{suffix}" for name in _latency_series_names(job.workload.kind_names))
+            files += attach_description_to_paths(role, *paths, is_typed=False)
     return files
 
 

@@ -41,22 +41,36 @@ _PROTECTED_CONTENT_PATTERNS = {
 
 They are recognised by content, because their paths need not appear on the command line.
 """
+_OWN_CONTENT_BY_SUFFIX = {
+    ".html": (
+        rb'<!doctype html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n<title>[^<]*</title>\n(<.*>\n){1,2}'
+        rb"""<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'sha256-"""
+    ),
+    ".hdr": rb"#\[(Logging for|Histogram log format)",
+    ".hgrm": rb"\s*Value\s+Percentile\s",
+    "-percentiles.txt": rb"\s*Value\s+Percentile\s",
+    ".perf.data": rb"PERFILE2",
+    "functions.csv": rb'(\xef\xbb\xbf)?"variant","name",',
+}
+"""How the outputs begin whose names ycsbpy makes up, in all releases. YCSB's and go-ycsb's latency files match too."""
 _CONTENT_DETECTION_BYTES = 1 << 14
 
 
 class PathWithDescription(NamedTuple):
     """A file's path, and the label by which error messages refer to it, such as ``the JSON report``.
 
-    For a file that is read, the path ``-`` means standard input.
+    For a file that is read, the path ``-`` means standard input. An output whose name the user has not typed may only
+    replace an earlier output of its kind.
     """
 
     file_description: str
     path: str
+    is_typed: bool = True
 
 
-def attach_description_to_paths(label: str, *paths: FileName) -> list[PathWithDescription]:
+def attach_description_to_paths(label: str, *paths: FileName, is_typed: bool = True) -> list[PathWithDescription]:
     """Pair each non-empty path with a label for error messages, such as ``the JSON report``."""
-    return [PathWithDescription(label, os.fspath(path)) for path in paths if path]
+    return [PathWithDescription(label, os.fspath(path), is_typed) for path in paths if path]
 
 
 def list_report_files(
@@ -79,7 +93,8 @@ def check_outputs_safe_to_write(inputs: Iterable[PathWithDescription], outputs: 
 
 
 def check_no_overwrites(inputs: Iterable[PathWithDescription], outputs: Iterable[PathWithDescription]) -> None:
-    """Raise ``UsageError`` if an output would overwrite an input, another output, or redirected stdout or stderr."""
+    """Raise ``UsageError`` if an output would overwrite an input, another output, redirected stdout or stderr, or a
+    file of the user's that the user has not named."""
     read = {_existing_file_id(0 if file.path == "-" else _resolve_input_path(file.path)): file for file in inputs}
     printed = {_existing_file_id(descriptor): name for name, descriptor in _STANDARD_STREAM_FDS.items()}
     written: dict[Hashable, PathWithDescription] = {}
@@ -93,6 +108,9 @@ def check_no_overwrites(inputs: Iterable[PathWithDescription], outputs: Iterable
             )
         if (content := _describe_if_unsafe_to_overwrite(output.path)) not in (None, output.file_description):
             raise UsageError(f"{name}: this would replace {content}; write another name")
+        if not output.is_typed and _has_foreign_content(output.path):
+            reason = f"{output.file_description} would replace this file, which is not ycsbpy's"
+            raise UsageError(f"{name}: {reason}; move it, or write another name for the output")
         other = written.setdefault(identity, output)
         if other is not output:
             raise UsageError(
@@ -144,6 +162,17 @@ def _output_file_id(path: str) -> Hashable | None:
             return _existing_file_id(path)
         return path
     return None
+
+
+def _has_foreign_content(path: str) -> bool:
+    """Whether a file has content that is not known to be an earlier output."""
+    try:
+        with open(_expand_home(path), "rb") as file:  # noqa: PTH123
+            beginning = file.read(_CONTENT_DETECTION_BYTES)
+    except (OSError, ValueError):
+        return _existing_file_id(_expand_home(path)) is not None
+    signs = (sign for suffix, sign in _OWN_CONTENT_BY_SUFFIX.items() if path.endswith(suffix))
+    return bool(beginning) and not any(re.match(sign, beginning) for sign in signs)
 
 
 def _describe_if_unsafe_to_overwrite(path: str) -> str | None:
