@@ -24,7 +24,9 @@ plugins:
   - search
 markdown_extensions:
   - tables
-  - toc: {permalink: true}
+  - toc:
+      permalink: true
+      slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}} # the same anchors as on GitHub
   - pymdownx.highlight: {pygments_lang_class: true}
   - pymdownx.superfences
 validation:
@@ -112,13 +114,13 @@ nav:
           - Write a scenario: reference/api/scenarios.md
           - Compare and sweep: reference/api/compare.md
           - Analyse a run: reference/api/metrics.md
-          - Write a YCSB workload: reference/api/workloads.md
+          - Write a Workload class: reference/api/workloads.md
+          - Compose a workload: reference/api/compose.md
           - Write a driver: reference/api/drivers.md
+          - Test your code: reference/api/testing.md
           - Manage a TiKV cluster: reference/api/clusters.md
           - Configure a benchmark: reference/api/config.md
           - Handle errors: reference/api/errors.md
-          - Other types: reference/api/other-types.md
-          - Compatibility helpers: reference/api/compatibility.md
       - The project:
           - Performance: performance.md
           - Design: design.md

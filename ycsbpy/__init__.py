@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config, Property, load_config, make_config
     from ycsbpy.databases.sql.statements.scripts import split_sql
     from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.drivers.catalog import Catalog, Selection
+    from ycsbpy.drivers.data_limits import DataLimits
     from ycsbpy.drivers.memory import MemoryDriver
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.experiment.library import sweep
@@ -35,8 +37,10 @@ if TYPE_CHECKING:
 __all__ = [
     "Accounting",
     "Batch",
+    "Catalog",
     "Config",
     "CoreWorkload",
+    "DataLimits",
     "Db",
     "Document",
     "Draw",
@@ -53,6 +57,7 @@ __all__ = [
     "Result",
     "Rollback",
     "Scenario",
+    "Selection",
     "Series",
     "StopSignal",
     "Summary",
@@ -96,6 +101,8 @@ _EXPORTED_NAMES_BY_MODULE = {
     "ycsbpy.config": ("Config", "Property", "load_config", "make_config"),
     "ycsbpy.databases.sql.statements.scripts": ("split_sql",),
     "ycsbpy.drivers.base": ("Driver", "SyncDriver"),
+    "ycsbpy.drivers.catalog": ("Catalog", "Selection"),
+    "ycsbpy.drivers.data_limits": ("DataLimits",),
     "ycsbpy.drivers.memory": ("MemoryDriver",),
     "ycsbpy.errors": ("YcsbpyError",),
     "ycsbpy.experiment.library": ("sweep",),

@@ -7,7 +7,7 @@ from functools import cached_property
 import pytest
 
 import ycsbpy
-from ycsbpy.docgen.named_types import parse_module
+from ycsbpy.docgen.api_reference import parse_module
 
 
 @pytest.mark.parametrize("name", sorted(set(ycsbpy.__all__) - {"__version__"}))

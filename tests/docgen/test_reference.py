@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from importlib import import_module
 from pathlib import Path
 
-import ycsbpy
+import pytest
+
 from ycsbpy.cli.app import COMMANDS
 from ycsbpy.docgen import api_reference
-from ycsbpy.docgen.api_pages import MAIN_REFERENCE_PAGES
+from ycsbpy.docgen.api_pages import API_PAGES
 from ycsbpy.docgen.reference import render_cli_reference
 
 WRITTEN = Path(__file__).parents[2] / "docs/reference/cli.md"
@@ -26,26 +26,31 @@ def test_the_page_in_the_checkout_has_every_command() -> None:
     assert "## ycsbpy playground scale-out" in headings(render_cli_reference())
 
 
-def test_the_python_page_has_what_the_package_exports() -> None:
-    """The page can be read without building the site."""
-    text = "".join(api_reference.render_api_reference_pages()[f"api/{page.file}"] for page in MAIN_REFERENCE_PAGES)
-    here = {name for name in ycsbpy.__all__ if f"## {name}\n" in text}
-    assert set(ycsbpy.__all__) - here == {"__version__"}
-    assert all(f"## {name}\n" in text for name in ("Glance", "Recovery"))  # parts of a Summary
-    assert "`met: bool`" in text  # whether an objective is met
-    assert ":::" not in text
+NAMES = [entry for page in API_PAGES for entry in page.names]
 
 
-def test_the_python_page_defines_the_types_that_it_names() -> None:
-    """Results and aliases of signatures, and the types of their fields."""
-    others = api_reference.render_api_reference_pages()["api/other-types.md"]
-    assert all(f"## {name}\n" in others for name in ("Dropped", "Files", "Verification", "CapacityPoint"))
-    assert "## Summary\n" not in others
+def section(page, name):
+    return api_reference.render_api_reference_pages()[f"api/{page}.md"].split(f"\n## {name}\n")[1].split("\n## ")[0]
 
 
-def test_each_documented_import_works_and_appears_once() -> None:
-    imports = re.findall(
-        r"(?m)^`from (\S+) import (\w+)`$", "".join(api_reference.render_api_reference_pages().values())
-    )
-    assert len(imports) == len(set(imports)) > 100
-    assert [name for module, name in imports if name not in import_module(module).__all__] == []
+def test_the_api_is_small_and_each_name_is_exported_once():
+    assert len(NAMES) == len({getattr(import_module(entry.module), entry.name) for entry in NAMES}) <= 120
+    assert [entry.path for entry in NAMES if entry.name not in import_module(entry.module).__all__] == []
+
+
+@pytest.mark.parametrize("module", ["ycsbpy", "ycsbpy.results"])
+def test_the_api_has_what_a_module_for_users_exports(module):
+    exported = set(import_module(module).__all__) - {"__version__"}
+    assert {entry.name for entry in NAMES if entry.module == module} == exported
+
+
+def test_a_received_type_has_attributes_but_no_constructor():
+    glance = section("metrics", "Glance")
+    assert "- `p95_ns: int`" in glance
+    assert ("class Glance" in glance, "Glance.of" in glance) == (False, False)
+    assert "def __init__(" in section("testing", "ScriptedDriver")
+
+
+def test_a_class_has_the_members_of_its_internal_base():
+    assert "- `has_server: " in section("drivers", "Driver")
+    assert "### SyncDriver.from_config" in section("drivers", "SyncDriver")

@@ -21,6 +21,8 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from ycsbpy.cluster.playground import Playground
     from ycsbpy.cluster.topology import Display, Instance, Spec, Topology
+    from ycsbpy.observe.health import Verdict
+    from ycsbpy.observe.snapshot import Snapshot, StoreFacts
     from ycsbpy.observe.verification import verify_balance, verify_replication
     from ycsbpy.observe.waiting import VerificationResult
 
@@ -28,8 +30,11 @@ __all__ = [
     "Display",
     "Instance",
     "Playground",
+    "Snapshot",
     "Spec",
+    "StoreFacts",
     "Topology",
+    "Verdict",
     "VerificationResult",
     "verify_balance",
     "verify_replication",
@@ -39,8 +44,11 @@ LAZY_EXPORTS = {
     "Display": "ycsbpy.cluster.topology",
     "Instance": "ycsbpy.cluster.topology",
     "Playground": "ycsbpy.cluster.playground",
+    "Snapshot": "ycsbpy.observe.snapshot",
     "Spec": "ycsbpy.cluster.topology",
+    "StoreFacts": "ycsbpy.observe.snapshot",
     "Topology": "ycsbpy.cluster.topology",
+    "Verdict": "ycsbpy.observe.health",
     "VerificationResult": "ycsbpy.observe.waiting",
     "verify_balance": "ycsbpy.observe.verification",
     "verify_replication": "ycsbpy.observe.verification",

@@ -1,0 +1,54 @@
+"""The types that ycsbpy's functions return, and their parts. Import them for annotations; only ycsbpy creates them."""
+
+from ycsbpy._native.channels import Rows
+from ycsbpy.commands.compare_reports import ComparisonResult
+from ycsbpy.commands.verify_data import Verification
+from ycsbpy.measure.call_counts import CallCounts, StatementCounts
+from ycsbpy.measure.capacity import CapacitySearchResult
+from ycsbpy.measure.count_types import ErrorCount
+from ycsbpy.measure.diagnosis import Breakdown, Diagnosis, Finding
+from ycsbpy.measure.events import ClusterEvent
+from ycsbpy.measure.impacts import Impact, Period
+from ycsbpy.measure.objectives import Verdict
+from ycsbpy.measure.overview import Glance
+from ycsbpy.measure.problems import Problem
+from ycsbpy.measure.recovery import Recovery
+from ycsbpy.measure.server_info import WriteCheck
+from ycsbpy.measure.target_rate.stage_metrics import RateStageMetrics
+from ycsbpy.measure.windows import Window
+from ycsbpy.report.compare_documents import Comparison
+from ycsbpy.report.comparison.rows import ComparisonRow
+from ycsbpy.report.sweep.function_changes import FunctionChange
+from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
+from ycsbpy.statistics.comparison import MetricChange
+from ycsbpy.tables.actions.drop import Dropped
+
+__all__ = [
+    "Breakdown",
+    "CallCounts",
+    "CapacitySearchResult",
+    "ClusterEvent",
+    "Comparison",
+    "ComparisonResult",
+    "ComparisonRow",
+    "Diagnosis",
+    "Dropped",
+    "ErrorCount",
+    "Finding",
+    "FunctionChange",
+    "Glance",
+    "Impact",
+    "MetricChange",
+    "Period",
+    "Problem",
+    "RateStageMetrics",
+    "Recovery",
+    "Rows",
+    "StatementCounts",
+    "SweepRunResult",
+    "SweepVariant",
+    "Verdict",
+    "Verification",
+    "Window",
+    "WriteCheck",
+]
