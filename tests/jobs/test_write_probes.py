@@ -69,6 +69,16 @@ def run(store, **more):
     return ycsbpy.run("workloadc", driver=store, recordcount=1, operationcount=1, check_writes=True, **more)
 
 
+def test_an_open_driver_of_a_server_is_refused_because_it_cannot_reconnect():
+    class Remote(Store):
+        has_server = True
+
+    store = Remote()
+    with pytest.raises(ycsbpy.errors.UsageError, match="database="):
+        run(store)
+    assert not store.keys
+
+
 def failures(summary):
     return [(problem.kind, problem.exit_code) for problem in summary.problems if problem.exit_code]
 

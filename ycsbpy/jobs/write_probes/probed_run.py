@@ -72,6 +72,7 @@ class ProbedRun:
 
     async def run(self, run_phase: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run the phase. If no probe can be written, raise ``UsageError`` or ``ClusterError`` before it starts."""
+        self._check_probes_can_reconnect()
         async with AsyncExitStack() as stack:
             with use_connection_log(ConnectionLog()):
                 client = await self._running.stop.unless_requested(self._prepare(stack))
@@ -94,6 +95,12 @@ class ProbedRun:
         summary = with_facts(summary, probe_times=ProbeTimes(writer.sent_s, writer.acknowledged_s, origin_s))
         return replace(summary, write_check=self._build_result(writer.longest_gap_s, origin_s, failure))
 
+    def _check_probes_can_reconnect(self) -> None:
+        """Refuse a driver of which no second one can be made. Its old connections may lead to a former primary."""
+        has_only_old_connections = self._database.user_driver is not None and self._copy_user_driver() is None
+        if has_only_old_connections and self._database.capabilities.is_database_out_of_process:
+            raise UsageError(f"{_FLAG}: the probes need new connections; pass the class as database=, not driver=")
+
     @asynccontextmanager
     async def _connect(self, *, is_first: bool) -> AsyncIterator[ProbeClient]:
         def check_safety(database: DatabaseUnderTest) -> None:
@@ -114,11 +121,6 @@ class ProbedRun:
                 on_open=check_safety,
             )
             driver = await stack.enter_async_context(connecting)
-            if not is_first and driver is self._database.user_driver:
-                self._running.warn(
-                    f"{_FLAG}: the probes are read on your driver's old connections, which may lead to a former "
-                    "primary; pass database= instead"
-                )
             yield stack.enter_context(closing(ProbeClient(driver, self._config)))
 
     def _copy_user_driver(self) -> Driver | SyncDriver | None:
