@@ -13,6 +13,7 @@ from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.counters import fetch_info
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
 from ycsbpy.databases.redis.roles import master_address_of_replica
+from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Result
 
@@ -47,12 +48,11 @@ async def check_job_allowed(router: Router, intent: JobToValidate, info: Mapping
     config = intent.config
     if not intent.is_scenario:  # a scenario's commands and keys are unknown
         await _check_server_allows_workload(router, intent)
-    if intent.writes_data and (master := master_address_of_replica(info)):
-        intent.warn(
-            f"{router.masters()[0].connector.server_label} is a replica of {master}: "
-            "what it accepts reaches no other server, "
-            "and is gone when it next copies its master"
-        )
+    master = master_address_of_replica(info)
+    if intent.writes_data and master and info.get("slave_read_only") == "0":
+        replica = router.masters()[0].connector.server_label
+        danger = f"{replica} is a replica of {master}, and loses what it accepts when it next copies its master"
+        intent.warn(refuse_unless_forced(config, danger, f"set redis.addr to {master}").text)
     if not config.boolean("ignoremanifest"):
         key = metadata_key(intent.table)
         reply = await router.send(READ_OUTCOME_IF_NO_RESPONSE, key, encode_command(("HGETALL", key)))

@@ -90,8 +90,10 @@ def test_a_replica_that_takes_writes_or_no_calls_names_its_master(table):
         master = f"127.0.0.1:{replica.reserve_port()}"
         replica.cli("replicaof", *master.split(":"))
         replica.cli("config", "set", "replica-read-only", "no")
-        told = " ".join(invoke(replica, "load", table=table, recordcount=5).output.split())
-        assert f"is a replica of {master}: what it accepts" in told
+        assert f"set redis.addr to {master}" in refusal(replica, "load", table=table, recordcount=5)
+        assert replica.cli("dbsize") == "0"
+        invoke(replica, "load --force", table=table, recordcount=5)
+        invoke(replica, "run -P workloadc", table=table, operationcount=5)
         replica.cli("config", "set", "replica-serve-stale-data", "no")
         assert f"(it is a replica of {master})" in " ".join(
             invoke(replica, "run", 4, table=table, recordcount=5, operationcount=5).stderr.split()
