@@ -16,6 +16,7 @@ from ycsbpy.clock import SystemClock
 
 SECOND = 10**9
 WALL_START_S = 1_700_000_000
+ROW = {"field0": b"x"}
 
 
 class Outage(NamedTuple):
@@ -95,7 +96,7 @@ class Store(ycsbpy.Driver):
         request, error = self.admit(key, asyncio.get_running_loop().time(), is_write=is_write)
         await asyncio.get_running_loop().pass_time(request.ended - request.arrived)
         self.log.append(request)
-        return ycsbpy.Result(ycsbpy.Outcome.FAILED, error=error) if error else ycsbpy.Result(ycsbpy.Outcome.OK, row={})
+        return ycsbpy.Result(ycsbpy.Outcome.FAILED, error=error) if error else ycsbpy.Result(ycsbpy.Outcome.OK, ROW)
 
     def admit(self, key, arrived, *, is_write):
         """Return what will become of a request, and the name of its error, if any."""

@@ -5,12 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.conclusion.slos import with_downtime_counted
 from ycsbpy.config.values import printable
 from ycsbpy.measure.objectives import PeriodObjective, Verdict
-from ycsbpy.measure.outages.period_metrics import judge_period, measure_impacts
+from ycsbpy.measure.outages.period_metrics import judge_period, measure_impacts, windows_of_period
+from ycsbpy.measure.outages.unsent_operations import list_downtimes_ns
+from ycsbpy.measure.window_index import get_time_series_cache
 
 if TYPE_CHECKING:
     from ycsbpy.measure.facts import CommandFacts
+    from ycsbpy.measure.impacts import Impact
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["with_command_costs"]
@@ -27,6 +31,16 @@ def with_command_costs(summary: Summary, commands: CommandFacts) -> Summary:
         name = f'command {number} ("{printable(title, 30)}"): ' if len(commands.titles) > 1 else ""
         for slo in commands.slos:
             if isinstance(slo, PeriodObjective):
-                verdict = judge_period(slo, impact, summary)
+                verdict = _judge_with_downtime(slo, impact, summary)
                 verdicts.append(Verdict(slo, verdict.value, verdict.met, name + verdict.text))
     return replace(summary, impacts=impacts, objectives=tuple(verdicts))
+
+
+def _judge_with_downtime(slo: PeriodObjective, impact: Impact | None, summary: Summary) -> Verdict:
+    verdict = judge_period(slo, impact, summary)
+    if not (verdict.met and slo.is_for_latency and summary.target is None and impact and impact.before):
+        return verdict
+    index, period = get_time_series_cache(summary.windows), impact.periods[slo.period]
+    steady = windows_of_period(index, impact.before)
+    lengths_ns = list_downtimes_ns(summary, slo.kind, windows_of_period(index, period), steady=steady)
+    return with_downtime_counted(verdict, lengths_ns, period.seconds)

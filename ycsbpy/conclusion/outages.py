@@ -19,7 +19,6 @@ from ycsbpy.measure.diagnosis import (
 )
 from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.impacts import RESTART_NOTE
-from ycsbpy.measure.objectives import PeriodObjective
 from ycsbpy.measure.outages.client_limits import with_client_limits
 from ycsbpy.measure.outages.stalls import describe_servers_in_stalls, find_stalls, total_stall_ns
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
@@ -88,7 +87,7 @@ def relate_to_disruptions(
             related.append(problem)
         elif not is_planned:
             related.append(replace(problem, cause=ProblemCause.OUTAGE))
-    return [*related, *_stall_omitted_warning(summary), *_idle_store_warnings(summary, events)]
+    return [*related, *_idle_store_warnings(summary, events)]
 
 
 def _are_all_outages_planned(summary: Summary) -> bool:
@@ -175,18 +174,6 @@ def _describe_failover(summary: Summary, document: Document) -> str:
 def _describe_lost_store(store: int, summary: Summary) -> str:
     address = f" at {summary.stores[store]}" if store in summary.stores else ""
     return f"store {store}{address} did not respond"
-
-
-def _stall_omitted_warning(summary: Summary) -> Iterator[Problem]:
-    """Warn if a closed loop stood still and yet met an SLO on its latencies, which suffer from coordinated omission."""
-    met = [verdict.objective for verdict in summary.objectives if verdict.met]
-    for slo in met if summary.target is None else ():
-        if isinstance(slo, PeriodObjective) and (slo.figure == "mean" or slo.figure.startswith("p")):
-            periods = (impact.periods.get(slo.period) for impact in summary.impacts if impact.kind == "command")
-            if any(period and period.downtime_s for period in periods):
-                text = f"{slo.name} leaves out the downtime, because waiting clients send nothing; add --target"
-                yield make_problem(ProblemKind.STALL_OMITTED, text)
-                return
 
 
 def _idle_store_warnings(summary: Summary, events: Sequence[ClusterEvent]) -> Iterator[Problem]:

@@ -30,7 +30,11 @@ def conclude_phase(summary: Summary, document: Document) -> Summary:
     if summary.stopped_by == KILLED:  # only the end of its time line is at hand
         return replace(summary, problems=find_problems(summary))
     has_bug = bool(find_script_errors(summary))
-    summary = replace(summary, objectives=tuple(slo.judge(summary) for slo in facts.limits.slos))
+    summary = replace(summary, objectives=())
+    if facts.limits.slos:
+        from ycsbpy.conclusion.slos import with_slo_verdicts
+
+        summary = with_slo_verdicts(summary)
     summary = replace(summary, diagnosis=None if has_bug else _diagnose(summary))
     if facts.commands is not None and (facts.commands.started or not has_bug):
         from ycsbpy.conclusion.commands import with_command_costs

@@ -35,7 +35,7 @@ _RULES = (
     _Rule(ProblemKind.TABLE_LOST, (ProblemKind.RECORDS_NOT_FOUND, ProblemKind.SLOWER_UPDATES), stopped_by=TABLE_LOST),
     _Rule(ProblemKind.WRITE_CONFLICTS, (ProblemKind.OPERATIONS_FAILED, ProblemKind.OUTCOME_UNKNOWN)),
     _Rule(ProblemKind.INCOMPLETE, (ProblemKind.LOAD_INCOMPLETE,)),
-    _Rule(ProblemKind.NOTHING_FOUND, (ProblemKind.ROWS_NOT_FOUND,)),
+    _Rule(ProblemKind.ROWS_NOT_FOUND, (ProblemKind.NOTHING_FOUND,)),
     _Rule(ProblemKind.STARTED_LATE, (ProblemKind.NOT_TOGETHER,)),
     _Rule(ProblemKind.TARGET_MISSED, (ProblemKind.NO_ANSWERS,), cause=ProblemCause.NO_SERVER_RESPONSES),
     _Rule(ProblemKind.TARGET_MISSED, (ProblemKind.POPULAR_KEYS,), cause=ProblemCause.POPULAR_KEYS),

@@ -33,6 +33,7 @@ __all__ = [
     "TikvSettings",
     "WorkloadSettings",
     "add_property_names_to_error",
+    "allowed_misses",
     "conflicting_properties_error",
     "database_may_evict_records",
     "format_setting",
@@ -607,12 +608,17 @@ def _reject_batched_scans(config: Config) -> None:
         )
 
 
+def allowed_misses(config: Config) -> AllowedErrors:
+    """Return how many operations may find no record, unless every record is known to have been loaded."""
+    return AllowedErrors(percent=1) if config.value("allowmisses") is None else config.allowed_errors("allowmisses")
+
+
 def database_may_evict_records(config: Config) -> bool:
     """Return whether the database is treated as a cache that may evict data.
 
     This is the case if the user allows over 1% of operations to find no record (the property ``allowmisses``).
     """
-    return (config.allowed_errors("allowmisses").percent or 0) > 1
+    return (allowed_misses(config).percent or 0) > 1
 
 
 def _check_allowmisses(config: Config) -> None:

@@ -173,6 +173,8 @@ class Capabilities:
     count_evictions: Callable[[Any], Awaitable[Mapping[str, str] | None]] | None = None
     """Returns the eviction counter of each server process that may have evicted keys without a time to live, or
     ``None`` if the servers do not say."""
+    may_read_stale_data: Callable[[Any], Awaitable[bool]] | None = None
+    """Returns whether a run's reads may go to a replica that lags behind. Raises ``ClusterError``."""
     get_config: Callable[[Any], Config] | None = None
     """Returns the configuration from which a second driver, with connections of its own, can be made."""
     protect_replication: Callable[[Any, str], Awaitable[None]] | None = None

@@ -26,7 +26,6 @@ __all__ = ["SideHistory", "count_operations", "report_of_side", "with_samples"]
 
 _WARNINGS_ABOUT_TIMING = (
     ProblemKind.NO_ANSWERS,
-    ProblemKind.STALL_OMITTED,
     ProblemKind.DELAYED_BY_PYTHON,
     ProblemKind.STORE_UNREACHABLE,
     ProblemKind.STARTED_LATE,

@@ -110,7 +110,8 @@ class WorkerPool:
         summary = document.phases[-1]
         if not self._is_measuring:
             return summary
-        return with_facts(summary, limits=replace(facts_of(summary).limits, slos=request.plan.slos))
+        limits = replace(facts_of(summary).limits, slos=request.plan.slos, has_rate_slo=request.plan.has_rate_slo)
+        return with_facts(summary, limits=limits)
 
     async def finish(self) -> Document:
         """Wait for the workers to finish the job, and return their merged report.

@@ -15,6 +15,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
 from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.jobs.allowed_misses import MissWatcher
 from ycsbpy.jobs.fresh_values import noop_update_warning, set_seed_for_field_values
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.ordered_load import confirm_load_step, enforce_load_step_order, stop_after_lost_writes
@@ -69,6 +70,7 @@ async def run_phases(
     if table is not None and table.has_accepted_write:  # so the address is no replica's
         errors = measured.insert_retries.transient_from_start | READ_ONLY_ERRORS
         measured = replace(measured, insert_retries=replace(measured.insert_retries, transient_from_start=errors))
+    running.watchers.insert(0, MissWatcher(running, driver, table, is_preloaded=is_new).run)
     if problem := noop_update_warning(job, driver):
         running.problems.append(problem)
     with closing(SystemClock()) as clock:

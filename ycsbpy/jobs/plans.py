@@ -13,7 +13,7 @@ from ycsbpy.config.outages import (
     retry_delays_for_load,
     stops_on_permanent_errors,
 )
-from ycsbpy.config.settings import RunSettings, database_may_evict_records
+from ycsbpy.config.settings import RunSettings, allowed_misses, database_may_evict_records
 from ycsbpy.jobs.worker_limits import error_if_job_cannot_use_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import make_send_schedule
@@ -49,11 +49,12 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         no_progress_timeout_s=settings.give_up_seconds,
         allowed_errors=settings.allowed_errors,
         missing_records_are_errors=job.expects_all_records_to_exist,
-        allowed_not_found_results=job.config.allowed_errors("allowmisses"),
+        allowed_not_found_results=allowed_misses(job.config),
         aborts_if_table_empty=not (
             job.needs_existing_data or job.config.as_go_ycsb or database_may_evict_records(job.config)
         ),
         slos=tuple(one for one in job.whole_phase_slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
+        has_rate_slo=any(one.figure == "rate" for one in job.whole_phase_slos),
         shard=shard,
         slo_abort_after_s=settings.abort_seconds,
         stages=settings.stages,

@@ -11,7 +11,6 @@ from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.measure.merge_rules import Ratio, WorkCounter, make_counter_field
-from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.windows import added
 
 if TYPE_CHECKING:
@@ -22,10 +21,10 @@ __all__ = [
     "OTHER_STATEMENTS",
     "CallCounts",
     "StatementCounts",
+    "count_missing_rows",
     "first_attempts",
-    "missing_share",
     "reads_rows",
-    "rows_not_found",
+    "sends_deletes",
     "timed_calls",
 ]
 
@@ -35,7 +34,7 @@ OTHER_STATEMENTS = "(all others)"
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS_EVENT = "missing rows"
 """The name of the counter that a scenario script increments when an expected row is missing."""
-_MAX_MISSING_ROWS_PER_STATEMENT = 0.01
+_DELETE_PATTERN = re.compile(r"\s*(db\.delete|(DELETE|DEL|UNLINK|TRUNCATE)\b)", re.IGNORECASE)
 _MYSQL_UPSERT_PATTERN = re.compile(r"^\s*REPLACE\b|\bON\s+DUPLICATE\s+KEY\b", re.IGNORECASE)
 _REDIS_COMMAND_PATTERN = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
@@ -213,24 +212,16 @@ def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
     return {text: each for text, each in named.items() if each.count and not text.startswith(BEGINNINGS)}
 
 
-def missing_share(calls: Mapping[str, CallCounts]) -> float:
-    """Return the fraction of statements that should have found a row but did not.
+def count_missing_rows(calls: Mapping[str, CallCounts]) -> tuple[int, int]:
+    """Return how many statements should have found a row but did not, and the number of all statements.
 
     The scenario reports each such statement by incrementing its ``missing rows`` counter.
     """
     missing = sum(counts.events.get(_MISSING_ROWS_EVENT, 0) for counts in calls.values())
-    return missing / max(1, missing, sum(counts.calls for counts in calls.values()))
+    return missing, max(missing, sum(counts.calls for counts in calls.values()))
 
 
-def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
-    """Return a warning if over 1 % of the statements found no row although they should have.
-
-    A statement that finds nothing is cheaper for the server, so the results then look too good.
-    """
-    if (share := missing_share(calls)) <= _MAX_MISSING_ROWS_PER_STATEMENT:
-        return None
-    return make_problem(
-        ProblemKind.ROWS_NOT_FOUND,
-        f"{share:.0%} of the statements found no row, so the server did less work; the IDs have gaps, or this run or "
-        "an earlier one deleted rows",
-    )
+def sends_deletes(calls: Mapping[str, CallCounts]) -> bool:
+    """Whether a scenario has sent a statement, a command or a call that deletes."""
+    texts = (text for counts in calls.values() for text in (*counts.statements, *counts.key_calls))
+    return any(map(_DELETE_PATTERN.match, texts))

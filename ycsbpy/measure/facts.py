@@ -79,9 +79,14 @@ class Limits:
     no_progress_timeout_s: float = 0.0
     max_outage_s: float | None = None
     slos: tuple[Objective, ...] = ()
+    has_rate_slo: bool = False
+    """Whether the job has an SLO for its rate. A shard's ``slos`` lack one that only all shards can meet together."""
+
+    def allows_misses(self, misses: int, lookups: int) -> bool:
+        return self.allowed_misses is None or self.allowed_misses.allows(misses, lookups)
 
     def has_too_many_misses(self, by_kind: Mapping[str, Accounting]) -> bool:
-        return self.allowed_misses is not None and not self.allowed_misses.allows(*count_misses(by_kind))
+        return not self.is_load and not self.allows_misses(*count_misses(by_kind))
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,7 +118,10 @@ class CommandFacts:
 
 @dataclass(frozen=True, slots=True)
 class PhaseFacts:
-    """What is known about a phase beyond its metrics. Reports store only ``breaks``."""
+    """What is known about a phase beyond its metrics.
+
+    Reports store only ``breaks``, ``downtimes_ns`` and the allowed misses.
+    """
 
     limits: Limits = field(default_factory=Limits)
     observed: tuple[Problem, ...] = ()
@@ -130,6 +138,8 @@ class PhaseFacts:
     """Whether the server's metrics also cover seconds that were cut off the phase."""
     limiting_step: Summary | None = None
     """The step of a capacity search that shows the bottleneck, which is then diagnosed instead of this phase."""
+    downtimes_ns: tuple[Mapping[str, tuple[int, ...]], ...] = ()
+    """For each shard of a closed loop, the lengths of the stretches of downtime, by the kind in a latency SLO."""
 
 
 @dataclass(frozen=True, slots=True)

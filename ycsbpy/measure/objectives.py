@@ -177,6 +177,11 @@ class Objective:
         return self.figure if self.kind == TOTAL else f"{self.kind}.{self.figure}"
 
     @property
+    def is_for_latency(self) -> bool:
+        """Whether the SLO limits a percentile, the mean or the maximum of the latency."""
+        return self.figure in ("mean", "max") or self.figure.startswith("p")
+
+    @property
     def allowed_violation_fraction(self) -> float | None:
         """The fraction of operations that may violate the SLO, for example 0.01 for an SLO on the p99.
 
@@ -359,7 +364,8 @@ class Verdict:
     """The result of evaluating an SLO.
 
     ``value`` has the unit of the SLO's limit. It is ``None`` if the metric was not measured, and the SLO is then
-    missed. ``text`` is a one-line description.
+    missed. A latency within its limit is missed too if it leaves out a downtime, or was not measured at the target
+    rate. ``text`` is a one-line description.
     """
 
     objective: Objective
@@ -371,6 +377,12 @@ class Verdict:
     def problem(self) -> Problem | None:
         """The problem to report for a missed SLO, which sets the exit code; ``None`` if the SLO is met."""
         return None if self.met else make_problem(ProblemKind.OBJECTIVE_MISSED, self.text, ObjectiveMissed.exit_code)
+
+    def overruled(self, reason: str) -> Verdict:
+        """Return a met latency SLO as missed, for a reason that its figure does not show. Other verdicts stay."""
+        if not (self.met and self.objective.is_for_latency):
+            return self
+        return replace(self, met=False, text=f"{self.text}, but {reason}")
 
 
 def parse_slos(config: Config) -> tuple[Objective, ...]:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import astuple
+from dataclasses import astuple, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.measure.dataclass_json import (
     InvalidFieldError,
     dataclass_from_json,
@@ -45,7 +46,8 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
 
     Computed values, such as the throughput, TPS and per-stage metrics, are included for tools that read the JSON.
     """
-    load = summary.client_load
+    load, facts = summary.client_load, facts_of(summary)
+    misses = facts.limits.allowed_misses
     return dataclass_to_json(
         summary,
         series={name: _latency_histograms_to_json(series) for name, series in summary.series.items()},
@@ -58,7 +60,9 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
         qps=summary.qps,
         tpmc=summary.tpmc,
         stages=to_json_value(summary.stages),
-        connection_breaks=to_json_value(facts_of(summary).breaks),
+        connection_breaks=to_json_value(facts.breaks),
+        allowed_misses=None if misses is None else str(misses),
+        slo_downtimes_ns=to_json_value(facts.downtimes_ns),
     )
 
 
@@ -75,6 +79,12 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
     )
     if breaks := from_json_value(tuple[ConnectionBreak, ...], data.get("connection_breaks", []), "connection_breaks"):
         summary = with_facts(summary, breaks=breaks)
+    if downtimes := data.get("slo_downtimes_ns"):
+        lengths = from_json_value(tuple[dict[str, tuple[int, ...]], ...], downtimes, "slo_downtimes_ns")
+        summary = with_facts(summary, downtimes_ns=lengths)
+    if stored := data.get("allowed_misses"):
+        misses = from_json_value(PROPERTY_TABLE["allowmisses"].parse, stored, "allowed_misses")
+        summary = with_facts(summary, limits=replace(facts_of(summary).limits, allowed_misses=misses))
     if any("is_mistake" not in error for error in data.get("errors", ())):
         from ycsbpy.report.legacy import classify_errors_in_legacy_report
 

@@ -43,6 +43,8 @@ class EmptyReads:
         batches = workload if isinstance(workload, BatchedWorkload) else None
 
         def counted(operation: Operation, result: object) -> object:
+            if workload.absent_share and workload.asks_for_absent(operation):
+                return result
             if _is_empty(result) and (batches is None or any(map(_is_empty, batches.results_in_batch(operation)))):
                 self.count += 1  # CPython switches no threads within this statement
             return result

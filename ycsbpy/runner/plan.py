@@ -123,6 +123,7 @@ class PhasePlan:
     """Whether clients start when an operation is due and none is free. ``clients`` is then their limit."""
     has_fixed_clients: bool = False
     """Whether no phase of the job may have more clients, because the driver was opened for this number."""
+    has_rate_slo: bool = False
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
         """Build a phase's summary from its counters and this plan."""
@@ -141,14 +142,16 @@ class PhasePlan:
     @property
     def limits(self) -> Limits:
         """The settings against which the phase is judged."""
+        counts_misses = self.missing_records_are_errors or self.phase == Phase.LOAD
         return Limits(
             is_load=self.phase == Phase.LOAD,
             allowed_errors=self.allowed_errors,
-            allowed_misses=self.allowed_not_found_results if self.missing_records_are_errors else None,
+            allowed_misses=self.allowed_not_found_results if counts_misses else None,
             starts_with_empty_table=self.starts_with_empty_table,
             no_progress_timeout_s=self.no_progress_timeout_s,
             max_outage_s=self.max_outage_s,
             slos=self.slos,
+            has_rate_slo=self.has_rate_slo,
         )
 
     @property

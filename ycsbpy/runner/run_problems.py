@@ -10,11 +10,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.values import printable
+from ycsbpy.config.values import AllowedErrors, printable
 from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
-from ycsbpy.measure.call_counts import reads_rows, rows_not_found
+from ycsbpy.measure.call_counts import count_missing_rows, reads_rows
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
 from ycsbpy.measure.facts import JobFacts, count_misses, facts_of, has_observed
@@ -97,6 +97,7 @@ _MISSED_TARGET_REASON_BY_PROBLEM = {
 """Maps each kind of worker or shard failure to the text that explains why the target rate was missed."""
 
 _BUSY_CLIENTS_SHARE = 0.8
+_MISSING_ROWS_TO_WARN_FRACTION = 0.01
 _MAX_EXCEPTION_CHARS = 160
 _KEY_WAITS_TO_WARN_FRACTION, _MIN_KEY_WAITS_TO_WARN = 0.1, 100
 
@@ -117,8 +118,8 @@ def find_problems(summary: Summary, job: JobFacts | None = None) -> tuple[Proble
         missing_records_problem(facts.limits, summary.by_kind),
         *_restart_and_eviction_problems(summary),
         _detect_always_empty_reads(summary),
-        rows_not_found(summary.calls),
-        _empty_reads_warning(summary),
+        _missing_rows_problem(summary),
+        _empty_reads_problem(summary),
         _detect_load_without_writes(summary),
         failed_operations_problem(
             facts.limits, _op_counts_without_lost_workers(summary), summary.errors, summary.calls
@@ -184,6 +185,8 @@ def missing_records_problem(
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
     if count_lookups_on_empty_table(limits, by_kind):
         reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
+    elif limits.allowed_misses == AllowedErrors():
+        reason = "none may be missing; if the table has lost them, load it again"
     else:
         reason = (
             "perhaps nothing was loaded into this table, its load was interrupted (load --resume continues it), "
@@ -218,28 +221,44 @@ def _detect_always_empty_reads(summary: Summary) -> Problem | None:
     return make_problem(ProblemKind.NOTHING_FOUND, f"in {', '.join(names)}, {what}")
 
 
-def _empty_reads_warning(summary: Summary) -> Problem | None:
-    """Warn for a binding, which can always use the native engine. A plugin may well be a stub that stores nothing."""
-    is_plugin = summary.engine == "python" and not summary.why_python
-    if not summary.empty_reads or is_plugin:
+def _missing_rows_problem(summary: Summary) -> Problem | None:
+    """Return a problem if a scenario's statements found no row, which is less work for the server.
+
+    If that is allowed, a noticeable share still gets a warning.
+    """
+    missing, statements = count_missing_rows(summary.calls)
+    text = f"{missing:,} of {statements:,} statements found no row, so the server did less work"
+    if summary.phase != "load" and not facts_of(summary).limits.allows_misses(missing, statements):
+        advice = "load the table again, or accept that with -p allowmisses=100%"
+        return make_problem(ProblemKind.ROWS_NOT_FOUND, f"{text}; {advice}", RunError.exit_code)
+    if missing > _MISSING_ROWS_TO_WARN_FRACTION * statements:
+        return make_problem(ProblemKind.ROWS_NOT_FOUND, f"{text}; the IDs have gaps, or a run has deleted rows")
+    return None
+
+
+def _empty_reads_problem(summary: Summary) -> Problem | None:
+    """Return a problem if a plugin or a binding called reads successful that had no record. They count as misses."""
+    if not summary.empty_reads:
         return None
-    share = EMPTY_READS.ratio(summary, summary.accounting)
-    text = (
-        f"{share.part:,} of {share.whole:,} lacked a record, and count as successful, as in go-ycsb; "
-        "either records are missing, or the binding does not return them"
-    )
-    return make_problem(ProblemKind.EMPTY_READS, text)
+    share, (misses, lookups) = EMPTY_READS.ratio(summary, summary.accounting), count_misses(summary.by_kind)
+    text = f"{share.part:,} of {share.whole:,} lacked a record, which is missing, or which the driver does not return"
+    if facts_of(summary).limits.allows_misses(misses + summary.empty_reads, lookups):
+        return make_problem(ProblemKind.EMPTY_READS, text)
+    advice = "load the table, or accept that with -p allowmisses=100%"
+    return make_problem(ProblemKind.EMPTY_READS, f"{text}; {advice}", RunError.exit_code)
 
 
 def _detect_load_without_writes(summary: Summary) -> Problem | None:
-    """Return a warning if a load only read, deleted, or changed records that do not exist."""
+    """Return a problem if a load only read, deleted, or changed records that do not exist."""
     kinds = {kind: outcomes for kind, outcomes in summary.by_kind.items() if outcomes.done}
     has_written = any(outcomes.ok for kind, outcomes in kinds.items() if kind not in _KINDS_THAT_STORE_NOTHING)
     has_other_problem = summary.stopped_by or summary.accounting.failed or summary.accounting.unknown
     if summary.phase != "load" or not kinds or has_written or has_other_problem:
         return None
     text = f"the load sent only {' and '.join(kinds)}; draw must return inserts if phase == ycsbpy.Phase.LOAD"
-    return make_problem(ProblemKind.NOTHING_WRITTEN, text)
+    allowed, done = facts_of(summary).limits.allowed_misses, summary.accounting.done
+    is_allowed = allowed is not None and allowed.allows(done, done)
+    return make_problem(ProblemKind.NOTHING_WRITTEN, text, 0 if is_allowed else RunError.exit_code)
 
 
 def failed_operations_problem(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -10,13 +11,14 @@ from ycsbpy.measure.load_steps import mean_planned_batch_size
 from ycsbpy.measure.objectives import TimeSpanMetrics, count_responses
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
+from ycsbpy.measure.target_rate.target_lag import TargetLag
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.stop import MISSED_OBJECTIVE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ycsbpy.measure.objectives import Verdict
+    from ycsbpy.measure.objectives import Objective, Verdict
     from ycsbpy.measure.summary import Series
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
@@ -61,16 +63,29 @@ class SloMonitor:
         is_due = target is None or target * seconds >= batch
         metrics = TimeSpanMetrics(series, found / seconds, done / seconds / target if target and is_due else None)
         self.verdicts = tuple(slo.judge(metrics) for slo in self._plan.slos)
+        if target and not self._plan.has_rate_slo and _has_dropped_too_many(series, target / batch):
+            self.verdicts = tuple(verdict.overruled("the target rate was missed") for verdict in self.verdicts)
         # Without operations of a kind, its latency is unknown. If nothing succeeds although operations are due, the
         # cluster stands still, which misses any limit.
         is_stalled = not done and is_due
-        missed = [verdict for verdict in self.verdicts if not verdict.met and (verdict.value is not None or is_stalled)]
+        missed = [
+            verdict
+            for verdict in self.verdicts
+            if not verdict.met and (verdict.value is not None or is_stalled or self._is_down(verdict.objective, series))
+        ]
         if not missed:
             self._last_met_ns = end_ns
         elif (
             self._plan.slo_abort_after_s and end_ns - self._last_met_ns >= self._plan.slo_abort_after_s * NS_PER_SECOND
         ):
             self._abort(missed[0])
+
+    def _is_down(self, slo: Objective, series: Mapping[str, Series]) -> bool:
+        """Whether a closed loop has tried the kind of a latency SLO only in vain, which is downtime."""
+        if self._plan.shard_target_rate or not slo.is_for_latency:
+            return False
+        failed, tried = replace(slo, figure="errors", limit=0).count_violations(series)
+        return 0 < failed == tried
 
     def _has_sent_all(self, at_ns: int) -> bool:
         """Whether the phase only waits for its last responses, so that a second without any misses no SLO."""
@@ -87,3 +102,10 @@ class SloMonitor:
         text = f"an SLO was missed for {self._plan.slo_abort_after_s:g} s (--slo-abort); in the end, {verdict.text}"
         self.problem = make_problem(ProblemKind.STOPPED, text, ObjectiveMissed.exit_code)
         self._stop.request(MISSED_OBJECTIVE)
+
+
+def _has_dropped_too_many(series: Mapping[str, Series], rate: float) -> bool:
+    """Whether a window has missed its target by dropping operations. A backlog shows in the latencies instead."""
+    parts = [part for name, part in series.items() if name != TOTAL]
+    sent, due = sum(part.count for part in parts), sum(part.latencies().total for part in parts)
+    return TargetLag(sent, due, rate).is_missed

@@ -68,6 +68,7 @@ class EtcdDriver(Driver):
         may_have_shards=lambda _: False,
         validate_job_before_connect=lambda driver, intent: driver.suggest_blind_updates(intent),
         check_server_can_run_job=lambda driver, intent: check_job_allowed(driver.request, intent),
+        may_read_stale_data=lambda driver: driver.may_read_stale_data(),
         create_server_watcher=lambda driver: MemberWatcher(driver.members, driver.request),
         create_engine_adapter=lambda driver: EtcdAdapter(driver.members, driver.config),
     )
@@ -116,6 +117,9 @@ class EtcdDriver(Driver):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> EtcdKeyValueApi:
         """Return the key-value API for a table. ``atomic`` enables compare-and-swap."""
         return EtcdKeyValueApi(self._calls, self.members, self.config, table, atomic=atomic)
+
+    async def may_read_stale_data(self) -> bool:
+        return self._allows_stale_reads
 
     @property
     def _uses_serializable_reads(self) -> bool:

@@ -7,7 +7,6 @@ from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.foreign_properties import ForeignProperty
-from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.databases.go.checkout import build_library, find_go
 from ycsbpy.databases.go.driver import GoDriver, describe_binding
 from ycsbpy.databases.go.settings import BindingSettings, check_deletes_nothing_unasked
@@ -56,8 +55,6 @@ class GoDatabase(DatabaseUnderTest):
             if file.startswith(_FILES_OF_THIS_PROCESS):
                 raise NotSupportedError(f"{file}: is another file in the binding's process; name a file or a FIFO")
         find_go()
-        if config.was_set("allowmisses"):
-            warn(no_effect_warning("allowmisses", "a binding does not tell misses; dataintegrity=true finds them"))
         if job.command == "run" and job.workload.appends_from and job.settings.insert_from_found:
             warn(
                 "inserts begin at recordcount as in go-ycsb, so they may overwrite those of an earlier run "

@@ -83,6 +83,7 @@ class MongoDriver(Driver):
         validate_job_before_connect=lambda driver, intent: driver.check_job(intent),
         check_server_can_run_job=lambda driver, intent: driver.check_server(intent),
         wait_for_cancellations=lambda driver: driver.connector.cancellations.wait_for_cancellations(),
+        may_read_stale_data=lambda driver: driver.may_read_stale_data(),
         create_server_watcher=lambda driver: ServerStatsMonitor(driver.read_stats, driver.ping),
         create_engine_adapter=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
         supported_query_apis=frozenset({"command"}),
@@ -165,6 +166,13 @@ class MongoDriver(Driver):
                 copies, await run_command(database, checks.noop_write_command(intent.table, copies))
             )
         checks.check_capped_size(intent, await self._catalog.fetch_collection_layout(intent.table))
+
+    async def may_read_stale_data(self) -> bool:
+        """Whether reads may go to a secondary, or see only what a majority has."""
+        client = self._client
+        if client.read_preference != pymongo.ReadPreference.PRIMARY or client.read_concern.level == "majority":
+            return True
+        return bool((await self._catalog.run_command_if_allowed(ADMIN_DB, {"isMaster": 1})).get("secondary"))
 
     async def ping(self) -> None:
         await self._client.admin.command("ping", read_preference=self._client.read_preference)

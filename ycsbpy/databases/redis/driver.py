@@ -213,6 +213,9 @@ class RedisDriver(Driver):
     async def _check_server_allows_job(self, intent: JobToValidate) -> None:
         await check_job_allowed(self._catalog_router, intent, self._info)
 
+    async def _is_replica(self) -> bool:
+        return bool(master_address_of_replica(self._info))
+
     async def _count_evictions(self) -> dict[str, str] | None:
         if self._server_version == "unknown":  # twemproxy would close the connection
             return None
@@ -252,6 +255,7 @@ class RedisDriver(Driver):
         validate_and_split_statements=lambda _, arguments: check_command_or_pipeline(arguments),
         create_table_manager=lambda driver: RedisTableManager(driver.catalog()),
         count_evictions=_count_evictions,
+        may_read_stale_data=_is_replica,
         get_config=lambda driver: driver._config,  # noqa: SLF001  this class
         may_have_shards=lambda _: False,  # a cluster spreads neighbouring keys over all masters
         create_server_watcher=_create_server_stats_watcher,

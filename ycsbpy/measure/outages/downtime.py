@@ -17,9 +17,19 @@ from ycsbpy.measure.success_gaps import MIN_GAP_NS
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ycsbpy.measure.window_index import TimeSeriesCache
 
-__all__ = ["MIN_FREQUENT_RATE", "OUTAGE_NS", "Downtime", "DowntimeMeter", "Stretch", "shortest_downtime_ns"]
+__all__ = [
+    "MIN_FREQUENT_RATE",
+    "OUTAGE_NS",
+    "Downtime",
+    "DowntimeMeter",
+    "Stretch",
+    "join_stretches",
+    "shortest_downtime_ns",
+]
 
 MIN_FREQUENT_RATE = 10
 """An operation is frequent if it succeeded this often per second in the steady period."""
@@ -74,13 +84,28 @@ def _total_s(stretches: list[Stretch]) -> float:
     return sum(one.length_ns for one in stretches) / NS_PER_SECOND
 
 
+def join_stretches(stretches: Iterable[Stretch]) -> list[Stretch]:
+    """Return the times that the stretches cover, in their order and without overlaps."""
+    joined: list[Stretch] = []
+    for one in sorted(stretches):
+        if joined and one.start_ns <= joined[-1].end_ns:
+            joined[-1] = Stretch(joined[-1].start_ns, max(joined[-1].end_ns, one.end_ns))
+        else:
+            joined.append(one)
+    return joined
+
+
 class DowntimeMeter:
     """Measures the downtime in any windows. The ``steady`` ones, if there are any, show what is usual.
 
-    Without ``has_one_rate``, a gap may be planned, so only attempts count.
+    Without ``has_one_rate``, a gap may be planned, so only attempts count. With ``excuses_bursts``, the same holds
+    for an operation whose gaps fill most of the steady windows.
     """
 
-    def __init__(self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True) -> None:
+    def __init__(
+        self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True, excuses_bursts: bool = True
+    ) -> None:
+        self._excuses_bursts = excuses_bursts
         self._index = index
         self._steady = steady
         self._has_one_rate = has_one_rate
@@ -90,7 +115,13 @@ class DowntimeMeter:
         """A meter that steers a run also sees the operations that first occur after its steady period."""
         for name in self._index.success_gaps:
             if name not in self._operations:
-                self._operations[name] = _Operation(self._index, name, self._steady, has_one_rate=self._has_one_rate)
+                self._operations[name] = _Operation(
+                    self._index,
+                    name,
+                    self._steady,
+                    has_one_rate=self._has_one_rate,
+                    excuses_bursts=self._excuses_bursts,
+                )
         return list(self._operations.values())
 
     @property
@@ -125,13 +156,12 @@ class DowntimeMeter:
 
     def stretches(self, span: range) -> list[Stretch]:
         """Return the times in which any operation was down, in their order and without overlaps."""
-        joined: list[Stretch] = []
-        for one in sorted(one for operation in self._all_operations() for one in operation.stretches(span)):
-            if joined and one.start_ns <= joined[-1].end_ns:
-                joined[-1] = Stretch(joined[-1].start_ns, max(joined[-1].end_ns, one.end_ns))
-            else:
-                joined.append(one)
-        return joined
+        return join_stretches(one for operation in self._all_operations() for one in operation.stretches(span))
+
+    def stretches_of(self, name: str, span: range) -> list[Stretch]:
+        """Return the times in which one operation, or ``TOTAL``, was down. The case of its name does not matter."""
+        named = (one for one in self._all_operations() if one.name.upper() == name.upper())
+        return join_stretches(one for operation in named for one in operation.stretches(span))
 
     def down_windows(self, span: range) -> set[int]:
         """Return the numbers of the windows that have any downtime."""
@@ -191,7 +221,9 @@ class DowntimeMeter:
 class _Operation:
     """Decides which part of each gap between the successes of one operation, or of ``TOTAL``, is downtime."""
 
-    def __init__(self, index: TimeSeriesCache, name: str, steady: range, *, has_one_rate: bool) -> None:
+    def __init__(
+        self, index: TimeSeriesCache, name: str, steady: range, *, has_one_rate: bool, excuses_bursts: bool
+    ) -> None:
         self.name = name
         self._index = index
         self._gaps = index.success_gaps[name]
@@ -199,7 +231,7 @@ class _Operation:
         self._lacks_calm = has_one_rate and not steady
         self.rate = self.mean_rate(steady) if has_one_rate else 0.0
         """The successes per second in the steady period, if the operation is frequent; else 0."""
-        if self.rate < MIN_FREQUENT_RATE or self._succeeds_in_bursts(steady):
+        if self.rate < MIN_FREQUENT_RATE or (excuses_bursts and self._succeeds_in_bursts(steady)):
             self.rate = 0.0
 
     def _succeeds_in_bursts(self, steady: range) -> bool:

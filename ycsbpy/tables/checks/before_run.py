@@ -7,7 +7,7 @@ from contextlib import suppress
 from math import ceil
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import database_may_evict_records
+from ycsbpy.config.settings import allowed_misses, database_may_evict_records
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError, UsageError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -49,7 +49,7 @@ _EMPTY_TABLE_CHECK_SAMPLE_SIZE = 5
 def are_missing_records_allowed(job: ReadOnlyJobView, missing: float, count: int) -> bool:
     """Return whether this many missing records, out of ``count`` in total, are acceptable. They are if the
     ``allowmisses`` setting covers them, or if records have a TTL."""
-    return job.config.allowed_errors("allowmisses").allows(ceil(missing), count) or bool(job.config.integer("tikv.ttl"))
+    return allowed_misses(job.config).allows(ceil(missing), count) or bool(job.config.integer("tikv.ttl"))
 
 
 async def check_expected_records_exist(

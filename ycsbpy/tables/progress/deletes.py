@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes"]
+__all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "record_untracked_deletes", "track_deletes"]
 
 DELETED_RANGES_FORMAT = VersionedFormat("note of deletes", version_key="format")
 
@@ -256,6 +256,13 @@ class _DeleteTracker:
             "unfinished": unfinished,
         }
         await self._table.write_metadata(DELETES_METADATA_KEY, json.dumps(entry))
+
+
+async def record_untracked_deletes(table: BenchmarkTable) -> None:
+    """Record that a run may have removed any records, by an entry without ranges. An existing entry stays."""
+    if DELETES_METADATA_KEY not in table.metadata.keys() | table.written_metadata.keys():
+        no_ranges = {"oldest": 0, "done": (), "doubtful": (), "suspect": False, "unfinished": None}
+        await table.write_metadata(DELETES_METADATA_KEY, json.dumps(DELETED_RANGES_FORMAT.version_field | no_ranges))
 
 
 @asynccontextmanager
