@@ -5,7 +5,7 @@ import time
 from ycsbpy import Outcome, Result, SyncDriver
 
 CALL_S = 0.002
-OK = Result(Outcome.OK)
+OK = Result(Outcome.OK, {"field0": b""})
 
 
 class Nothing(SyncDriver):

@@ -296,7 +296,7 @@ class Summary:
     """With ``has_auto_clients``, how many clients have started, in all processes; otherwise, or if unknown, 0."""
     empty_reads: int = 0
     """The reads, scans and batches for which a plugin or a binding of go-ycsb returned no error, but also lacked a
-    record. They count as successful."""
+    record. They count as successful, and towards ``allowmisses``."""
     _facts: Any = field(default=None, repr=False, compare=False, kw_only=True)
     _job_problems: tuple[Problem, ...] = field(default=(), repr=False, compare=False, kw_only=True)
     _report: Any = field(default=None, repr=False, compare=False, init=False)
