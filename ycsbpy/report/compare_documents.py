@@ -39,6 +39,7 @@ from ycsbpy.report.formatting.caveats import (
     too_few_runs_warning,
     unequal_clients_warning,
     unequal_loads_warning,
+    unequal_tls_warning,
 )
 from ycsbpy.report.formatting.durability import (
     differing_server_settings,
@@ -485,6 +486,8 @@ def _server_differences(runs: Sequence[NamedReport]) -> Iterator[str]:
     writing = [each for each in runs if has_writes(each.measured_phase)]
     setups = [(each.name, find_database_setup(each.document)) for each in writing]
     if unequal := durability_mismatch_warning(setups, databases=len({each.document.database for each in writing})):
+        yield unequal
+    if unequal := unequal_tls_warning((each.name, each.document.driver.get("tls", "")) for each in runs):
         yield unequal
     diagnoses = [each.measured_phase.diagnosis for each in runs]  # TiKV's settings are compared separately
     for name, values in differing_server_settings(

@@ -31,6 +31,7 @@ from ycsbpy.report.formatting.caveats import (
     native_vs_python_client_warning,
     too_few_runs_warning,
     unequal_loads_warning,
+    unequal_tls_warning,
 )
 from ycsbpy.report.formatting.durability import (
     describe_durability,
@@ -405,6 +406,9 @@ class SweepResult:
         loads = unequal_loads_warning((name, each.is_table_ingested) for name, each in infos if each.operation_count)
         if loads and "tikv.ingest" not in self.variants[0].values:
             yield make_problem(ProblemKind.UNEQUAL_RUNS, loads)
+        tls = unequal_tls_warning((name, each.tls) for name, each in infos)
+        if tls and not any("ssl" in name or "tls" in name for name in self.variants[0].values):
+            yield make_problem(ProblemKind.UNEQUAL_RUNS, tls)
         setups = [(name, each.server_settings) for name, each in infos if each.has_writes]
         databases = {point.subject.database for point in self.points if point.subject and point.figures}
         if unequal := durability_mismatch_warning(setups, databases=len(databases)):

@@ -40,6 +40,7 @@ ADDRESSES = {
 URL = "mongodb.url=mongodb://127.0.0.1:{port}/?directConnection=true&serverSelectionTimeoutMS=20"
 OF_SQL = [
     ("", PLAIN),
+    ("{db}.sslrootcert={ca}", NAME),
     ("{db}.sslmode=prefer", ANY),
     ("{db}.sslmode=require", ANY),
     ("{db}.sslmode=require {db}.sslrootcert={ca}", ISSUER),

@@ -121,7 +121,7 @@ def test_another_encoding_matters_only_in_the_values_that_are_used(log_in):
 @pytest.mark.parametrize(
     ("options", "order", "checks_name"),
     [
-        ("", (False, True), False),
+        ("", (True, False), False),
         ("sslmode=prefer", (True, False), False),
         ("ssl=true", (True,), False),
         ("channel_binding=require", (True,), False),
@@ -139,7 +139,6 @@ def test_when_tls_is_used(configure, options, order, checks_name):
         ("postgres://db?keepalives_idle=5", {}, "the URL: pg.keepalives_idle: has no effect"),
         ("pg", {"PGCLIENTENCODING": "LATIN1"}, "PGCLIENTENCODING: pg.client_encoding: has no effect"),
         ("pg", {"PGTZ": "UTC"}, "PGTZ: has no effect"),
-        ("pg", {"PGSSLROOTCERT": "/no/ca.pem"}, "PGSSLROOTCERT: has no effect unless the server demands TLS"),
         ("postgres://%2Frun", {"PGSSLMODE": "require"}, "PGSSLMODE: pg.sslmode: has no effect: a Unix socket"),
     ],
 )

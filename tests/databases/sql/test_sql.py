@@ -40,7 +40,7 @@ def dialect(name, **properties):
         ("mysql -p mysql.socket=/no/mysql.sock -p mysql.sslmode=require", "a Unix socket has no TLS"),
         ("pg -p pg.host=postgres://me:secret@127.0.0.1/db", "write a URL in place of the database's name"),
         ("pg --table other.ycsbpy_notes", "is reserved for ycsbpy's metadata"),
-        ("mariadb -p mysql.sslrootcert=ca.pem", "needs TLS; add -p mysql.sslmode=verify-full"),
+        ("mariadb -p mysql.sslrootcert=ca.pem -p mysql.sslmode=disable", "needs TLS; add -p mysql.sslmode=verify-full"),
         ("pg -p pg.sslmode=require -p pg.sslrootcert=/no/ca.pem", "pg.sslrootcert=/no/ca.pem: No such file"),
         (f"cdb --table {'t' * 64}", "at most 63 bytes"),
         ("cockroach --table YCSBPY_notes", "is reserved for ycsbpy's metadata"),

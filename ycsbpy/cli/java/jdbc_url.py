@@ -67,11 +67,16 @@ def read_jdbc_url(translation: Translation, database: str, text: str) -> dict[st
     settings = url_to_properties(url, url.address.split(","))  # it knows the names of MySQL's TLS modes
     if sslmode := _SSLMODE_BY_DRIVER[driver](settings.pop("sslmode"), options):
         settings["sslmode"] = sslmode
-    elif driver != "mariadb" and not translation.config.was_set(f"{database}.sslmode"):
-        settings["sslmode"] = "prefer"  # the default of these JDBC drivers
     for option, name in _PROPERTY_BY_OPTION[database].items():
         if option in options:
             settings[name] = options.pop(option)
+    if "sslmode" not in settings and not translation.config.was_set(f"{database}.sslmode"):
+        has_ca = "sslrootcert" in settings or translation.config.was_set(f"{database}.sslrootcert")
+        if driver == "mariadb":
+            if translation.is_link and not has_ca:
+                settings["sslmode"] = "disable"  # the default of MariaDB's driver
+        elif translation.is_link or not has_ca:
+            settings["sslmode"] = "prefer"  # the default of the other JDBC drivers
     if (timeout := options.get("socketTimeout")).isdecimal() and int(timeout):
         milliseconds = int(options.pop("socketTimeout")) * (1000 if database == "pg" else 1)
         settings["timeout"] = translation.timeout(milliseconds, "socketTimeout in db.url")

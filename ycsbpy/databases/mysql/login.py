@@ -11,6 +11,7 @@ from asyncmy.constants import CLIENT, COMMAND, ER
 from ycsbpy.databases.mysql.cancel import SessionIdentity, parse_session_identity
 from ycsbpy.databases.mysql.passwords import encrypted_password, scramble_native_password, scramble_sha2_password
 from ycsbpy.databases.mysql.session_setup import set_up_session
+from ycsbpy.databases.sql.tls_policy import explain_cleartext_refusal
 from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.server_entry import install_command
@@ -32,6 +33,8 @@ _UTF8MB4, _MAX_PACKET_BYTES = 45, 1 << 30
 _OK_PACKET_HEADER, _AUTH_MORE_DATA, _AUTH_SWITCH, _ERROR_PACKET_HEADER = b"\x00", b"\x01", b"\xfe", b"\xff"
 _FAST_AUTH_SUCCESS, _FULL_AUTH_REQUIRED, _REQUEST_PUBLIC_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
 _SECURE_TRANSPORT_REQUIRED = 3159
+_PUBLIC_KEY_NOT_ALLOWED = 2061
+"""The client's error for a login that would encrypt the password with a key that anybody could have sent."""
 _TWO_BYTE_LENGTH_PREFIX = b"\xfc"
 _NATIVE_PASSWORD_PLUGIN, _SHA2_PASSWORD_PLUGIN = b"mysql_native_password", b"caching_sha2_password"
 _SCRAMBLER_BY_PLUGIN = {
@@ -115,7 +118,10 @@ async def log_in(
     if plugin == _SHA2_PASSWORD_PLUGIN and reply == _FAST_AUTH_SUCCESS:
         reply = await packets.receive()
     elif plugin == _SHA2_PASSWORD_PLUGIN and reply == _FULL_AUTH_REQUIRED:
-        reply = await _send_password(packets, password, salt, is_secure=dialect.tls is not None or bool(dialect.socket))
+        is_secure = dialect.tls is not None or bool(dialect.socket)
+        if not (is_secure or login.allows_cleartext_password):
+            raise LoginRejectedError(explain_cleartext_refusal("mysql"))
+        reply = await _send_password(packets, password, salt, is_secure=is_secure)
 
     _parse_ok_status(reply)  # it must be an OK
     await set_up_session(partial(_execute_and_get_status_flags, packets, dialect), dialect.session_setup_statements)
@@ -128,6 +134,8 @@ def explain_login_error(error: Exception, dialect: Dialect, server_version: str,
     """Return a message with advice for a failed asyncmy login, or an empty string if the original message is enough."""
     if "pynacl" in str(error):
         return f"the login ed25519 needs pynacl; install with: {install_command('pynacl')}"
+    if error.args[:1] == (_PUBLIC_KEY_NOT_ALLOWED,) and not dialect.login.allows_cleartext_password:
+        return explain_cleartext_refusal("mysql")
     is_denied = error.args[:1] == (ER.ACCESS_DENIED_ERROR,)
     if is_denied and "-TiDB-" in server_version and dialect.login.password and dialect.tls is None:
         # TiDB has no RSA key. It takes the request for one as a wrong password.

@@ -142,13 +142,9 @@ def _ignored_setting_warnings(config: Config) -> Iterator[str]:
     for variable, reason in _IGNORED_ENV_VARIABLES.items():
         if os.environ.get(variable):
             yield f"{variable}: has no effect: {reason}"
-    if all(map(is_socket_folder, config.text("pg.host").split(","))):
-        if config.text("pg.sslmode") not in ("disable", "allow", "prefer"):
-            yield no_effect_warning("pg.sslmode", "a Unix socket has no TLS", where=config.origin("pg.sslmode"))
-    elif not any(map(config.was_set, ("pg.sslmode", "pg.sslrootcert", "pg.sslcert"))):
-        for variable in ("PGSSLROOTCERT", "PGSSLCERT"):
-            if os.environ.get(variable, "") not in ("", "system"):
-                yield f"{variable}: has no effect unless the server demands TLS; set pg.sslmode"
+    has_only_sockets = all(map(is_socket_folder, config.text("pg.host").split(",")))
+    if has_only_sockets and config.text("pg.sslmode") not in ("disable", "allow", "prefer"):
+        yield no_effect_warning("pg.sslmode", "a Unix socket has no TLS", where=config.origin("pg.sslmode"))
 
 
 def merge_ports_into_hosts(options: Mapping[str, str], origin: str) -> dict[str, str]:

@@ -12,6 +12,7 @@ import struct
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.databases.sql.dialect import NoTlsError
+from ycsbpy.databases.sql.tls_policy import explain_cleartext_refusal
 from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.server_entry import install_command
@@ -161,6 +162,9 @@ class Handshake:
             )
         if self._settings.channel_binding == "require" and not self._can_use_scram_channel_binding(request):
             raise ConnectionError("it offers no SCRAM login over TLS, which pg.channel_binding=require needs")
+        is_protected = self._attempt.tls is not None or self._attempt.server.unix_socket_path
+        if request.method == _AUTH_CLEARTEXT and not (is_protected or self._settings.login.allows_cleartext_password):
+            raise RejectedBeforeAuthError(explain_cleartext_refusal("pg"))
 
     def _can_use_scram_channel_binding(self, request: AuthRequest) -> bool:
         is_offered = request.method == _AUTH_SASL and _SCRAM_PLUS.encode() in request.data.split(b"\0")

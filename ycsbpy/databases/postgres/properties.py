@@ -30,13 +30,10 @@ def _customize_property_for_postgres(shared: Property) -> Property:
     if shared.name == "pg.host":
         return _PostgresHostProperty(**{field.name: getattr(shared, field.name) for field in fields(shared)})
     if shared.name == "pg.sslmode":
-        more = (
-            " allow uses TLS only if the server demands it. If pg.sslmode is not set, the mode is allow; with another "
-            "setting for TLS, it is require."
-        )
+        more = " allow uses TLS only if the server demands it. On loopback, it is the default instead of disable."
         return replace(shared, meaning=shared.meaning + more, choices=(*shared.choices, "allow"))
     if shared.name == "pg.sslrootcert":
-        return replace(shared, meaning=f"{shared.meaning} system means those of the system, and verify-full.")
+        return replace(shared, meaning=f"{shared.meaning} system means those of the system, and needs verify-full.")
     return shared
 
 

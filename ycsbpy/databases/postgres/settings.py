@@ -22,6 +22,7 @@ from ycsbpy.databases.sql.settings import (
     parse_single_address,
     sslmode_verification_level,
 )
+from ycsbpy.databases.sql.tls_policy import crosses_network, default_sslmode, is_tls_waived
 from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.errors import PropertyError, UsageError
 
@@ -104,7 +105,9 @@ class PostgresSettings:
         servers, seconds = _parse_servers(config), config.number("pg.timeout")
         if config.value("pg.requirepeer") and any(server.unix_socket_path for server in servers):
             raise config.error("pg.requirepeer", "ycsbpy does not check who runs the server; leave it out")
-        mode = "disable" if all(server.unix_socket_path for server in servers) else _sslmode(config)
+        hosts = [server.ip_address or server.host for server in servers if not server.unix_socket_path]
+        is_exposed = crosses_network(hosts) and not is_tls_waived(config, "pg")
+        mode = _sslmode(config, is_exposed=is_exposed) if hosts else "disable"
         tls, python_only = None, ""
         if mode != "disable":
             try:
@@ -126,6 +129,7 @@ class PostgresSettings:
             tls=tls,
             needs_tls=mode not in _TLS_ATTEMPTS_BY_SSLMODE,
             statement_timeout_s=seconds,
+            allows_cleartext_password=not is_exposed,
         )
         name = config.value("pg.application_name") or config.value("pg.fallback_application_name")
         options = str(config.value("pg.options") or "")
@@ -223,14 +227,18 @@ def _trusts_system_cas(config: Config) -> bool:
     return (config.value("pg.sslrootcert") or os.environ.get("PGSSLROOTCERT")) == "system"
 
 
-def _sslmode(config: Config) -> str:
-    """Return the configured ``sslmode``, or else the weakest mode that is compatible with the other settings."""
+def _sslmode(config: Config, *, is_exposed: bool) -> str:
+    """Return the configured ``sslmode``, or else the one that the other settings imply."""
     files = [name for name in _DEFAULT_TLS_FILES if config.value(name)]
     is_direct = config.text("pg.sslnegotiation") == "direct"
     if not config.was_set("pg.sslmode"):
-        if _trusts_system_cas(config):
-            return "verify-full"
-        return "require" if files or is_direct or config.text("pg.channel_binding") == "require" else "allow"
+        variables = {} if config.as_go_ycsb else os.environ  # they do not change go-ycsb's mode
+        mode = default_sslmode(
+            has_ca="pg.sslrootcert" in files or bool(variables.get("PGSSLROOTCERT")) or _trusts_system_cas(config),
+            needs_tls=bool(files) or is_direct or config.text("pg.channel_binding") == "require",
+            prefers_tls=is_exposed or bool(variables.get("PGSSLCERT")),
+        )
+        return mode or "allow"
     mode = config.text("pg.sslmode")
     if mode == "disable" and files:
         raise config.error(files[0], "needs TLS; add -p pg.sslmode=verify-full")

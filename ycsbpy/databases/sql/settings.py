@@ -11,9 +11,12 @@ from ycsbpy.config.property_class import Property, Section, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.settings import parse_host_and_port, timeout_property
 from ycsbpy.databases.common.tls import tls_context
+from ycsbpy.databases.sql.tls_policy import crosses_network, default_sslmode, is_tls_waived
 from ycsbpy.drivers.catalog import NOTES
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
 
@@ -62,7 +65,8 @@ def login_properties(prefix: str, port: int, *, go_ycsb_has_tls: bool, host_help
             "disable",
             "Whether to use TLS. verify-ca checks who signed the server's certificate, and verify-full also its name. "
             f"require checks nothing, unless {prefix}.sslrootcert is set; then it is verify-ca. prefer is require if "
-            "the server has TLS.",
+            "the server has TLS. If this is not set, a CA means verify-full, a client certificate require, and a host "
+            "other than loopback prefer. Such a host gets a cleartext password only with TLS, or if you set disable.",
             section,
             go if go_ycsb_has_tls else (),
             choices=("disable", "prefer", "require", "verify-ca", "verify-full"),
@@ -87,19 +91,31 @@ class SqlConnectionSettings:
     needs_tls: bool
     """Whether TLS is required. If not, ``tls`` is used only if the server supports TLS."""
     statement_timeout_s: float
+    allows_cleartext_password: bool
+    """Whether a TCP connection without TLS may carry the password, also if encrypted with the server's own key."""
 
     @classmethod
-    def from_config(cls, config: Config, prefix: str, socket: str) -> SqlConnectionSettings:
-        """Build the login settings from the properties under ``prefix``. Raises ``PropertyError``."""
+    def from_config(
+        cls, config: Config, prefix: str, socket: str, instances: Sequence[tuple[str, int]] = ()
+    ) -> SqlConnectionSettings:
+        """Build the login settings from the properties under ``prefix``. Raises ``PropertyError``.
+
+        If given, ``instances`` are the addresses that are used instead of the host.
+        """
         database, mode = database_name(config, prefix), config.text(f"{prefix}.sslmode")
-        needs_tls = mode not in ("disable", "prefer")
-        if socket and needs_tls:
-            raise config.error(f"{prefix}.sslmode", "a Unix socket has no TLS; set this to disable, or use TCP")
         host, port = config.text(f"{prefix}.host"), config.integer(f"{prefix}.port")
         if not socket:
             host, port = parse_single_address(config, prefix, f"{prefix}.host")
         names = dict(zip(("ca", "cert", "key"), (f"{prefix}.{name}" for name in _TLS_FILE_OPTION_HELP), strict=True))
         files = {role: str(Path(config.text(name)).expanduser()) for role, name in names.items() if config.value(name)}
+        hosts = [] if socket else [each for each, _ in instances] or [host]
+        is_exposed = crosses_network(hosts) and not is_tls_waived(config, prefix)
+        if not config.was_set(f"{prefix}.sslmode"):
+            mode = default_sslmode(has_ca="ca" in files, needs_tls=bool(files), prefers_tls=is_exposed) or mode
+        needs_tls = mode not in ("disable", "prefer")
+        if socket and needs_tls:
+            name = f"{prefix}.sslmode" if config.was_set(f"{prefix}.sslmode") else names[next(iter(files))]
+            raise config.error(name, "a Unix socket has no TLS; leave this out, or use TCP")
         if mode == "disable" and files:
             raise config.error(names[next(iter(files))], f"needs TLS; add -p {prefix}.sslmode=verify-full")
         check = sslmode_verification_level(mode, has_ca="ca" in files)
@@ -113,6 +129,7 @@ class SqlConnectionSettings:
             tls=None if mode == "disable" or socket else tls_context(config, check=check, **names),
             needs_tls=needs_tls,
             statement_timeout_s=config.number(f"{prefix}.timeout"),
+            allows_cleartext_password=not is_exposed,
         )
 
 

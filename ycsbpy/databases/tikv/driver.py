@@ -281,6 +281,7 @@ class TikvDriver(Driver):
         return {
             "client": f"{self.package} {importlib.metadata.version(self.package)}",
             "pd": ",".join(self.settings.pd),
+            "tls": "off" if self.settings.tls_files is None else "on",
             "connections per store": str(self.settings.conncount),
         }
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.measure.summary import compute_tps_qps_tpmc
 from ycsbpy.report.document import ADDRESS_AT_END
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
@@ -45,7 +46,9 @@ def brief_phase_details(summary: Summary, show: Latency) -> list[tuple[str, str]
 
 def brief_report_footer(document: Document) -> list[tuple[str, str]]:
     """Return ``format_report_footer`` without the routine lines."""
+    address = document.driver.get("address") or document.cluster.get("pd", "")
     is_routine: dict[str, bool] = {
+        ReportLineTitle.TLS: document.driver.get("tls") == "off" and (not address or is_on_this_machine(address)),
         ReportLineTitle.CLUSTER: not document.is_embedded,
         ReportLineTitle.SERVER: ADDRESS_AT_END not in document.driver,
         "Seed": not any(phase.integrity_violations or _has_script_error(phase) for phase in document.phases),

@@ -28,6 +28,7 @@ __all__ = [
     "too_few_runs_warning",
     "unequal_clients_warning",
     "unequal_loads_warning",
+    "unequal_tls_warning",
 ]
 
 _MIN_RUNS_FOR_VARIANCE = 3
@@ -106,6 +107,15 @@ def unequal_loads_warning(runs: Iterable[tuple[str, bool]]) -> str:
     if not 0 < len(names) < len(listed):
         return ""
     return f"only the table of {format_truncated_list(names)} was ingested, so its files and caches differ"
+
+
+def unequal_tls_warning(runs: Iterable[tuple[str, str]]) -> str:
+    """Return a warning if only some runs used TLS. ``runs`` has each one's name, and ``on``, ``off`` or nothing."""
+    listed = list(runs)
+    if not {"on", "off"} <= {tls for _, tls in listed}:
+        return ""
+    names = format_truncated_list(dict.fromkeys(name for name, tls in listed if tls == "on"))
+    return f"TLS was on in {names}, and off in other runs; it costs CPU time on the client and the server"
 
 
 def is_limited_by_client(named: NamedReport) -> bool:

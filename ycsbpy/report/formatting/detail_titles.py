@@ -19,6 +19,7 @@ class ReportLineTitle(StrEnum):
     SLOS = "SLOs"
     PLAN_CACHE = "Plan cache"
     SERVER = "Server"
+    TLS = "TLS"
     CLUSTER = "Cluster"
     DRIVER = "Driver"
     CLIENT_LIBRARY = "Library"

@@ -40,6 +40,7 @@ __all__ = [
     "describe_benchmark_setup",
     "describe_measured_server",
     "describe_next_step",
+    "describe_tls",
     "format_overall_metrics",
     "format_report_footer",
     "phase_details",
@@ -158,6 +159,7 @@ def describe_benchmark_setup(document: Document) -> list[tuple[str, str]]:
     pairs = [
         ("Checks", document.unchecked),
         *describe_measured_server(document),
+        *describe_tls(document),
         ("Table", "ingested as SST files" if document.command == "run" and is_table_ingested(document) else ""),
         ("Session", document.driver.get("session", "")),
         ("Calls", document.driver.get("remark", "")),
@@ -196,6 +198,11 @@ def describe_measured_server(document: Document) -> list[tuple[str, str]]:
             address = f"{address} at the start, and at {successor} at the end"
         return [(ReportLineTitle.SERVER, f"{server} at {address}" if address else server)]
     return []
+
+
+def describe_tls(document: Document) -> list[tuple[str, str]]:
+    """Return a (title, text) pair that says whether the connections used TLS, if the report knows it."""
+    return [(ReportLineTitle.TLS, document.driver["tls"])] if "tls" in document.driver else []
 
 
 def _format_records(summary: Summary) -> str:

@@ -12,7 +12,7 @@ from ycsbpy.report.comparison.work import Work
 from ycsbpy.report.document import is_table_ingested
 from ycsbpy.report.formatting.caveats import ClientImplementation, ClientSize, is_limited_by_client
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
-from ycsbpy.report.formatting.details import describe_measured_server
+from ycsbpy.report.formatting.details import describe_measured_server, describe_tls
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
 from ycsbpy.report.formatting.durability import find_database_setup, has_writes
 from ycsbpy.wording import format_command, format_count
@@ -60,13 +60,15 @@ class RunEnvironment:
     build: str = ""
     """The fingerprint of a binding's build. Several commits can have the same."""
     is_table_ingested: bool = False
+    tls: str = ""
+    """``on``, ``off``, or empty if the report does not say."""
 
     @classmethod
     def from_report(cls, named: NamedReport) -> RunEnvironment:
         document = named.document
         if document.environment.get("own_store"):  # each run has another address, which says nothing about the server
             document = replace(document, driver={**document.driver, "address": ""})
-        setup = (*describe_measured_server(document), *describe_client_environment(document))
+        setup = (*describe_measured_server(document), *describe_tls(document), *describe_client_environment(document))
         if not named.has_metrics:
             return cls(ClientImplementation.from_report(named), environment_details=setup, properties=document.config)
         is_of_sweep = "sweep_block" in document.environment or document.environment.get("arguments", [])[:1] == [
@@ -94,6 +96,7 @@ class RunEnvironment:
             store_cost=run.store_cost,
             server_version=describe_server_version(document),
             build=document.driver.get("build", ""),
+            tls=document.driver.get("tls", ""),
             is_table_ingested=is_table_ingested(document),
         )
 
