@@ -99,6 +99,7 @@ class EtcdDriver(Driver):
             "client": f"grpcio {grpc.__version__}",
             "server": "etcd " + ", ".join(sorted({member.version for member in reached})),
             "address": ",".join(member.address for member in reached),
+            "tls": "on" if all(member.tls is not None for member in reached) else "off",
             "connections": "one to each member, shared by the clients of a thread",
         }
 

@@ -228,12 +228,15 @@ class MongoDriver(Driver):
 
     def describe(self) -> Mapping[str, str]:
         """Return details for the report, such as the client and server versions."""
-        return {
+        info = {
             "client": f"PyMongo {pymongo.version}",
             "server": f"MongoDB {self._version}",
             "address": self.connector.address,
             "connections": "one for each client",
         }
+        if self.connector.can_read_pymongo_tls_context():
+            info["tls"] = "off" if self.connector.pymongo_tls_context() is None else "on"
+        return info
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return a factory for the MongoDB sessions through which scenario scripts send their commands."""

@@ -113,6 +113,7 @@ class RedisDriver(Driver):
             "client": f"hiredis {hiredis.__version__}",
             "server": self._server_version,
             "address": self._address(),
+            "tls": "off" if self._settings.tls is None else "on",
             "connections": "one for each client",
             "writes": "plain commands",
         }
