@@ -6,6 +6,7 @@ from typing import Self
 
 __all__ = [
     "WarningLine",
+    "format_bytes",
     "format_command",
     "format_count",
     "format_elapsed_hms",
@@ -60,6 +61,18 @@ def _quote_for_shell(word: str) -> str:
     # A terminal must not get control characters, so the shell makes them from escapes.
     data = word.encode(errors="surrogateescape")
     return "$'" + "".join(chr(byte) if bytes([byte]).isalnum() else f"\\{byte:03o}" for byte in data) + "'"
+
+
+def format_bytes(size: float) -> str:
+    """Format a size with four significant digits, such as ``128 MiB``.
+
+    Reports store servers' settings in this form, and comparisons compare these texts.
+    """
+    for unit, unit_bytes in (("GiB", 2**30), ("MiB", 2**20), ("KiB", 2**10), ("B", 1)):
+        if size >= unit_bytes:
+            rounded = float(f"{size / unit_bytes:.4g}")
+            return f"{rounded:.10g} {unit}"  # without an exponent
+    return f"{size:g}"
 
 
 def format_count(number: int, noun: str) -> str:

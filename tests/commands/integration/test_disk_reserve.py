@@ -34,7 +34,7 @@ def test_what_is_possible_on_a_disk_that_fills(tikv_clusters):
 
     raftstore = {"capacity": "8GiB", "pd-store-heartbeat-tick-interval": "1s"}
     with tikv_clusters.own(settings={"raftstore": raftstore}) as cluster:
-        assert "5.0 GiB must stay free (TiKV's reserve: storage.reserve-space)" in command(
+        assert "5 GiB must stay free (TiKV's reserve: storage.reserve-space)" in command(
             "load -p recordcount=3000000", 2
         )
         command("load -P workloada -p tikv.type=txn -p recordcount=10")
@@ -43,7 +43,7 @@ def test_what_is_possible_on_a_disk_that_fills(tikv_clusters):
         restart(cluster, 6)
         for line in ("load", "run"):
             refusal = command(f"{line} -P workloada -p tikv.type=txn -p recordcount=10", 2)
-            assert "TiKV rejects transactions below its reserve of 5.0 GiB (storage.reserve-space)" in refusal
+            assert "TiKV rejects transactions below its reserve of 5 GiB (storage.reserve-space)" in refusal
         command("run -P workloadc -p tikv.type=txn -p operationcount=10")
         assert "disk_full" in command(f"{FORCED} -p tikv.type=txn", 1)
         assert "the old versions of 10 keys stay" in command("drop --yes -p tikv.type=txn")

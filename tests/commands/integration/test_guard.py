@@ -274,8 +274,8 @@ def test_stores_on_one_disk_fill_it_together(cluster):
     watch.progress(PhaseProgress(ycsbpy.Phase.LOAD, 10, 100, 10**9, None, 0, None))
     assert not watch.low_space_message(own)
     assert watch.low_space_message(shared) == (
-        "store 0 has 400.0 MiB of 400.0 MiB free, and 20.0 MiB must stay free (5 % of the capacity); "
-        "with its Raft log, the load could write 600.0 MiB there before PD's next statistics"
+        "store 0 has 400 MiB of 400 MiB free, and 20 MiB must stay free (5 % of the capacity); "
+        "with its Raft log, the load could write 600 MiB there before PD's next statistics"
     )
 
 
@@ -295,7 +295,7 @@ def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():
     disks = [Disk(1, 1_000_000 * MIB, 20_000 * MIB)]
     assert not disk_space.DiskSpaceMonitor(MIB).low_space_message(disks)
     assert disk_space.DiskSpaceMonitor(10_000 * MIB).low_space_message(disks) == (
-        "store 1 has 19.5 GiB of 976.6 GiB free, and 48.8 GiB must stay free (5 % of the capacity)"
+        "store 1 has 19.53 GiB of 976.6 GiB free, and 48.83 GiB must stay free (5 % of the capacity)"
     )
 
 
@@ -332,7 +332,7 @@ def test_a_load_stops_before_a_store_is_full_and_continues_later(cluster, monkey
         patch.setattr(disk_space.DiskSpaceMonitor, "progress", lambda _, now: now.ended and free.append(40 * MIB))
         result = command(pd, "load -p recordcount=600 --target 10 --table filling")
     assert result.exit_code == 4, result.output
-    assert "Disk almost full: store 1 has 40.0 MiB" in result.stderr
+    assert "Disk almost full: store 1 has 40 MiB" in result.stderr
     assert "--resume" in result.stderr
     table = {"tikv.pd": pd, "table": "filling", "threadcount": 32}
     assert 0 < ycsbpy.load(properties=table, resume=True).accounting.ok < 600

@@ -54,6 +54,7 @@ from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.processes.cpus import read_host_cpu_ticks
+from ycsbpy.wording import format_bytes
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
@@ -168,13 +169,9 @@ def format_settings_for_report(names: Iterable[str], values: Mapping[str, object
 def format_byte_size(size: object) -> str | None:
     """Format a byte count, such as ``128 MiB``. Return ``None`` if the value is not a number."""
     try:
-        number = float(str(size))
+        return format_bytes(float(str(size)))
     except ValueError:
         return None
-    for unit, unit_bytes in (("GiB", 2**30), ("MiB", 2**20), ("KiB", 2**10)):
-        if number >= unit_bytes:
-            return f"{number / unit_bytes:.4g} {unit}"
-    return f"{number:g}"
 
 
 class _TimestampedServerStats(NamedTuple):

@@ -19,7 +19,7 @@ from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.stop import LOW_DISK
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_bytes, format_count
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Mapping, Sequence
@@ -101,7 +101,7 @@ class DiskSpaceMonitor(NullObserver):
                 if disk.available > self.min_free_bytes(disk):
                     line += (
                         "; with its Raft log, "
-                        f"the load could write {_format_size(ahead)} there before PD's next statistics"
+                        f"the load could write {format_bytes(ahead)} there before PD's next statistics"
                     )
                 return line
         return ""
@@ -122,7 +122,7 @@ class DiskSpaceMonitor(NullObserver):
             reason = "5 % of the capacity"
         else:
             reason = "this load may use half of the space that was left for it"
-        return f"{_format_size(floor)} must stay free ({reason})"
+        return f"{format_bytes(floor)} must stay free ({reason})"
 
     def _reserved_space_of(self, disk: Disk) -> ReservedDiskSpace:
         return self._reserves.get(disk.store) or max(self._reserves.values(), default=NO_RESERVED_SPACE)
@@ -197,7 +197,7 @@ def _describe_full_stores(
             refused = "transactions below its" if is_txn else "all writes below half of its"
             lines.append(
                 f"{_format_free_space(disk)}, and TiKV rejects {refused} reserve "
-                f"of {_format_size(reserve.reserved_bytes)} ({reserve.source_description})"
+                f"of {format_bytes(reserve.reserved_bytes)} ({reserve.source_description})"
             )
     return lines
 
@@ -212,10 +212,10 @@ def _insufficient_space_message(watch: DiskSpaceMonitor, disks: Sequence[Disk], 
     usable = sum(min(size, each) for each in free)  # a store holds at most one replica of each record
     if size * replicas <= usable:
         return ""
-    needed = f"about {_format_size(size * replicas)} ({format_count(replicas, 'replica')} of {_format_size(size)})"
+    needed = f"about {format_bytes(size * replicas)} ({format_count(replicas, 'replica')} of {format_bytes(size)})"
     fullest = disks[free.index(min(free))]
     example = f"{_format_free_space(fullest)}, and {watch.describe_required_free_space(fullest)}"
-    return f"this load needs {needed}, but the stores have only {_format_size(usable)} for it: {example}"
+    return f"this load needs {needed}, but the stores have only {format_bytes(usable)} for it: {example}"
 
 
 async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskSpaceMonitor) -> None:
@@ -234,10 +234,4 @@ async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskSp
 
 
 def _format_free_space(disk: Disk) -> str:
-    return f"store {disk.store} has {_format_size(disk.available)} of {_format_size(disk.capacity)} free"
-
-
-def _format_size(count: float) -> str:
-    units = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")
-    power = min(len(units) - 1, max(0, int(count).bit_length() - 1) // 10)
-    return f"{count / 1024**power:,.1f} {units[power]}"
+    return f"store {disk.store} has {format_bytes(disk.available)} of {format_bytes(disk.capacity)} free"
