@@ -78,8 +78,8 @@ def test_an_unreadable_state_is_ignored(text: str) -> None:
 
 def test_a_file_is_replaced_or_left(tmp_path: Path) -> None:
     path = tmp_path / "f"
-    statedir.write_file_atomically(path, "1")
+    statedir.write_state_file(path, "1")
     with pytest.raises(TypeError):
-        statedir.write_file_atomically(path, 2)  # type: ignore[arg-type]
+        statedir.write_state_file(path, 2)  # type: ignore[arg-type]
     assert path.read_text() == "1"
     assert [one.name for one in tmp_path.iterdir()] == ["f"]

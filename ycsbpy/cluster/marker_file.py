@@ -12,7 +12,7 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.statedir import STATE_FILE_FORMAT, write_file_atomically
+from ycsbpy.cluster.statedir import STATE_FILE_FORMAT, write_state_file
 from ycsbpy.cluster.topology import Topology
 from ycsbpy.errors import ClusterError
 
@@ -48,12 +48,7 @@ def read_data_dir_topology(folder: Path) -> Topology | None:
 
 def write_data_dir_topology(folder: Path, topology: Topology) -> None:
     """Write the topology to a data folder's ``playground.json``. Raises ``ClusterError`` if that fails."""
-    try:
-        write_file_atomically(
-            folder / TOPOLOGY_FILE_NAME, json.dumps(STATE_FILE_FORMAT.version_field | topology.to_json())
-        )
-    except OSError as error:
-        raise ClusterError(f"cannot write in {folder}: {error.strerror}") from None
+    write_state_file(folder / TOPOLOGY_FILE_NAME, json.dumps(STATE_FILE_FORMAT.version_field | topology.to_json()))
 
 
 def record_new_store(folder: Path, store: Instance) -> None:

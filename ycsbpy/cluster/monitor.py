@@ -10,7 +10,7 @@ import contextlib
 import json
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.cluster.statedir import write_file_atomically
+from ycsbpy.cluster.statedir import write_state_file
 from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError
 
@@ -46,8 +46,8 @@ def write_prometheus_config(folder: Path, topology: Topology) -> Path:
     try:
         folder.mkdir(exist_ok=True, mode=0o700)
         if not config.exists():
-            write_file_atomically(config, _prometheus_config(targets))
-        write_file_atomically(targets, json.dumps(prometheus_targets(topology), indent=2) + "\n")
+            write_state_file(config, _prometheus_config(targets))
+        write_state_file(targets, json.dumps(prometheus_targets(topology), indent=2) + "\n")
     except OSError as error:
         raise ClusterError(f"cannot write in {folder}: {error.strerror}") from None
     return config

@@ -32,10 +32,11 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster.topology import Phase, Spec, Topology
 from ycsbpy.config.user_folders import state_folder
-from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.processes import reaper
 from ycsbpy.processes.folders import ensure_writable_folder
+from ycsbpy.report.files import write_whole
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -53,7 +54,7 @@ __all__ = [
     "read_json",
     "validate_playground_name",
     "with_current_process_identity",
-    "write_file_atomically",
+    "write_state_file",
 ]
 
 STATE_FILE_FORMAT = VersionedFormat("playground folder")
@@ -91,17 +92,12 @@ def with_current_process_identity(topology: Topology) -> Topology:
     return replace(topology, pid=pid, start=reaper.start_time(pid), boot_id=boot_id(), started_at=time.time())
 
 
-def write_file_atomically(path: Path, text: str) -> None:
-    """Replace a file atomically, readable by its owner only. Raises ``OSError``."""
-    new = path.with_name(f".{path.name}.{os.getpid()}")
-    handle = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC | os.O_NOFOLLOW, 0o600)
+def write_state_file(path: Path, text: str) -> None:
+    """Replace a playground's file atomically, readable by its owner only. Raises ``ClusterError``."""
     try:
-        with os.fdopen(handle, "w") as file:
-            file.write(text)
-        new.replace(path)
-    except BaseException:
-        new.unlink(missing_ok=True)
-        raise
+        write_whole(str(path), [text], private=True)
+    except RunError as error:
+        raise ClusterError(str(error)) from None
 
 
 def read_json(path: Path) -> Any:
@@ -150,7 +146,7 @@ class PlaygroundDir:
         """Read the topology from the state file. Return ``None`` if the file is missing or invalid."""
         try:
             return Topology.from_json(read_json(self.path / "state.json"))
-        except (KeyError, TypeError, ValueError, AttributeError):
+        except ValueError:
             return None
 
     def reject_newer_format(self) -> None:
@@ -160,13 +156,8 @@ class PlaygroundDir:
 
     def write_topology(self, topology: Topology) -> None:
         """Replace the state file. Raises ``ClusterError`` if that fails."""
-        try:
-            write_file_atomically(
-                self.path / "state.json",
-                json.dumps(STATE_FILE_FORMAT.version_field | topology.to_json(), indent=1) + "\n",
-            )
-        except OSError as error:
-            raise ClusterError(f"cannot write the playground's state in {self.path}: {error.strerror}") from None
+        text = json.dumps(STATE_FILE_FORMAT.version_field | topology.to_json(), indent=1)
+        write_state_file(self.path / "state.json", text + "\n")
 
     def is_running(self) -> bool:
         """Return whether the process that supervises this local cluster is running."""
