@@ -16,10 +16,9 @@ import os
 import sys
 import threading
 import time
-from contextlib import closing, suppress
+from contextlib import suppress
 from dataclasses import replace
 from http import HTTPStatus
-from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -30,6 +29,7 @@ from ycsbpy.measure.store_info import Store, host_of, is_on_this_machine, stores
 from ycsbpy.observe.pd_http import PdHttp, StoreView, parse_stores, ssl_context
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.processes.cpus import read_host_cpu_ticks
+from ycsbpy.webclient import http_request
 
 if TYPE_CHECKING:
     import ssl
@@ -115,7 +115,7 @@ def fetch_status_page(address: str, path: str, tls: TlsFiles | None, timeout_s: 
     """Fetch a page from a node's HTTP status port. Return an empty string on failure."""
     try:
         return b"".join(_create_status_port_client(address, tls, timeout_s).get(path)).decode(errors="replace")
-    except (OSError, HTTPException, ValueError):
+    except (OSError, ValueError):
         return ""
 
 
@@ -147,7 +147,7 @@ class _StoreStatusClient:
 
     def read_config(self) -> dict[str, str]:
         if not self._config:
-            with suppress(OSError, HTTPException, ValueError, AttributeError, RecursionError):
+            with suppress(OSError, ValueError, AttributeError, RecursionError):
                 self._config = flatten_settings(json.loads(b"".join(self.get("/config"))))
         return self._config
 
@@ -155,8 +155,8 @@ class _StoreStatusClient:
         began_s = time.time()
         try:
             metrics = parse_metrics(self.get("/metrics"))
-        except (OSError, HTTPException, ValueError) as error:
-            reason = "no valid HTTP" if isinstance(error, HTTPException) else getattr(error, "strerror", "") or error
+        except (OSError, ValueError) as error:
+            reason = getattr(error, "strerror", "") or error
             self._problem = f"{self._address}: {reason}" if self._address else "PD knows no status address"
             return
         if metrics and is_on_this_machine(self.store.address):
@@ -177,27 +177,22 @@ class _StoreStatusClient:
         return store
 
     def get(self, path: str) -> Iterator[bytes]:
-        """Send a GET request and yield the body in chunks. Does not use an HTTP proxy or follow redirects."""
+        """Send a GET request and yield the body in chunks."""
         if not self._address:
             raise ValueError("no address")
-        connection = HTTPConnection(self._address, timeout=self.timeout_s)
-        if self._context is not None:
-            connection = HTTPSConnection(self._address, timeout=self.timeout_s, context=self._context)
         self.pending_since_s, self.last_response_bytes = self.pending_since_s or time.monotonic(), 0
-        with closing(connection):
-            connection.request("GET", path)
-            with connection.getresponse() as response:
-                self.pending_since_s = None
-                self._responded_s = time.time()
-                if response.status != HTTPStatus.OK:
-                    raise ValueError(f"status {response.status}")
-                while chunk := response.read(1 << 16):
-                    self.last_response_bytes += len(chunk)
-                    if self.last_response_bytes > _MAX_RESPONSE_BYTES:
-                        raise ValueError("the response is too long")
-                    yield chunk
-                if response.length:
-                    raise ValueError("the response is incomplete")
+        with http_request(self._address, path, self.timeout_s, self._context) as response:
+            self.pending_since_s = None
+            self._responded_s = time.time()
+            if response.status != HTTPStatus.OK:
+                raise ValueError(f"status {response.status}")
+            while chunk := response.read(1 << 16):
+                self.last_response_bytes += len(chunk)
+                if self.last_response_bytes > _MAX_RESPONSE_BYTES:
+                    raise ValueError("the response is too long")
+                yield chunk
+            if response.length:
+                raise ValueError("the response is incomplete")
 
 
 class Scraper:

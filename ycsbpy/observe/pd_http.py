@@ -8,15 +8,14 @@ from __future__ import annotations
 
 import json
 import ssl
-import urllib.error
-import urllib.request
 from base64 import b64decode, b64encode
 from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
-from http.client import HTTPException
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.errors import ClusterError
+from ycsbpy.webclient import http_request
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -93,9 +92,7 @@ class PdHttp:
         self._timeout_s = timeout_s
         self.tls = tls
         self.date: datetime | None = None
-        self._scheme = "http" if tls is None else "https"
-        handlers = [] if tls is None else [urllib.request.HTTPSHandler(context=ssl_context(tls))]
-        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), *handlers)
+        self._context = None if tls is None else ssl_context(tls)
 
     @property
     def address(self) -> str:
@@ -153,30 +150,22 @@ class PdHttp:
     ) -> Any:
         problem, server_error = "no address is given", None
         for endpoint in self._endpoints:
-            url = f"{self._scheme}://{endpoint}{root}{path}"
-            data = None if body is None else json.dumps(body).encode()
-            request = urllib.request.Request(url, data, method=method)  # noqa: S310  http or https
             try:
-                with self._opener.open(request, timeout=self._timeout_s) as response:
+                with http_request(
+                    endpoint, root + path, self._timeout_s, self._context, method=method, body=body
+                ) as response:
                     value = _parse_body(response.read())
-                    self.date = _parse_date(response.headers["Date"])
+            except (OSError, ValueError) as error:
+                problem = f"{endpoint}: {getattr(error, 'strerror', None) or error}"
+                continue
+            if response.status < HTTPStatus.MULTIPLE_CHOICES:
+                self.date = _parse_date(response.headers["Date"])
                 self._endpoints = [endpoint, *(other for other in self._endpoints if other != endpoint)]
                 return value
-            except urllib.error.HTTPError as error:
-                try:
-                    with error:
-                        text = _parse_body(error.read())
-                except (OSError, HTTPException):  # the connection was lost during the response
-                    text = ""
-                http_error = ClusterError(f"PD at {endpoint}: {_collapse_to_one_line(text) or f'status {error.code}'}")
-                if method != "GET" or error.code < MIN_SERVER_ERROR_STATUS:
-                    raise http_error from None
-                server_error = server_error or http_error
-            except HTTPException:
-                problem = f"{endpoint}: its response is not HTTP/1"
-            except (OSError, ValueError) as error:
-                reason = getattr(error, "reason", error)
-                problem = f"{endpoint}: {getattr(reason, 'strerror', None) or reason}"
+            refusal = ClusterError(f"PD at {endpoint}: {_collapse_to_one_line(value) or f'status {response.status}'}")
+            if method != "GET" or response.status < MIN_SERVER_ERROR_STATUS:
+                raise refusal
+            server_error = server_error or refusal
         raise server_error or ClusterError(f"PD does not respond ({problem})")
 
 

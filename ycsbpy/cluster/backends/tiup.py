@@ -13,16 +13,14 @@ TiUP runs as a child process, and starts PD and the stores.
 from __future__ import annotations
 
 import contextlib
-import json
 import os
 import re
 import shutil
 import signal
 import subprocess
 import time
-import urllib.error
-import urllib.request
 from dataclasses import replace
+from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -43,6 +41,7 @@ from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import log_tail
 from ycsbpy.processes.folders import ensure_writable_folder
+from ycsbpy.webclient import http_request
 from ycsbpy.wording import WarningLine, format_command
 
 if TYPE_CHECKING:
@@ -337,19 +336,14 @@ class TiupBackend:
             port = int((self._folder / "port").read_text())
         except (OSError, ValueError):
             raise ClusterError(f"TiUP's playground {self._tag} does not respond: its port is unknown") from None
-        request = urllib.request.Request(
-            f"http://127.0.0.1:{port}/command", json.dumps(body).encode(), {"Content-Type": "application/json"}
-        )
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
-            with opener.open(request, timeout=COMMAND_TIMEOUT_S) as response:
-                return str(response.read().decode(errors="replace"))
-        except urllib.error.HTTPError as error:
-            with error:
-                text = " ".join(error.read().decode(errors="replace").split())
-            raise ClusterError(f"tiup: {text or error.code}") from None
+            with http_request(f"127.0.0.1:{port}", "/command", COMMAND_TIMEOUT_S, method="POST", body=body) as response:
+                text = response.read().decode(errors="replace")
         except OSError as error:
-            raise ClusterError(f"tiup does not respond: {getattr(error, 'reason', error)}") from None
+            raise ClusterError(f"tiup does not respond: {error}") from None
+        if response.status != HTTPStatus.OK:
+            raise ClusterError(f"tiup: {' '.join(text.split()) or response.status}")
+        return text
 
     def _refresh_instances(self) -> None:
         """Update the list of processes from TiUP (pids) and PD (addresses).
