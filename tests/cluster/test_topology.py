@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import json
+import os
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from ycsbpy.cluster.topology import Display, Instance, Phase, Role, Row, Spec, Topology
+from ycsbpy.measure.dataclass_json import InvalidFieldError
 
 STORE = Instance("tikv-0", Role.TIKV, 7, "x", 1.5, "h:1", "h:2", "h:1", "log", 3, "signal 9")
 TOPOLOGY = Topology("t1", "minicluster", Phase.RUNNING, endpoints=("h:1",), instances=(STORE,))
@@ -27,11 +30,19 @@ def test_there_and_back() -> None:
     assert TOPOLOGY.stores == (STORE,)
 
 
+def test_the_names_of_files_may_have_any_bytes():
+    name = os.fsdecode(b"caf\xe9\r")
+    topology = replace(TOPOLOGY, data_dir=name, prometheus=name, instances=(replace(STORE, log=name),))
+    assert Topology.from_json(there_and_back(topology.to_json())) == topology
+    spec = Spec(data_dir=Path(name), tiup=name)
+    assert Spec.from_json(there_and_back(spec.to_json())) == spec
+
+
 def test_fields_of_a_newer_version_are_left() -> None:
     assert Topology.from_json({**TOPOLOGY.to_json(), "colour": "blue"}) == TOPOLOGY
 
 
-@pytest.mark.parametrize("wrong", [{}, {"tag": "x"}, {**TOPOLOGY.to_json(), "phase": "asleep"}])
+@pytest.mark.parametrize("wrong", [{}, {"tag": "x", "backend": "tiup"}, {**TOPOLOGY.to_json(), "phase": "asleep"}])
 def test_invalid_topologies(wrong: dict[str, object]) -> None:
-    with pytest.raises((KeyError, TypeError, ValueError)):
+    with pytest.raises(InvalidFieldError):
         Topology.from_json(wrong)

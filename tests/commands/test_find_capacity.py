@@ -22,6 +22,7 @@ from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import CapacityLimitReason, CapacityPoint, CapacitySearchResult
+from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
@@ -116,7 +117,7 @@ def test_finds_the_highest_rate_of_a_database() -> None:
     assert capacity.rate == pytest.approx(HIGHEST, rel=0.03)
     assert summary.target == capacity.rate
     assert [point.met for point in capacity.points] == sorted((point.met for point in capacity.points), reverse=True)
-    assert CapacitySearchResult.from_json(json.loads(json.dumps(capacity.to_json()))) == capacity
+    assert from_json_value(CapacitySearchResult, json.loads(json.dumps(to_json_value(capacity)))) == capacity
     assert summary_from_json(json.loads(json.dumps(summary_to_json(summary)))).accounting == summary.accounting
     lines = format_capacity_result(capacity)
     assert max(map(len, lines)) <= 80

@@ -15,6 +15,7 @@ from releases import RELEASED, RELEASES
 
 from ycsbpy.cli.app import app
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.report.document import read_document, to_json
 
 GONE = object()
@@ -29,7 +30,7 @@ def reports():
     old["everything"] = shard["everything"]
     full = to_json(reportkit.document(66))
     del full["phases"][0]["windows"][1:-2]
-    search = {**shard, "command": "capacity", "capacity": reportkit.capacity().to_json()}
+    search = {**shard, "command": "capacity", "capacity": to_json_value(reportkit.capacity())}
     return [json.dumps(data) for data in (old, shard, full, search)]
 
 
@@ -76,7 +77,7 @@ def test_any_value_anywhere(reports, tmp_path_factory, data):
         (("phases", 0, "target"), float("inf"), "phases.0.target is infinite or too large"),
         (("phases", 0, "clients"), GONE, "phases.0.clients is missing"),
         (("config",), [], "config is a list, but must be an object"),
-        (("capacity",), reportkit.capacity().to_json() | {"rate": -1}, "capacity has an impossible value"),
+        (("capacity",), to_json_value(reportkit.capacity()) | {"rate": -1}, "capacity has an impossible value"),
         (("phases",), [{}] * 17, "the limit is 16"),
     ],
 )

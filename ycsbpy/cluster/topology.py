@@ -7,12 +7,13 @@ several processes exchange them.
 
 from __future__ import annotations
 
-import dataclasses
 import enum
 import re
-from dataclasses import dataclass, field
-from pathlib import Path
-from typing import TYPE_CHECKING, Any, Self, TypeVar
+from dataclasses import dataclass, field, replace
+from pathlib import Path  # noqa: TC003  dataclass_json reads the annotations
+from typing import TYPE_CHECKING, Any, ClassVar, Self
+
+from ycsbpy.measure.dataclass_json import InvalidFieldError, dataclass_from_json, dataclass_to_json
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -44,6 +45,28 @@ class Phase(enum.StrEnum):
     STOPPED = "stopped"
 
 
+class _JsonRecord:
+    """A dataclass that processes exchange as JSON."""
+
+    __slots__ = ()
+    _file_name_fields: ClassVar[tuple[str, ...]] = ()
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the fields as a JSON-compatible dict."""
+        return dataclass_to_json(self)
+
+    @classmethod
+    def from_json(cls, value: Mapping[str, Any]) -> Self:
+        """Parse the result of ``to_json``. Raises ``ValueError`` for invalid input."""
+        parsed: Any = dataclass_from_json(cls, value)
+        parsed._validate(value)  # noqa: SLF001  of the same class
+        # The parser makes texts printable, but a file's name must stay as it is.
+        return replace(parsed, **{name: value[name] for name in cls._file_name_fields if name in value})  # type: ignore[no-any-return]
+
+    def _validate(self, stored: Mapping[str, Any]) -> None:
+        """Raise ``InvalidFieldError`` for what the types of the fields do not rule out."""
+
+
 class _DefaultCount(int):
     """A number that the user has not chosen."""
 
@@ -52,7 +75,7 @@ _DEFAULT_STORES = _DefaultCount(3)
 
 
 @dataclass(frozen=True, slots=True)
-class Spec:
+class Spec(_JsonRecord):
     """The settings for a new playground (a local TiKV cluster).
 
     - ``backend``: ``auto``, ``tiup``, ``binaries`` or ``minicluster``.
@@ -89,20 +112,7 @@ class Spec:
     kv_binpath: Path | None = None
     wait_s: float = 120.0
 
-    def to_json(self) -> dict[str, Any]:
-        """Return the settings as a JSON-compatible dict, with paths as strings."""
-        return {name: str(value) if isinstance(value, Path) else value for name, value in _fields_as_dict(self).items()}
-
-    @classmethod
-    def from_json(cls, value: Mapping[str, Any]) -> Self:
-        """Parse the result of ``to_json``."""
-        paths = {"kv_config", "pd_config", "data_dir", "bin_dir", "pd_binpath", "kv_binpath"}
-        known = _drop_unknown_fields(cls, value)
-        values: dict[str, Any] = {
-            name: Path(field_value) if name in paths and field_value is not None else field_value
-            for name, field_value in known.items()
-        }
-        return cls(**values)
+    _file_name_fields = ("tiup",)
 
 
 def has_default_store_count(spec: Spec) -> bool:
@@ -111,7 +121,7 @@ def has_default_store_count(spec: Spec) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class Instance:
+class Instance(_JsonRecord):
     """A PD or TiKV server process of a local cluster.
 
     - ``start``: the start time as the operating system reports it. With ``pid``, it identifies the process.
@@ -136,28 +146,18 @@ class Instance:
     ended: str = ""
     leaving: bool = False
 
-    def to_json(self) -> dict[str, Any]:
-        """Return the fields as a JSON-compatible dict."""
-        return _fields_as_dict(self)
+    _file_name_fields = ("log",)
 
-    @classmethod
-    def from_json(cls, value: Mapping[str, Any]) -> Self:
-        """Parse the result of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid input.
-
-        The process name must look like ``tikv-3``, because it is also used as a folder name.
-        """
-        parsed = _process_info_from_json(cls, value)
-        _check_field_types(parsed)
-        if not parsed.role.names(parsed.name):
-            raise ValueError(f"{parsed.name[:80]!r} is not the name of a {parsed.role} process")
-        for address in (parsed.address, parsed.status_address, parsed.peer_address):
-            if not re.fullmatch(r"(.+:[0-9]{1,5})?", address):
-                raise ValueError(f"{address[:80]!r} is not an address")
-        return parsed
+    def _validate(self, stored: Mapping[str, Any]) -> None:
+        if not self.role.names(self.name):  # it is also a folder's name
+            raise InvalidFieldError(f"is not the name of a {self.role} process", "name")
+        for name in ("address", "status_address", "peer_address"):
+            if not re.fullmatch(r"(.+:[0-9]{1,5})?", getattr(self, name)):
+                raise InvalidFieldError("is not an address", name)
 
 
 @dataclass(frozen=True, slots=True)
-class Topology:
+class Topology(_JsonRecord):
     """The processes and addresses of a playground (a local TiKV cluster).
 
     - ``tag``: the playground's name.
@@ -188,33 +188,21 @@ class Topology:
     started_at: float = 0.0
     instances: tuple[Instance, ...] = field(default=())
 
+    _file_name_fields = ("data_dir", "prometheus")
+
     @property
     def stores(self) -> tuple[Instance, ...]:
         """The TiKV store processes, without PD."""
         return tuple(instance for instance in self.instances if instance.role is Role.TIKV)
 
-    def to_json(self) -> dict[str, Any]:
-        """Return the topology as a JSON-compatible dict."""
-        return {**_fields_as_dict(self), "instances": [instance.to_json() for instance in self.instances]}
-
-    @classmethod
-    def from_json(cls, value: Mapping[str, Any]) -> Self:
-        """Parse the result of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for anything else."""
-        known = _drop_unknown_fields(cls, value)
-        parsed = cls(
-            **{
-                **known,
-                "phase": Phase(known["phase"]),
-                "endpoints": tuple(known["endpoints"]),
-                "instances": tuple(Instance.from_json(instance) for instance in known["instances"]),
-            }
-        )
-        _check_field_types(parsed)
-        return parsed
+    def _validate(self, stored: Mapping[str, Any]) -> None:
+        for name in ("phase", "endpoints", "instances"):  # with their defaults, a cluster would seem to have no servers
+            if name not in stored:
+                raise InvalidFieldError("is missing", name)
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class Row(_JsonRecord):
     """The status of one PD or TiKV process, as listed by ``ycsbpy playground display``.
 
     - ``address``, ``status_address``: host:port for clients and for ``/metrics``.
@@ -235,60 +223,11 @@ class Row:
     regions: int | None = None
     leaders: int | None = None
 
-    def to_json(self) -> dict[str, Any]:
-        """Return the row as a JSON-compatible dict."""
-        return _fields_as_dict(self)
-
-    @classmethod
-    def from_json(cls, value: Mapping[str, Any]) -> Self:
-        """Parse the result of ``to_json``."""
-        return _process_info_from_json(cls, value)
-
 
 @dataclass(frozen=True, slots=True)
-class Display:
+class Display(_JsonRecord):
     """The result of ``playground display``: one row per process. ``problem`` is the error if PD did not respond."""
 
     topology: Topology
     rows: tuple[Row, ...]
     problem: str = ""
-
-    def to_json(self) -> dict[str, Any]:
-        """Return the cluster's topology and the status of its processes as a JSON-compatible dict."""
-        return {
-            "topology": self.topology.to_json(),
-            "rows": [row.to_json() for row in self.rows],
-            "problem": self.problem,
-        }
-
-    @classmethod
-    def from_json(cls, value: Mapping[str, Any]) -> Self:
-        """Parse the result of ``to_json``."""
-        rows = tuple(Row.from_json(row) for row in value["rows"])
-        return cls(Topology.from_json(value["topology"]), rows, value["problem"])
-
-
-DataclassT = TypeVar("DataclassT")
-TYPE_BY_ANNOTATION = {"str": str, "int": int, "float": int | float, "bool": bool}
-"""Maps annotation names to Python types, for validating the fields of a playground's state file."""
-
-
-def _fields_as_dict(value: Any) -> dict[str, Any]:
-    return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-
-
-def _process_info_from_json(cls: type[DataclassT], value: Mapping[str, Any]) -> DataclassT:
-    known = _drop_unknown_fields(cls, value)
-    return cls(**{**known, "role": Role(known["role"])})
-
-
-def _check_field_types(parsed: Any) -> None:
-    for name, kind in ((item.name, TYPE_BY_ANNOTATION.get(str(item.type))) for item in dataclasses.fields(parsed)):
-        if kind is not None and not isinstance(getattr(parsed, name), kind):
-            raise ValueError(f"{name} is {getattr(parsed, name)!r:.80}")
-
-
-def _drop_unknown_fields(cls: type[Any], value: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the entries that are fields of ``cls``, ignoring fields that a newer version added to the state file."""
-    names = {field.name for field in dataclasses.fields(cls)}
-    return {name: item for name, item in value.items() if name in names}

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from enum import Enum
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.objectives import Objective
 
 if TYPE_CHECKING:
@@ -91,28 +90,3 @@ class CapacitySearchResult:
         """
         objectives = map(Objective.parse, (self.objective, *self.objectives))
         return next(objective for objective in objectives if objective.figure != "errors")
-
-    def to_json(self) -> dict[str, Any]:
-        """Convert to dictionaries, lists, strings and numbers."""
-        points = [
-            {**asdict(point), "percentiles_ns": {f"{rank:g}": ns for rank, ns in point.percentiles_ns.items()}}
-            for point in self.points
-        ]
-        return {**asdict(self), "limit": self.limit.value, "objectives": list(self.objectives), "points": points}
-
-    @classmethod
-    def from_json(cls, data: Mapping[str, Any]) -> CapacitySearchResult:
-        """Parse the output of ``to_json``. Raises ``TypeError``, ``KeyError`` or ``ValueError`` for invalid data."""
-        points = tuple(
-            dataclass_from_json(
-                CapacityPoint,
-                {**point, "percentiles_ns": {float(r): ns for r, ns in point["percentiles_ns"].items()}},
-            )
-            for point in data["points"]
-        )
-        changed = {
-            "limit": CapacityLimitReason(data["limit"]),
-            "objectives": tuple(data["objectives"]),
-            "points": points,
-        }
-        return dataclass_from_json(cls, {**data, **changed})

@@ -1,7 +1,7 @@
-"""Converts a report's dataclasses to JSON and back, guided by their field types. Field names are the JSON keys.
+"""Converts the dataclasses of reports and playgrounds to JSON and back, guided by their field types.
 
-To read reports of other ycsbpy versions, the parser ignores unknown keys, and uses a field's default if its key is
-missing.
+Field names are the JSON keys. To read the files of other ycsbpy versions, the parser ignores unknown keys, and uses a
+field's default if its key is missing.
 
 A class can define ``to_json`` and ``from_json`` to use a custom JSON format.
 """
@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import MISSING, fields, is_dataclass
 from enum import Enum
 from functools import cache
+from pathlib import Path
 from types import NoneType, UnionType
 from typing import Any, Literal, TypeVar, Union, get_args, get_origin, get_type_hints
 
@@ -69,8 +70,8 @@ def to_json_value(value: Any) -> Any:
         return {f"{key:g}" if isinstance(key, float) else str(key): to_json_value(item) for key, item in value.items()}
     if isinstance(value, Sequence) and not isinstance(value, str):
         return [to_json_value(item) for item in value]
-    if isinstance(value, Enum):
-        return value.value
+    if isinstance(value, Enum | Path):
+        return value.value if isinstance(value, Enum) else str(value)
     return None if isinstance(value, float) and not math.isfinite(value) else value
 
 

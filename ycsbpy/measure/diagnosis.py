@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
+from ycsbpy.measure.dataclass_json import dataclass_from_json, dataclass_to_json, from_json_value, to_json_value
 from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 from ycsbpy.measure.store_info import Store, stores_from_json, stores_to_json
 
@@ -130,6 +130,14 @@ class Breakdown:
         """Return the sum of the named latency components, such as ``"network"``, in nanoseconds per operation."""
         return sum(self.parts_ns.get(part, 0.0) for part in parts)
 
+    def to_json(self) -> dict[str, Any]:
+        return dataclass_to_json(self, mean_ns=self.mean_ns)
+
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> Breakdown:
+        stored = dataclass_from_json(cls, data)
+        return replace(stored, parts_ns={part: max(0.0, ns) for part, ns in stored.parts_ns.items()})
+
 
 @dataclass(frozen=True, slots=True)
 class Finding:
@@ -191,6 +199,13 @@ class KeyMap:
     hot_keys: tuple[tuple[str, float], ...]
     hot_regions: tuple[tuple[int, int, float], ...]
 
+    @classmethod
+    def from_json(cls, data: Mapping[str, Any]) -> KeyMap:
+        keys = dataclass_from_json(cls, data)
+        if [*map(len, keys.rates)] != [len(keys.first_keys)] * len(keys.ends_s):
+            raise ValueError("the map of keys needs one rate for each range and time")
+        return replace(keys, rates=tuple(tuple(max(0.0, rate) for rate in period) for period in keys.rates))
+
 
 @dataclass(frozen=True, slots=True)
 class Diagnosis:
@@ -231,14 +246,14 @@ class Diagnosis:
     def to_json(self) -> dict[str, Any]:
         return {
             "rate": self.rate,
-            "findings": [_tuples_to_lists(asdict(finding)) for finding in self.findings],
+            "findings": to_json_value(self.findings),
             "ruled_out": self.ruled_out,
             "gap": self.gap,
             "is_short": self.is_short,
-            "breakdowns": [asdict(each) | {"mean_ns": each.mean_ns} for each in self.breakdowns],
-            "missed": [asdict(each) | {"mean_ns": each.mean_ns} for each in self.missed],
+            "breakdowns": to_json_value(self.breakdowns),
+            "missed": to_json_value(self.missed),
             **stores_to_json(self.stores),
-            "keys": None if self.keys is None else _tuples_to_lists(asdict(self.keys)),
+            "keys": to_json_value(self.keys),
             "setup": to_json_value(self.setup),
             "counters": to_json_value(self._counters),
             "statement": to_json_value(self._subject),
@@ -249,17 +264,10 @@ class Diagnosis:
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Diagnosis:
         """Parse the output of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
-        return cls(
-            rate=float(data["rate"]),
-            findings=tuple(map(_parse_finding, data["findings"])),
-            breakdowns=tuple(map(_parse_latency_breakdown, data["breakdowns"])),
+        return dataclass_from_json(
+            cls,
+            data,
             stores=stores_from_json(data),
-            keys=None if data["keys"] is None else _parse_key_heat_map(data["keys"]),
-            ruled_out=str(data["ruled_out"]),
-            gap=str(data["gap"]),
-            is_short=bool(data["is_short"]),
-            missed=tuple(map(_parse_latency_breakdown, data.get("missed", ()))),
-            setup=from_json_value(DatabaseSetup | None, data.get("setup"), "setup"),
             _counters=from_json_value(ServerCounters | None, data.get("counters"), "counters"),
             _subject=from_json_value(MostTimeConsumingCall | None, data.get("statement"), "statement"),
             _operation=from_json_value(str, data.get("operation", ""), "operation"),
@@ -280,33 +288,3 @@ def get_most_time_consuming_call(diagnosis: Diagnosis) -> MostTimeConsumingCall 
 def get_diagnosed_operation_name(diagnosis: Diagnosis) -> str:
     """Return the name of the operation that the main bottleneck slows down; empty if it affects all operations."""
     return diagnosis._subject.operation if diagnosis._subject else diagnosis._operation  # noqa: SLF001
-
-
-def _tuples_to_lists(value: Any) -> Any:
-    if isinstance(value, dict):
-        return {name: _tuples_to_lists(each) for name, each in value.items()}
-    return [*map(_tuples_to_lists, value)] if isinstance(value, tuple) else value
-
-
-def _parse_finding(data: Mapping[str, Any]) -> Finding:
-    rule, title, evidence, advice = (str(data[name]) for name in ("rule", "title", "evidence", "advice"))
-    return Finding(rule, title, evidence, advice, float(data["explains_ns"]), tuple(map(int, data["stores"])))
-
-
-def _parse_latency_breakdown(data: Mapping[str, Any]) -> Breakdown:
-    parts = {str(name): max(0.0, float(ns)) for name, ns in dict(data["parts_ns"]).items()}
-    return Breakdown(str(data["operation"]), int(data["count"]), parts)
-
-
-def _parse_key_heat_map(data: Mapping[str, Any]) -> KeyMap:
-    keys = KeyMap(
-        samples=int(data["samples"]),
-        first_keys=tuple(map(str, data["first_keys"])),
-        ends_s=tuple(map(float, data["ends_s"])),
-        rates=tuple(tuple(max(0.0, float(rate)) for rate in column) for column in data["rates"]),
-        hot_keys=tuple((str(key), float(share)) for key, share in data["hot_keys"]),
-        hot_regions=tuple((int(region), int(store), float(share)) for region, store, share in data["hot_regions"]),
-    )
-    if [*map(len, keys.rates)] != [len(keys.first_keys)] * len(keys.ends_s):
-        raise ValueError("the map of keys needs one rate for each range and time")
-    return keys

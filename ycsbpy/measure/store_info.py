@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.measure.dataclass_json import dataclass_from_json, dataclass_to_json, from_json_value
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -162,40 +164,16 @@ def stores_to_json(stores: Sequence[Store]) -> dict[str, Any]:
     entries = []
     for store in stores:
         specific = {name: value for name, value in store.config.items() if name not in shared}
-        entry = {each.name: getattr(store, each.name) for each in fields(store)}
-        entries.append(entry | {"config": specific if store.config else None, "points": [*map(list, store.points)]})
+        entries.append(dataclass_to_json(store, config=specific if store.config else None))
     return {"stores": entries, "shared_config": shared}
 
 
 def stores_from_json(data: Mapping[str, Any]) -> tuple[Store, ...]:
     """Parse the output of ``stores_to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
-    shared = _to_str_dict(data["shared_config"])
-    return tuple(
-        Store(
-            id=int(entry["id"]),
-            address=str(entry["address"]),
-            version=str(entry["version"]),
-            git_hash=str(entry["git_hash"]),
-            cores=float(entry["cores"]),
-            leaders=int(entry["leaders"]),
-            labels=_to_str_dict(entry["labels"]),
-            config={} if entry["config"] is None else shared | _to_str_dict(entry["config"]),
-            begin_s=float(entry["begin_s"]),
-            seconds=float(entry["seconds"]),
-            figures={name: float(value) for name, value in dict(entry["figures"]).items()},
-            points=tuple(
-                StoreMetricsSample(float(at), _optional_float(cpu), _optional_float(sync), float(debt))
-                for at, cpu, sync, debt, *_ in entry["points"]
-            ),
-            problem=str(entry["problem"]),
-        )
-        for entry in data["stores"]
-    )
-
-
-def _to_str_dict(data: Any) -> dict[str, str]:
-    return {str(name): str(value) for name, value in dict(data).items()}
-
-
-def _optional_float(value: Any) -> float | None:
-    return None if value is None else float(value)
+    stores = []
+    for entry in data["stores"]:
+        config = {} if entry["config"] is None else data["shared_config"] | entry["config"]
+        rows = from_json_value(list[tuple[float, float | None, float | None, float]], [p[:4] for p in entry["points"]])
+        points = tuple(StoreMetricsSample(*row) for row in rows)
+        stores.append(dataclass_from_json(Store, entry | {"config": config}, points=points))
+    return tuple(stores)
