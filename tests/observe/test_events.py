@@ -178,7 +178,7 @@ def test_an_address_that_does_not_speak_http_is_reported_as_pd_without_an_answer
     def no_http(*_: object, **__: object) -> None:
         raise BadStatusLine("\0\0")
 
-    monkeypatch.setattr(pd._opener, "open", no_http)
+    monkeypatch.setattr("http.client.HTTPConnection.request", no_http)
     with pytest.raises(ClusterError, match="PD does not respond"):
         pd.get("/stores")
 
