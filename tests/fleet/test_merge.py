@@ -46,7 +46,8 @@ def documents(count: int = 3, **changes: Any) -> dict[str, Document]:
         config = make_config({**VALUES, "target": 100_000, **changes, "shard": f"{index}/{count}"})
         document = run_job(Job.from_config("run", "memory", config, driver=driver))
         made[f"{index}.json"] = from_json(json.loads(json.dumps(to_json(document))))
-    return made
+    start_ns = made["0.json"].phases[0].started_wall_ns
+    return {name: changed(document, started_wall_ns=start_ns) for name, document in made.items()}
 
 
 def changed(document: Document, **changes: Any) -> Document:
@@ -201,15 +202,34 @@ def test_objectives_are_those_of_the_whole() -> None:
     assert documents(slo="rate>=1")["0.json"].phases[0].objectives == ()
 
 
-def test_shards_that_did_not_run_at_the_same_time_are_no_faster() -> None:
+@pytest.mark.parametrize(
+    ("starts_s", "start_at", "is_refused"),
+    [
+        ((0, 0.2, 0.4), "", True),
+        ((0, 0, 60), "", True),
+        ((0, 0, 60), "1800000000", True),
+        ((0, 0.05, 0.09), "", False),
+        ((0, 0.2, 0.4), "1800000000", False),
+    ],
+)
+def test_shards_that_never_ran_together_are_refused(starts_s, start_at, is_refused, tmp_path) -> None:
+    for start_s, (name, document) in zip(starts_s, documents().items(), strict=True):
+        moved = changed(document, started_wall_ns=int(start_s * SECOND), elapsed_ns=SECOND // 10)
+        write_document(replace(moved, everything={**moved.everything, "startat": start_at}), str(tmp_path / name))
+    result = CliRunner().invoke(app, ["merge", *map(str, tmp_path.iterdir()), "-o", str(tmp_path / "all")])
+    assert (result.exit_code, (tmp_path / "all").exists()) == ((2, False) if is_refused else (0, True))
+    assert ("with the same --start-at" in result.stderr) == is_refused
+
+
+def test_shards_that_began_apart_are_no_faster() -> None:
     parts = dict(documents())
     for index, (name, document) in enumerate(parts.items()):
-        parts[name] = changed(document, started_wall_ns=index * 10 * SECOND, elapsed_ns=5 * SECOND)
+        parts[name] = changed(document, started_wall_ns=index * 10 * SECOND, elapsed_ns=25 * SECOND)
     merged = validate_and_merge_reports(parts)
     windows = merged.phases[0].windows
     assert sum(series.count for window in windows for series in window.series.values()) == 100
     assert windows[-1].start_ns >= 20 * SECOND
-    assert merged.phases[0].seconds == 25
+    assert merged.phases[0].seconds == 45
     assert any("up to 20.0 s apart" in problem.text for problem in merged.headlines)
 
 

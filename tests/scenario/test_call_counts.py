@@ -7,6 +7,7 @@ from dataclasses import fields, replace
 
 import pytest
 from click.testing import CliRunner
+from reportkit import let_start_together
 
 import ycsbpy
 from ycsbpy import Scenario
@@ -173,6 +174,7 @@ def test_reads_that_all_miss_get_a_warning_and_shards_are_added(command, tmp_pat
     assert "Nothing found: in view, no read found its key" in result.stderr
     assert '<td class="">&lt;b&gt;</td><td class="number">500</td>' in (tmp_path / "a.html").read_text()
     command(text, "--seed=1", "--shard=1/2", "--json=1.json")
+    let_start_together("0.json", "1.json")
     CliRunner().invoke(app, ["merge", "0.json", "1.json", "-o", "b.json"])
     assert json.loads((tmp_path / "b.json").read_text())["phases"][0]["calls"]["view"]["keys_absent"] == 1000
     merged = ycsbpy.read_document(str(tmp_path / "b.json")).phases[0]

@@ -9,6 +9,7 @@ from collections import Counter
 import pytest
 from click.testing import CliRunner
 from concluding import run_phase
+from reportkit import let_start_together
 
 import ycsbpy
 from ycsbpy import Outcome, Phase, Result, Scenario
@@ -208,6 +209,7 @@ def test_names_are_in_all_outputs(command, tmp_path):
     assert command(text, "--slo", "read.p99<0.001us").exit_code == 5
     for shard in "01":
         command(text, "--seed=1", f"--shard={shard}/2", f"--json={shard}.json")
+    let_start_together("0.json", "1.json")
     CliRunner().invoke(app, ["merge", "0.json", "1.json", "-o", "b.json"])
     merged = json.loads((tmp_path / "b.json").read_text())["phases"][0]["by_kind"]
     assert merged["read"]["ok"] + merged["Look_up"]["ok"] == 1000

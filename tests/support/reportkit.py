@@ -10,6 +10,7 @@ import math
 import re
 from dataclasses import replace
 from functools import cache
+from pathlib import Path
 from statistics import NormalDist
 from typing import TYPE_CHECKING, Any
 
@@ -54,6 +55,14 @@ def latencies(median_ns: float, waited_ns: int = 0) -> LatencyCounts:
         factor = math.exp(0.45 * NormalDist().inv_cdf(rank)) * (1 if rank < 0.99 else 3)
         counts.record(round(median_ns * factor) + waited_ns, count)
     return counts
+
+
+def let_start_together(*paths):
+    """Change the report files of shards that ran one after the other, as if they had had one ``--start-at``."""
+    for path in map(Path, paths):
+        report = json.loads(path.read_text())
+        report["phases"][-1]["started_wall_ns"] = 1_800_000_000 * 10**9
+        path.write_text(json.dumps(report))
 
 
 def added(parts: Iterable[LatencyCounts]) -> LatencyCounts:

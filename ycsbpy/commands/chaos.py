@@ -120,7 +120,7 @@ async def run_jobs_under_faults(
 ) -> Document:
     """Run ``job`` and ``other_jobs`` concurrently while injecting faults.
 
-    Return the report of ``job``, with the injected faults added to its events.
+    Return the report of ``job``, with the injected faults added to its events. It fails if there were none.
     """
     with inject(job_options["notify"]) as injector:
         document, *_ = await asyncio.gather(
@@ -128,7 +128,11 @@ async def run_jobs_under_faults(
         )
     events = sorted((*document.events, *injector.faults), key=lambda event: event.wall_ns)
     document = with_later_warnings(document, *injector.failures)
-    return conclude(replace(document, events=tuple(events)))  # names each outage's fault
+    observed = job_facts_of(document).observed
+    if not injector.faults and not job_options["stop"].reason:
+        text = "no fault was injected, so the checks prove nothing; raise --seconds, or choose another --seed"
+        observed = (*observed, make_problem(ProblemKind.NOT_PROVEN, text, RunError.exit_code))
+    return conclude(replace(document, events=tuple(events)), observed=observed)  # names each outage's fault
 
 
 def run_consistency_checks(checks: Iterable[Callable[[], str]], document: Document) -> Document:
@@ -243,7 +247,8 @@ class FaultInjector:
 
     def _cut_connections(self, fault: Fault) -> None:
         store = self._choose_store(fault)
-        cut = cut_connections(store.pid)
+        if not (cut := cut_connections(store.pid)):
+            raise ClusterError(f"store {store.store_id} has no connection")
         self._record_fault(f"cut {format_count(cut, 'connection')} of store {store.store_id}", store.store_id)
 
     def _move_leaders(self, fault: Fault) -> None:

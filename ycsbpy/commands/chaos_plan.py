@@ -73,7 +73,12 @@ class ChaosPlan:
         seed = secrets.randbits(32) if seed is None else seed
         self._spec, self._transactions, self._records, self._history = spec, transactions, records, history
         self._faults = generate_fault_schedule(seed, seconds)
-        self._error_tolerant_properties = {"maxexecutiontime": str(seconds), "allowerrors": "100%", "giveupafter": "0"}
+        self._error_tolerant_properties = {
+            "maxexecutiontime": str(seconds),
+            "allowerrors": "100%",
+            "giveupafter": "0",
+            "force": "true",  # on a busy machine, the first fault can come before a workload has started
+        }
         self._common_properties = {
             "operationcount": "0",
             "threadcount": str(threads),

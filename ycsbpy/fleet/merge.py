@@ -52,7 +52,8 @@ _PER_SHARD_PROPERTIES = {"shard", "startat", "label"}
 def validate_and_merge_reports(documents: Mapping[str, Document]) -> Document:
     """Validate and merge the reports of all shards. The keys of ``documents`` name the reports in error messages.
 
-    Raises ``UsageError`` if a shard is missing or appears twice, or if the reports are not from the same load or run.
+    Raises ``UsageError`` if a shard is missing or appears twice, if the reports are not from the same load or run,
+    or if the shards never ran at the same time.
     """
     by_shard: dict[Shard, str] = {}
     first_name = next(iter(documents))
@@ -69,6 +70,7 @@ def validate_and_merge_reports(documents: Mapping[str, Document]) -> Document:
     if missing := [str(shard) for index in range(count) if (shard := Shard(index, count)) not in by_shard]:
         shards = "shard" if len(missing) == 1 else "shards"
         raise UsageError(f"{shards} {', '.join(missing[:10])}{', …' * (len(missing) > 10)} missing")
+    _check_shards_overlap(documents)
     merged = merge_shard_reports(
         {shard: documents[by_shard[shard]] for shard in sorted(by_shard, key=lambda one: one.index)}
     )
@@ -101,6 +103,25 @@ def merge_shard_reports(documents: Mapping[Shard, Document], timeline: WindowLog
         _facts=JobFacts(tuple(observed), tuple(dict.fromkeys(passed_checks)), closing_ns=closing_ns),
         written_at=datetime.now(UTC).isoformat(timespec="seconds"),
     )
+
+
+def _check_shards_overlap(documents: Mapping[str, Document]) -> None:
+    """Raise ``UsageError`` if the database never had the load of all shards, which the merged result would claim."""
+    parts = {name: phase for name, one in documents.items() for phase in one.phases if phase.phase == one.command}
+    if len(parts) < 2:
+        return
+    last = max(parts, key=lambda name: parts[name].started_wall_ns)
+    first = min(parts, key=lambda name: parts[name].started_wall_ns + parts[name].elapsed_ns)
+    late_ns = parts[last].started_wall_ns - parts[first].started_wall_ns
+    start_times = {document.everything.get("startat", "") for document in documents.values()}
+    has_common_start = len(start_times) == 1 and "" not in start_times
+    if has_common_start and late_ns <= MAX_START_SKEW_NS:  # a tiny shard may end within the skew
+        return
+    if (gap_ns := late_ns - parts[first].elapsed_ns) > 0:
+        raise UsageError(
+            f"{first}: ended {gap_ns / NS_PER_SECOND:,.1f} s before {last} began, so the shards never ran together; "
+            "run them again with the same --start-at"
+        )
 
 
 def _describe_setting_mismatch(document: Document, first: Document) -> str:

@@ -44,3 +44,14 @@ def test_raw_calls_are_checked_too(tmp_path: Path) -> None:
     result = CliRunner().invoke(app, ["chaos", *flags, "--json", str(report)])
     assert result.exit_code == 0, result.output
     assert len(json.loads(report.read_text())["proofs"]) == 3
+
+
+@pytest.mark.long
+def test_a_run_without_a_fault_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("ycsbpy.commands.chaos._FAULT_KINDS", ("cut connections",))
+    monkeypatch.setattr("ycsbpy.commands.chaos.cut_connections", lambda _: 0)
+    flags = ["--backend", "minicluster", "--seconds", "5", "--records", "20", "--threads", "2"]
+    result = CliRunner().invoke(app, ["chaos", *flags, "--json", str(tmp_path / "report.json")])
+    assert result.exit_code == 1, result.output
+    [problem] = [one for one in json.loads((tmp_path / "report.json").read_text())["problems"] if one["exit_code"]]
+    assert (problem["kind"], "no fault" in problem["text"]) == ("not_proven", True)
