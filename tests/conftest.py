@@ -23,7 +23,7 @@ from _pytest.pathlib import import_path
 from hypothesis import settings
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from shared_servers import SharedServers
     from tikvclusters import TikvClusters
@@ -258,8 +258,20 @@ _SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 @pytest.fixture(scope="session")
 def cluster() -> Iterator[MiniCluster]:
-    """A mini-cluster with one store and one Region. Tests must leave it running."""
+    """A mini-cluster with one store and one Region, for raw data only. Tests must leave it running."""
     yield from _running_cluster()
+
+
+@pytest.fixture(scope="session")
+def txn_cluster() -> Iterator[MiniCluster]:
+    """Like ``cluster``, for transactional data, beside which raw work is refused."""
+    yield from _running_cluster()
+
+
+@pytest.fixture
+def cluster_for(request: pytest.FixtureRequest) -> Callable[[str], MiniCluster]:
+    """Returns the shared mini-cluster for a value of ``tikv.type``."""
+    return lambda kind: request.getfixturevalue({"raw": "cluster", "txn": "txn_cluster"}[kind])
 
 
 @pytest.fixture(scope="session")
@@ -274,8 +286,6 @@ def _running_cluster(*split_keys: bytes) -> Iterator[MiniCluster]:
     from ycsbpy.minicluster import MiniCluster
 
     with MiniCluster(stores=1, split_keys=split_keys) as running:
-        # Tests mix raw and transactional data here, as on a playground.
-        os.environ["YCSBPY_OWN_CLUSTERS"] = f"{running.pd_address},{os.environ.get('YCSBPY_OWN_CLUSTERS', '')}"
         yield running
         no_traceback(running)
 

@@ -25,7 +25,8 @@ def command(properties, line):
 
 
 @pytest.mark.parametrize("kind", ["raw", "txn"])
-def test_the_same_jobs_give_the_same_documents(cluster, kind, tmp_path, monkeypatch):
+def test_the_same_jobs_give_the_same_documents(cluster_for, kind, tmp_path, monkeypatch):
+    cluster = cluster_for(kind)
     monkeypatch.chdir(tmp_path)
     table = {"tikv.pd": cluster.pd_address, "tikv.type": kind, "table": f"both{kind}", "seed": 7, "threadcount": 8}
     (tmp_path / "trace").write_text(command({"recordcount": 50}, "trace -P workloadc"))

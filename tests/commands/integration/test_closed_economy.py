@@ -26,9 +26,8 @@ TWO_PHASES = ["-p", "tikv.one_pc=false", "-p", "tikv.async_commit=false"]
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Iterator[MiniCluster]:
-    with MiniCluster(stores=4) as cluster, pytest.MonkeyPatch.context() as patch:
-        patch.setenv("YCSBPY_OWN_CLUSTERS", cluster.pd_address)  # it gets raw and transactional data
+def four_stores() -> Iterator[MiniCluster]:
+    with MiniCluster(stores=4) as cluster:
         cluster.wait_replicated()
         yield cluster
 
@@ -77,12 +76,13 @@ def test_raw_calls_lose_or_make_money(cluster: MiniCluster) -> None:
 @pytest.mark.each_value_once
 @pytest.mark.in_ci_with(client=[["native"], ["native", *PESSIMISTIC]], unrest=["killed"])
 def test_transactions_keep_the_total(
-    cluster: MiniCluster, client: list[str], unrest: str, changes: int, monkeypatch: pytest.MonkeyPatch
+    four_stores: MiniCluster, client: list[str], unrest: str, changes: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if client[0] == "tikv-client":
         pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
     monkeypatch.setattr(tikv_driver, "OPEN_SECONDS", 60.0)  # drivers open while a store is dead
     monkeypatch.setattr(tikv_driver, "RETRY_SECONDS", 60.0)
+    cluster = four_stores
     loaded(cluster, "txn")
     flags = ["-p", "txn.retries=1000", "--threads", "16", "-p", f"tikv.driver={client[0]}", *client[1:]]
     with Unrest(cluster, unrest, [b"txn:user%d" % digit for digit in range(2, 8)], changes) as changing:
@@ -106,8 +106,8 @@ def test_transactions_keep_the_total(
         (["verify", "economy", "-p", "workload=core"], "this workload has no accounts"),
     ],
 )
-def test_what_cannot_work_is_refused(cluster: MiniCluster, arguments: list[str], reason: str) -> None:
-    result = ycsbpy(cluster, "txn", *arguments)
+def test_what_cannot_work_is_refused(txn_cluster: MiniCluster, arguments: list[str], reason: str) -> None:
+    result = ycsbpy(txn_cluster, "txn", *arguments)
     assert result.exit_code == 2
     assert reason in result.stderr
 

@@ -13,8 +13,9 @@ from ycsbpy.cli.app import app
 
 
 @pytest.fixture
-def ycsbpy(cluster, tmp_path):
+def ycsbpy(cluster_for, tmp_path):
     def ycsbpy(line, text="", *, name="ycsbpy", exit_code=0):
+        cluster = cluster_for("txn" if "tikv.type=txn" in line else "raw")
         result = CliRunner().invoke(
             app, [*line.split(), "--pd", cluster.pd_address, "--table", tmp_path.name], text, prog_name=name
         )
@@ -45,11 +46,11 @@ def test_each_record_has_its_own_ttl(ycsbpy):
     assert all(key in records for key in ("long", "loaded"))
 
 
-def test_a_script_finds_errors_through_a_link_named_go_ycsb(ycsbpy, cluster, tmp_path):
+def test_a_script_finds_errors_through_a_link_named_go_ycsb(ycsbpy, txn_cluster, tmp_path):
     ycsbpy("load -p recordcount=1 -p tikv.type=txn -p profile=go-ycsb")
     (tmp_path / "go-ycsb").symlink_to(Path(sys.executable).with_name("ycsbpy"))
     line = "run tikv -P workloads/workloada -p=tikv.type=txn -p operationcount=100 --threads 16 --target 1000000"
-    command = [tmp_path / "go-ycsb", *line.split(), "-p", f"tikv.pd={cluster.pd_address}", "--table", tmp_path.name]
+    command = [tmp_path / "go-ycsb", *line.split(), "-p", f"tikv.pd={txn_cluster.pd_address}", "--table", tmp_path.name]
     output = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path, check=False).stdout
     assert [line.split()[0] for line in output.splitlines() if "OPS:" in line] == [
         "READ",

@@ -64,9 +64,9 @@ async def stored_records(cluster: MiniCluster, table: str) -> int:
 
 
 @pytest.mark.parametrize(("kind", "rate"), [("raw", RATE // 4), ("txn", RATE // 10)])
-def test_a_killed_load_continues_where_it_was(cluster: MiniCluster, tmp_path: Path, kind: str, rate: int) -> None:
+def test_a_killed_load_continues_where_it_was(cluster_for, tmp_path: Path, kind: str, rate: int) -> None:
     records = 4 * rate
-    wanted = flags(cluster, records, kind)
+    wanted = flags(cluster_for(kind), records, kind)
     killed_load(wanted, "--threads", "8", "--target", str(rate))
     assert not everything_is_there(wanted, records)
 

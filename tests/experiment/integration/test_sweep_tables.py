@@ -72,11 +72,11 @@ def test_a_run_of_few_operations_says_why_it_has_no_cause(cluster) -> None:
     assert sweep("workloadc", vary={"threadcount": [1]}, **given).points[0].limit == "too short to tell"
 
 
-def test_a_warning_of_all_runs_is_shown_once(cluster, tmp_path) -> None:
-    flags = ["-P", "workloadc", "--pd", cluster.endpoints[0], "-p", "recordcount=5", "-p", "operationcount=5"]
+def test_a_warning_of_all_runs_is_shown_once(txn_cluster, tmp_path) -> None:
+    flags = ["-P", "workloadc", "--pd", txn_cluster.endpoints[0], "-p", "recordcount=5", "-p", "operationcount=5"]
     assert CliRunner().invoke(app, ["load", *flags, "--table", "transactional", "-p", "tikv.type=txn"]).exit_code == 0
-    flags += ["--table", "warned", "--vary", "threadcount=1,2", "--out", str(tmp_path)]
-    assert CliRunner().invoke(app, ["sweep", *flags]).stderr.count("warning: Mixed data") == 1
+    flags += ["--table", "warned", "--force", "--vary", "threadcount=1,2", "--out", str(tmp_path)]
+    assert CliRunner().invoke(app, ["sweep", *flags]).stderr.count("warning: Check overridden") == 1
 
 
 @pytest.mark.long
@@ -126,9 +126,7 @@ def test_the_nightly_job_fails_when_the_stores_get_slower(tmp_path) -> None:
 @pytest.mark.parametrize(
     ("vary", "reason"), [({"threads": [1]}, "recordcount"), ({"tikv.type": "raw,txn"}, "transact")]
 )
-def test_what_only_the_cluster_shows_is_refused_first(cluster, tmp_path, monkeypatch, vary, reason) -> None:
-    if "tikv.type" in vary:
-        monkeypatch.delenv("YCSBPY_OWN_CLUSTERS", raising=False)
+def test_what_only_the_cluster_shows_is_refused_first(cluster, tmp_path, vary, reason) -> None:
     with pytest.raises(ycsbpy.YcsbpyError, match=reason):
         sweep(vary=vary, duration=1, table="absent", out=tmp_path, properties={"tikv.pd": cluster.endpoints[0]})
     assert not list(tmp_path.iterdir())

@@ -130,5 +130,5 @@ def test_a_run_begins_although_a_dead_store_still_leads(tikv_clusters):
         assert command(pd, "load -P workloada -p recordcount=10").exit_code == 0
         leader = cluster.http().get("/region/key/usertable:")["leader"]["store_id"]
         cluster.kill_store([store.id for store in cluster.stores].index(leader))
-        result = command(pd, "run -P workloada -p operationcount=10")
+        result = command(pd, "run -P workloada -p operationcount=10 --force")
     assert result.exit_code == 0, result.output

@@ -34,7 +34,8 @@ def once(scenario, cluster, driver="native", api="V1"):
 
 @pytest.mark.parametrize("driver", ["native", "python", "memory"])
 @pytest.mark.parametrize("mode", ["raw", "lone", "optimistic", "pessimistic"])
-def test_the_calls(cluster, monkeypatch, driver, mode):
+def test_the_calls(cluster_for, monkeypatch, driver, mode):
+    cluster = cluster_for("raw" if mode == "raw" else "txn")
     monkeypatch.setattr("ycsbpy.scenario.db._SCAN_PAGE_SIZE", 2)
     scenario = Scenario(f"calls_{driver}_{mode}", transactions=mode != "raw", atomic=mode == "raw")
     keys = [b"a", b"a\xff", b"a\xff\xff", b"b", b"\xff"]
@@ -177,12 +178,12 @@ def test_light_code_is_no_problem_for_a_database_in_the_same_thread():
 
 
 @pytest.mark.release
-def test_workers_get_a_file_that_they_cannot_read(cluster, tmp_path):
+def test_workers_get_a_file_that_they_cannot_read(txn_cluster, tmp_path):
     file = tmp_path / "gone.py"
     file.write_text(
         builtin_scenario_paths()["economy"].read_text() + "import pathlib\npathlib.Path(__file__).unlink(True)\n"
     )
-    where = {"tikv.pd": cluster.pd_address, "table": "sent_economy"}
+    where = {"tikv.pd": txn_cluster.pd_address, "table": "sent_economy"}
     ycsbpy.load("economy", recordcount=20, properties=where)
     summary = ycsbpy.run(file, workers=2, operationcount=60, threadcount=2, properties=where)
     assert summary.by_kind["show"].ok + summary.by_kind["transfer"].ok == 60
@@ -205,14 +206,14 @@ def test_chaos_does_not_break_pessimistic_transactions(playground_flags):
 
 
 @pytest.mark.release
-def test_the_page_of_the_docs(cluster, tmp_path, monkeypatch):
+def test_the_page_of_the_docs(txn_cluster, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     page = join_lines((Path(__file__).parents[3] / "docs/reference/keys.md").read_text())
     script, use = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     Path("shop.py").write_text(script + use)
     runpy.run_path("shop.py", run_name="__main__")
     instead = {
-        "10.0.1.5:2379": cluster.pd_address,
+        "10.0.1.5:2379": txn_cluster.pd_address,
         "=100000": "=200",
         "20ms'": "1s' --minutes 0.5 --max-rate 200 -p weight.buy=90",
         "--threads 16": "--threads 16 -p recordcount=100 -p operationcount=100",

@@ -40,8 +40,10 @@ def test_absent_keys_are_answers_but_missing_records_still_fail(cluster, driver)
 @DRIVERS
 @pytest.mark.parametrize("kind", ["raw", "txn"])
 @pytest.mark.parametrize("batch", [1, 5])
-def test_blind_updates_write_whole_records_without_reading(cluster, driver, kind, batch):
-    table = new_table(cluster, driver, kind, operationcount=20, requestdistribution="sequential", dataintegrity=True)
+def test_blind_updates_write_whole_records_without_reading(cluster_for, driver, kind, batch):
+    table = new_table(
+        cluster_for(kind), driver, kind, operationcount=20, requestdistribution="sequential", dataintegrity=True
+    )
     run = partial(ycsbpy.run, properties=table | {"batch.size": batch})
     summary = run(readproportion=0, updateproportion=1, blindupdates=True)
     assert summary.by_kind["UPDATE" if batch == 1 else "BATCH_UPDATE"].ok == 20 // batch
@@ -60,8 +62,8 @@ def test_java_values_under_go_ycsb_keys_are_right_as_the_first_release_wrote_the
 
 
 @pytest.mark.parametrize("kind", ["raw", "txn"])
-def test_the_parts_of_the_time_add_up_to_the_service_time(cluster, kind):
-    table = new_table(cluster, kind=kind)
+def test_the_parts_of_the_time_add_up_to_the_service_time(cluster_for, kind):
+    table = new_table(cluster_for(kind), kind=kind)
     ycsbpy.load("workloada", properties=table)
     summary = ycsbpy.run("workloada", properties=table)
     for name in ("READ", "UPDATE"):
@@ -81,7 +83,10 @@ def test_followers_serve_reads():
         assert (len(stores["leader"]), len(stores["mixed"])) == (1, 3)
         assert stores["follower"] == stores["mixed"] - stores["leader"]
         cluster.kill_store([store.id for store in cluster.stores].index(min(stores["follower"])))
-        assert ycsbpy.run("workloada", properties=table | {"tikv.replica_read": "follower"}).accounting.ok == 100
+        assert (
+            ycsbpy.run("workloada", properties=table | {"tikv.replica_read": "follower"}, force=True).accounting.ok
+            == 100
+        )
 
 
 def test_a_driver_without_follower_reads_refuses_them(cluster):

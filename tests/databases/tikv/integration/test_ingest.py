@@ -70,8 +70,9 @@ class Table:
 
 
 @pytest.fixture
-def table(cluster, request):
-    return Table(cluster, getattr(request, "param", "raw"))
+def table(cluster_for, request):
+    kind = getattr(request, "param", "raw")
+    return Table(cluster_for(kind), kind)
 
 
 @pytest.fixture
@@ -104,8 +105,9 @@ def interrupted_load(table, service, files=2):
 
 @pytest.mark.parametrize("table", ["raw", "txn"], indirect=True)
 @pytest.mark.parametrize("properties", [{"fieldlengthdistribution": "uniform"}, {"profile": "go-ycsb"}], ids=str)
-def test_the_table_is_that_of_an_ordinary_load(cluster, table, service, properties):
-    ordinary = Table(cluster, table.where["tikv.type"])
+def test_the_table_is_that_of_an_ordinary_load(cluster_for, table, service, properties):
+    kind = table.where["tikv.type"]
+    ordinary = Table(cluster_for(kind), kind)
     ordinary.load(seed=1, valueseed=2, **{"batch.size": 100}, **properties)
     summary = table.load(seed=1, valueseed=2, ingest=True, **properties)
 
