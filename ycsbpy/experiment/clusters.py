@@ -36,7 +36,9 @@ class SweepClusterManager:
         self._databases: dict[tuple[object, ...], DatabaseUnderTest] = {}
         self._has_tikv = False
 
-    async def find_and_validate_clusters(self, cases: Sequence[SweepCase], *, may_be_down: bool) -> None:
+    async def find_and_validate_clusters(
+        self, cases: Sequence[SweepCase], *, may_be_down: bool, has_gate: bool
+    ) -> None:
         """Find or start the database cluster for each benchmark configuration in ``cases``.
 
         Raises ``UsageError`` if a configuration is unsafe for its cluster, such as raw writes to a transactional TiKV
@@ -44,11 +46,12 @@ class SweepClusterManager:
         """
         cases = [case for case in cases if not case.has_own_store]
         self._has_tikv = any(not case.driver_name_and_settings for case in cases)
+        is_judged = has_gate or any(case.config.was_set("slo") for case in cases)
         case_by_cluster, errors = {_settings_that_identify_cluster(case): case for case in cases}, []
         for key, case in case_by_cluster.items():
             database = make_database(case.database, case.config)
             try:
-                await self._stack.enter_async_context(database.find_or_start_cluster(self._notify))
+                await self._stack.enter_async_context(database.find_or_start_cluster(self._notify, is_judged=is_judged))
                 if case.driver_name_and_settings and case.can_load_and_drop_tables:
                     # Only checks that the server responds.
                     await asyncio.to_thread(is_table_empty, case.database, case.config)

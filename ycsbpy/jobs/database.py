@@ -25,7 +25,7 @@ from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.observe.events import record_cluster_events
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterable, Iterator
+    from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
     from contextlib import AbstractAsyncContextManager
 
     from ycsbpy.config import Config, TikvSettings
@@ -156,16 +156,24 @@ class DatabaseUnderTest:
     # -- reading
 
     @asynccontextmanager
-    async def find_or_start_cluster(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
+    async def find_or_start_cluster(
+        self, notify: Notify, *, may_start: bool = True, is_judged: bool = False
+    ) -> AsyncIterator[None]:
         """Discover the database, or start one for the duration of the context.
 
-        Raises ``NoClusterError`` if there is none and ``may_start`` is false.
+        Raises ``NoClusterError`` if there is none and ``may_start`` is false, or if the command ``is_judged`` by an SLO
+        or a gate.
         """
         yield
 
     def adapt_job(self, job: Job, warn: Notify) -> Job:
         """Return the job to run instead, if the database that was found lacks a feature that only saves time."""
         return job
+
+    async def find_unavailable_servers(self, driver: Driver | SyncDriver) -> Sequence[str]:
+        """Describe each server that should take a share of the load, but is down."""
+        find = self.capabilities.find_unavailable_servers
+        return () if find is None else await find(driver)
 
     @asynccontextmanager
     async def protect_server_during_job(

@@ -13,6 +13,7 @@ import click
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.env_vars import OptionWithGlobalEnvVar, RepeatableOption, tag_with_source_env_var
+from ycsbpy.cli.java import is_java_link
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_config_file
 from ycsbpy.errors import ClusterError, UsageError
@@ -127,6 +128,7 @@ class BenchArguments:
             as_go_ycsb=self.go_ycsb_compatibility_mode,
             may_be_endless=self._may_be_endless,
         )
+        config = replace(config, is_through_link=self.go_ycsb_compatibility_mode or is_java_link())
         return _with_record_range_of_other_tools(config) if self._is_load_through_link else config
 
 

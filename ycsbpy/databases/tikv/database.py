@@ -16,6 +16,7 @@ from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
 from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
+from ycsbpy.databases.tikv.store_probes import find_unavailable_stores
 from ycsbpy.drivers.registry import SelectedDriver
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
@@ -25,7 +26,7 @@ from ycsbpy.wording import WarningLine
 from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterable, Iterator
+    from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.databases.tikv.ingest.checks import IngestPlan
@@ -122,8 +123,11 @@ class TikvDatabase(DatabaseUnderTest):
     # -- reading
 
     @asynccontextmanager
-    async def find_or_start_cluster(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
-        async with find_or_start_cluster(self.config, self.tikv, notify, may_start=may_start) as cluster:
+    async def find_or_start_cluster(
+        self, notify: Notify, *, may_start: bool = True, is_judged: bool = False
+    ) -> AsyncIterator[None]:
+        finding = find_or_start_cluster(self.config, self.tikv, notify, may_start=may_start, is_judged=is_judged)
+        async with finding as cluster:
             self.cluster_info, self.is_fresh = cluster.discovery_details, cluster.is_newly_started
             self._discovered_pd = cluster.discovery_details["pd"], cluster.discovery_details["kind"]
             self._apply_settings(self.config, self._explicit_settings or cluster.tikv_settings)
@@ -142,6 +146,9 @@ class TikvDatabase(DatabaseUnderTest):
 
         check_job_can_be_ingested(job, self.tikv, self.choice.driver_class)  # again, with the settings of --resume
         return with_batches_instead(job, warn) if self._cluster().is_tikv_emulator else job
+
+    async def find_unavailable_servers(self, driver: Driver | SyncDriver) -> Sequence[str]:
+        return () if self.is_fresh else await find_unavailable_stores(self.tikv)
 
     @asynccontextmanager
     async def protect_server_during_job(
@@ -175,11 +182,7 @@ class TikvDatabase(DatabaseUnderTest):
     def check_compatible_with(self, others: Iterable[DatabaseUnderTest]) -> None:
         guard, tikv = self._new_safety_checker(lambda _: None), self.tikv
         same = (other for other in others if isinstance(other, TikvDatabase) and other.identity == self.identity)
-        if (
-            any(other.tikv.type != tikv.type for other in same)
-            and tikv.apiversion != "V2"
-            and not guard.is_disposable_cluster()
-        ):
+        if any(other.tikv.type != tikv.type for other in same) and tikv.apiversion != "V2":
             guard.reject_unless_forced(
                 "raw and transactional variants harm each other's data", "use two clusters, or API V2"
             )

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NoClusterError, NotSupportedError
+from ycsbpy.jobs.other_addresses import describe_other_address
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -38,9 +39,12 @@ class Cluster:
 
 @asynccontextmanager
 async def find_or_start_cluster(
-    config: Config, tikv: TikvSettings, notify: Notify, *, may_start: bool = True
+    config: Config, tikv: TikvSettings, notify: Notify, *, may_start: bool = True, is_judged: bool = False
 ) -> AsyncIterator[Cluster]:
-    """Find the cluster that the user names or that runs on this machine, or start one for the job."""
+    """Find the cluster that the user names or that runs on this machine, or start one for the job.
+
+    No cluster is started if its results could pass for those of the database that the user meant.
+    """
     from ycsbpy.cluster.locate import ClusterSource, find_tikv_cluster
 
     located = await find_tikv_cluster(tikv.pd, tls=tikv.tls_files)
@@ -52,6 +56,14 @@ async def find_or_start_cluster(
         config = config.with_value("tikv.pd", ",".join(located.endpoints), located.kind.value)
         yield Cluster(info, config, replace(tikv, pd=located.endpoints))
         return
+    if mistake := describe_other_address(config):
+        raise NoClusterError(f"{located.selection_reason}; {mistake}")
+    if config.is_through_link or is_judged:
+        needer = "an SLO or a gate" if is_judged else "a script of go-ycsb or YCSB"
+        raise NoClusterError(
+            f"{located.selection_reason}, and {needer} gets no temporary cluster; name yours with --pd HOST:PORT, "
+            "or start one: ycsbpy playground -d"
+        )
     if not may_start:
         advice = "name yours with --pd HOST:PORT, or start one that keeps its records: ycsbpy playground -d"
         raise NoClusterError(f"{located.selection_reason}; {advice}")

@@ -25,9 +25,11 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.pd_directory import RegionRoute
 
-__all__ = ["StoreSurvey", "can_elect_new_leader", "survey_stores"]
+__all__ = ["StoreSurvey", "can_elect_new_leader", "find_unavailable_stores", "survey_stores"]
 
 _RESPONSE_TIMEOUT_S = 2.0
+_PATIENT_TIMEOUT_S = 5.0
+"""The timeout for a decision that refuses a job, because a store that is only busy must not cause that."""
 _NO_RESPONSE_CODES = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
 
 
@@ -61,6 +63,18 @@ async def survey_stores(settings: TikvSettings) -> StoreSurvey:
     return StoreSurvey(len(addresses), tuple(addresses[store] for store in sorted(silent)))
 
 
+async def find_unavailable_stores(settings: TikvSettings) -> list[str]:
+    """Describe each store that should serve requests, but does not respond. Stores that are leaving do not count."""
+    try:
+        with closing(PdDirectory(settings)) as directory:
+            stores = await asyncio.to_thread(directory.stores)
+    except ClusterError:  # the job itself reports what is wrong with PD
+        return []
+    addresses = {store.id: store.address for store in stores if store.state == metapb.Up}
+    silent = addresses.keys() - await _responding_stores(addresses, settings, _PATIENT_TIMEOUT_S)
+    return [f"store {store} at {addresses[store]} does not respond" for store in sorted(silent)]
+
+
 async def can_elect_new_leader(region: RegionRoute, settings: TikvSettings, *, must_be_gone: bool) -> bool:
     """Return whether the voters other than a Region's leader respond in numbers that form a quorum.
 
@@ -74,14 +88,16 @@ async def can_elect_new_leader(region: RegionRoute, settings: TikvSettings, *, m
     return not (must_be_gone and await asyncio.to_thread(accepts_connections, region.addresses[leader]))
 
 
-async def _responding_stores(addresses: Mapping[int, str], settings: TikvSettings) -> set[int]:
+async def _responding_stores(
+    addresses: Mapping[int, str], settings: TikvSettings, timeout_s: float = _RESPONSE_TIMEOUT_S
+) -> set[int]:
     tls = credentials(settings)
 
     async def responds(address: str) -> bool:
         async with connect(address, tls) as channel:
             check: Any = channel.unary_unary("/grpc.health.v1.Health/Check")
             try:
-                await check(b"", timeout=_RESPONSE_TIMEOUT_S)
+                await check(b"", timeout=timeout_s)
             except grpc.aio.AioRpcError as error:
                 return error.code() not in _NO_RESPONSE_CODES
         return True
