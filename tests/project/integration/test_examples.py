@@ -14,7 +14,7 @@ from ycsbpy.processes.child import python_environment
 PROJECT = Path(__file__).parents[3]
 EXAMPLES = sorted((PROJECT / "examples").glob("*.py"))
 FOR_RELEASE = [pytest.mark.long, pytest.mark.release]
-"""CI grows a cluster with the first release's version of this example."""
+"""CI grows a cluster with the last release's version of this example."""
 
 SAYS = {
     "grow_a_cluster.py": r"10000 records in \d+ Regions: replicated\n.*Adding 2 stores\n(store \d+: [1-9]\d* Regions, "

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from releases import unpacked
+from releases import RELEASES, unpacked
 from tiny_checkout import CHECKOUT
 
 import ycsbpy
@@ -113,7 +113,7 @@ def test_a_launcher_may_read_a_file_of_before_and_allow_the_login_late():
 
 @pytest.fixture
 def recipes(tmp_path, monkeypatch):
-    """The shell commands of 0.13.0's guide, in a clone whose builds are there already."""
+    """The shell commands of the last release's guide, in a clone whose builds are there already."""
     for side in ("main", "pr"):
         (tmp_path / side).symlink_to(CHECKOUT)
     shutil.copytree(CHECKOUT, ".", dirs_exist_ok=True)
@@ -125,8 +125,9 @@ def recipes(tmp_path, monkeypatch):
         write_program("bin/mariadbd", f'exec {shutil.which("mariadbd")} "$@" --user=root')
     monkeypatch.setenv("RUNNER_TEMP", str(tmp_path))
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "/dev/stdout")
-    guide = (unpacked("6ced4072", "sweeps", tmp_path / "released") / "regressions.md").read_text()
-    return re.findall(r"^```sh\n(.*?)^```$", guide, re.DOTALL | re.MULTILINE)
+    guide = (unpacked(RELEASES[-1], "manual", tmp_path / "released") / "docs/guide/regressions.md").read_text()
+    blocks = re.findall(r"^```sh\n(.*?)^```$", guide, re.DOTALL | re.MULTILINE)
+    return [block for block in blocks if "git bisect" not in block]  # that one needs a history of commits
 
 
 def test_each_sweep_of_the_guide_is_still_planned(recipes):
