@@ -124,8 +124,8 @@ _DATASET_PROPERTIES = (
         "force",
         Kind.BOOL,
         "false",
-        "Continue although a safety check says that the command can harm the cluster: raw calls beside transactional "
-        "data, writes with tikv.cf, or a load that cannot fit. The report records it. It has no effect in a file.",
+        "Continue although a safety check fails: raw calls beside transactional data, writes with tikv.cf, a load "
+        "that cannot fit, or a server that is down. The report records it. It has no effect in a file.",
         _RECORDS_DOC_SECTION,
         flag="--force",
         affects_result=False,

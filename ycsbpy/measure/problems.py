@@ -80,7 +80,7 @@ class ProblemKind(StrEnum):
     MEMBER_LEFT_OUT = "member_left_out", "A member of etcd was unreachable; the others got its load."
     STORE_UNREACHABLE = "store_unreachable", "A store of TiKV did not respond for a while."
     NOT_CANCELLED = "not_cancelled", "Requests that the client abandoned may still run in the server."
-    SETTINGS_NOT_KEPT = "settings_not_kept", "A pooler, or a SET in before_run, keeps a setting from some clients."
+    SETTINGS_NOT_KEPT = "settings_not_kept", "A SET in before_run does not reach the clients' connections."
     STATEMENTS_NOT_KEPT = (
         "statements_not_kept",
         "A scenario has more statements than the prepared statement cache holds.",
@@ -112,11 +112,10 @@ class ProblemKind(StrEnum):
     TABLE_EMPTIED = "table_emptied", "The run went on deleting when no record was left."
     SHARED_TABLE = "shared_table", "Another run inserts into the table or deletes from it."
     CHECK_FAILED = "check_failed", "A scenario's check does not hold after the run."
-    NOT_PROVEN = "not_proven", "A check after the run could not be made, or one of chaos failed."
+    NOT_PROVEN = "not_proven", "A check after the run could not be made, or chaos failed one or injected no fault."
     # the safety of a cluster
-    CHECK_OVERRIDDEN = "check_overridden", "The command could harm the cluster, and ran with --force."
-    MIXED_DATA = "mixed_data", "The command mixes kinds of data on the user's own playground."
-    DISK_ALMOST_FULL = "disk_almost_full", "A load was stopped before a store was full."
+    CHECK_OVERRIDDEN = "check_overridden", "A safety check failed, and the command ran with --force."
+    DISK_ALMOST_FULL = "disk_almost_full", "The job was stopped before a store or etcd's quota was full."
     FILES_LEFT = "files_left", "An ingest has uploaded files in vain, and the stores may still have them."
     # replays
     TRACE_DAMAGED = "trace_damaged", "The trace has a line that cannot be read."

@@ -16,7 +16,7 @@ from ycsbpy.databases.tikv import txn_detection as signs
 from ycsbpy.databases.tikv.disk_reserve import ReservedDiskSpace, compute_reserved_disk_space
 from ycsbpy.databases.tikv.errors import PD_UNREACHABLE_FAILURE
 from ycsbpy.databases.tikv.find_cluster import Cluster
-from ycsbpy.databases.tikv.guard import DISPOSABLE_CLUSTERS_ENV_VAR, ClusterSafetyChecker
+from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
 from ycsbpy.databases.tikv.keyspace import is_tidb_key
 from ycsbpy.databases.tikv.pd_client import InFlightPdCalls, PdClient
 from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
@@ -101,11 +101,33 @@ def test_the_report_records_an_override(shared, tmp_path):
     assert any(problem.title == "Check overridden" and FOUND in problem.text for problem in document.headlines)
 
 
-def test_a_playground_may_mix_both_kinds_but_not_split(shared, monkeypatch):
-    monkeypatch.setenv(DISPOSABLE_CLUSTERS_ENV_VAR, shared)
-    assert "Mixed data" in [problem.title for problem in load(shared, table="mixed").problems]
-    with pytest.raises(UsageError, match="splitting it at raw keys"):
-        load(shared, table="mixed", presplit=4)
+@pytest.mark.real
+@pytest.mark.long
+def test_a_playground_is_guarded_like_any_cluster(playground_flags, monkeypatch, tmp_path):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+
+    def on_playground(line):
+        return CliRunner().invoke(app, line.split())
+
+    assert on_playground(f"playground -d --kv 1 {' '.join(playground_flags)}").exit_code == 0
+    try:
+        assert on_playground("load -P workloada -p recordcount=10 -p tikv.type=txn --table zapp").exit_code == 0
+        refused = on_playground("load -P workloada")
+        assert (refused.exit_code, FOUND in refused.stderr) == (2, True)
+        with pytest.raises(UsageError, match="transactional data"):
+            ycsbpy.load("workloada")
+        judged = "run -P workloadc -p operationcount=10 -p tikv.type=txn --table zapp --slo p99<1m"
+        assert on_playground(judged).exit_code == 0
+        forced = ycsbpy.load("workloada", recordcount=10, force=True)
+        assert "check_overridden" in [problem.kind for problem in forced.problems]
+    finally:
+        on_playground("clean --all")
+
+
+def test_no_variable_turns_the_checks_off(shared, monkeypatch):
+    monkeypatch.setenv("YCSBPY_OWN_CLUSTERS", shared)
+    with pytest.raises(UsageError, match="transactional data"):
+        load(shared, table="mixed")
 
 
 def test_a_region_that_cannot_be_read_is_not_taken_for_an_empty_one(shared, monkeypatch):
@@ -237,13 +259,12 @@ def test_writes_to_the_families_of_transactions_are_refused(shared, family, line
     assert f"tikv.cf={family}: raw writes to this column family crash" in result.stderr
 
 
-def test_real_stores_crash_on_a_playground_too(monkeypatch):
-    monkeypatch.setenv(DISPOSABLE_CLUSTERS_ENV_VAR, "127.0.0.1:1")
+def test_only_a_temporary_cluster_takes_writes_to_all_families():
     config = config_of("127.0.0.1:1", **{"tikv.cf": "write"})
     embedded = Cluster({"version": "v8.5.0+ycsbpy.0"}, config, TikvSettings.from_config(config))
-    ClusterSafetyChecker(embedded, print).reject_damaging_writes()
+    ClusterSafetyChecker(replace(embedded, is_newly_started=True), print).reject_damaging_writes()
     with pytest.raises(UsageError, match="crash"):
-        ClusterSafetyChecker(replace(embedded, discovery_details={"version": "v8.5.0"}), print).reject_damaging_writes()
+        ClusterSafetyChecker(embedded, print).reject_damaging_writes()
 
 
 def test_a_load_that_cannot_fit_is_refused(cluster):

@@ -3,32 +3,27 @@
 from __future__ import annotations
 
 import asyncio
-import os
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.cluster.benchmark_feed import find_playground_by_pd
-from ycsbpy.config import Rank
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.keyspace import TIDB_RESERVED_TABLES, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import new_calls
 from ycsbpy.databases.tikv.storage_api import probe_whether_ttl_disabled
 from ycsbpy.databases.tikv.txn_detection import detect_txn_data
+from ycsbpy.drivers.force import is_forced, refuse_unless_forced
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.databases.tikv.find_cluster import Cluster
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.measure.problems import Problem
 
-__all__ = ["DISPOSABLE_CLUSTERS_ENV_VAR", "ClusterSafetyChecker"]
-
-DISPOSABLE_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
-"""The environment variable that lists the PD addresses of disposable test clusters. On these clusters, some unsafe
-actions are allowed, such as mixing raw and transactional data."""
+__all__ = ["ClusterSafetyChecker"]
 
 _CLUSTER_SAFETY_CHECK_TIMEOUT_S, _ADVISORY_CHECK_TIMEOUT_S = 10.0, 1.0
 """The timeouts for querying the cluster during a safety check.
@@ -61,21 +56,13 @@ class ClusterSafetyChecker:
 
     @property
     def has_force_flag(self) -> bool:
-        """Whether the user gave ``--force`` to override the safety checks.
-
-        ``force`` in a properties file is ignored. Otherwise, reusing a test cluster's file could disable the checks in
-        production.
-        """
-        config = self.cluster.config
-        return config.boolean("force") and config.rank("force") >= Rank.OPTION
+        return is_forced(self.cluster.config)
 
     def reject_unless_forced(
         self, danger: str, advice: str, kind: type[UsageError | ClusterError] = UsageError
     ) -> None:
         """Raise an error for a failed check, or only warn if the user gave ``--force``."""
-        if not self.has_force_flag:
-            raise kind(f"{danger}; {advice} (--force overrides this check)")
-        self.warning_callback(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
+        self.warning_callback(refuse_unless_forced(self.cluster.config, danger, advice, kind))
 
     def reject_damaging_writes(self, table: str = "") -> None:
         """Reject writes that would damage the cluster, unless the user gave ``--force``:
@@ -89,7 +76,7 @@ class ClusterSafetyChecker:
             self.reject_unless_forced(
                 f'TiDB keeps its schema in the keys that begin with "{name}:"', "choose another table"
             )
-        if tikv.cf != "default" and not (self.cluster.is_tikv_emulator and self.is_disposable_cluster()):
+        if tikv.cf != "default" and not self.cluster.is_newly_started:
             danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
             self.reject_unless_forced(danger, "write tikv.cf=default")
 
@@ -102,15 +89,14 @@ class ClusterSafetyChecker:
         tikv = self.cluster.tikv_settings
         if tikv.type == "txn" or tikv.apiversion == "V2" or self.cluster.is_newly_started:
             return
-        may_mix = self.is_disposable_cluster() and not splits
         # For elections.
         seconds = (
             _ADVISORY_CHECK_TIMEOUT_S
-            if may_mix or self.has_force_flag
+            if self.has_force_flag
             else max(_CLUSTER_SAFETY_CHECK_TIMEOUT_S, tikv.timeout_seconds)
         )
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
-        trusts_safe_point = not (self.cluster.is_tikv_emulator and self.is_disposable_cluster())
+        trusts_safe_point = not (self.cluster.is_tikv_emulator and self._is_playground())
         near = f"{table}:".encode(errors="replace")
         waiting = f"waiting up to {seconds:g} s for Regions that may have transactional data …"
         timer = asyncio.get_running_loop().call_later(_WAITING_MESSAGE_DELAY_S, self.notify, waiting)
@@ -123,13 +109,8 @@ class ClusterSafetyChecker:
         if signs.description:
             cause = "splitting it at raw keys makes" if splits else "raw calls can make"
             danger = f"this cluster has transactional data ({signs.description}), and {cause} them unreadable"
-            if may_mix:
-                self.warning_callback(
-                    make_problem(ProblemKind.MIXED_DATA, f"{danger}; this is allowed only on your own playground")
-                )
-            else:
-                self.reject_unless_forced(danger, "write -p tikv.type=txn, or use a cluster with API V2")
-        elif signs.inconclusive_reason and not may_mix:
+            self.reject_unless_forced(danger, "write -p tikv.type=txn, or use a cluster with API V2")
+        elif signs.inconclusive_reason:
             danger = (
                 "cannot tell whether this cluster has transactional data, "
                 f"which raw calls harm: {signs.inconclusive_reason}"
@@ -154,12 +135,6 @@ class ClusterSafetyChecker:
         finally:
             await calls.close()
 
-    def is_disposable_cluster(self) -> bool:
-        """Return whether the cluster is only for tests, so that some safety checks can be relaxed.
-
-        This is true if ycsbpy started the cluster for this user, or if ``YCSBPY_OWN_CLUSTERS`` lists it.
-        """
+    def _is_playground(self) -> bool:
         pd = self.cluster.tikv_settings.pd
-        if self.cluster.is_newly_started or set(pd) <= set(os.environ.get(DISPOSABLE_CLUSTERS_ENV_VAR, "").split(",")):
-            return True
         return all(find_playground_by_pd([address, address.replace("localhost:", "127.0.0.1:")]) for address in pd)
