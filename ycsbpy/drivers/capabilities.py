@@ -161,6 +161,9 @@ class Capabilities:
     check_server_can_run_job: Callable[[Any, JobToValidate], Awaitable[None]] | None = None
     """A hook that validates a job against the connected server, and raises ``UsageError`` if the job cannot work. It
     must not write."""
+    find_unavailable_servers: Callable[[Any], Awaitable[Sequence[str]]] | None = None
+    """Describes each server that should take a share of the load, but is down. A driver needs this hook if it can be
+    opened without one of its servers."""
     validate_and_split_statements: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
     """A hook that validates the arguments of a scenario's ``db.command`` or ``db.sql`` call in a dry run. If the SQL is
     a multi-statement script, the hook returns the individual statements."""

@@ -21,6 +21,7 @@ from ycsbpy.databases.common.connections import Pool, one_line_message
 from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT, OK_RESULT, RecordFieldSorter
 from ycsbpy.databases.common.watcher import ServerStatsMonitor, ServerStatsSnapshot
 from ycsbpy.databases.mongodb import checks
+from ycsbpy.databases.mongodb.availability import find_unavailable_servers
 from ycsbpy.databases.mongodb.catalog import MongoCatalog, extract_binary_fields
 from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector, classify_error, classify_server_error
 from ycsbpy.databases.mongodb.counters import read_mongodb_stats
@@ -82,6 +83,7 @@ class MongoDriver(Driver):
         ),
         validate_job_before_connect=lambda driver, intent: driver.check_job(intent),
         check_server_can_run_job=lambda driver, intent: driver.check_server(intent),
+        find_unavailable_servers=lambda driver: find_unavailable_servers(driver.connector.client),
         wait_for_cancellations=lambda driver: driver.connector.cancellations.wait_for_cancellations(),
         may_read_stale_data=lambda driver: driver.may_read_stale_data(),
         create_server_watcher=lambda driver: ServerStatsMonitor(driver.read_stats, driver.ping),
