@@ -21,15 +21,15 @@ def main() -> None:
     if sys.argv[1:] == ["--version"] and _print_version():
         return
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")  # otherwise gRPC prints its own messages
+    from ycsbpy.cli import LINK_NAMES
     from ycsbpy.cli.app import app
-    from ycsbpy.cli.java import LINK_NAMES
     from ycsbpy.cli.terminal import streams
 
     streams.install_stdio_error_handling()
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
     name = sys.argv[0].rpartition("/")[2]
-    app(prog_name=name if name in ("go-ycsb", *LINK_NAMES) else "ycsbpy")
+    app(prog_name=name if name in LINK_NAMES else "ycsbpy")
 
 
 def _print_version() -> bool:

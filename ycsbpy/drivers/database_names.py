@@ -6,23 +6,38 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, TypeAlias
 
 from ycsbpy.config.config import Placed
 from ycsbpy.config.database_url import DatabaseUrl, is_url, scheme_of
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.origins import Origin
-from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.server_names import BUILT_IN_DATABASES, SERVER_DRIVERS
 from ycsbpy.drivers.user_drivers import name_of_class
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
+    from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
 
-__all__ = ["DatabaseSource", "database_as_text", "parse_database_name_or_url", "unknown_database_hint"]
+__all__ = [
+    "DatabaseSource",
+    "database_as_text",
+    "describe_other_address",
+    "parse_database_name_or_url",
+    "unknown_database_hint",
+]
 
 DatabaseSource: TypeAlias = "type[Driver | SyncDriver] | str"
 """How a program names a database: by its name, its URL, or the class of its driver."""
+
+_ADDRESS_PATTERN = re.compile(
+    r"hosts?|(?P<database>\w+)\.(\w*[._])?"
+    r"(host\w*|port|addr\w*|endpoints?|ur[li]|socket|instances|cluster(file)?|service|db|dbname|database|dir|path)"
+)
+"""Matches the properties with which go-ycsb, Java YCSB and ycsbpy say where a database is."""
 
 
 def database_as_text(database: object) -> str:
@@ -67,6 +82,15 @@ def unknown_database_hint(name: str) -> str:
     if examples := [server.url_syntax.example for server in meant if server.url_syntax is not None]:
         hint += ", or " + " or ".join(examples)
     return hint
+
+
+def describe_other_address(config: Config) -> str:
+    """Return what to do if a command for TiKV has the address of another database; otherwise an empty string."""
+    for name in config.unknown:
+        if (address := _ADDRESS_PATTERN.fullmatch(name.lower())) and address["database"] != "tikv":
+            database = address["database"] if address["database"] in SERVER_DRIVERS else "its name"
+            return f"{printable(name)} is for another database, so write {database} after the command"
+    return ""
 
 
 def _scheme_hint(scheme: str) -> str:

@@ -116,7 +116,7 @@ def test_a_playground_is_guarded_like_any_cluster(playground_flags, monkeypatch,
         assert (refused.exit_code, FOUND in refused.stderr) == (2, True)
         with pytest.raises(UsageError, match="transactional data"):
             ycsbpy.load("workloada")
-        judged = "run -P workloadc -p operationcount=10 -p tikv.type=txn --table zapp --slo p99<1m"
+        judged = "run -P workloadc -p operationcount=10 -p tikv.type=txn --table zapp --slo p99<60s"
         assert on_playground(judged).exit_code == 0
         forced = ycsbpy.load("workloada", recordcount=10, force=True)
         assert "check_overridden" in [problem.kind for problem in forced.problems]

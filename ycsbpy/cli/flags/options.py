@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.cli import LINK_NAMES
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.env_vars import OptionWithGlobalEnvVar, RepeatableOption, tag_with_source_env_var
-from ycsbpy.cli.java import is_java_link
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_config_file
 from ycsbpy.errors import ClusterError, UsageError
@@ -110,6 +110,7 @@ class BenchArguments:
     """Whether the program was started through a link named ``go-ycsb``."""
     force_human_readable: bool = False
     go_ycsb_checkout: str | None = None
+    _is_through_link: bool = field(default=False, kw_only=True)
     _is_load_through_link: bool = field(default=False, kw_only=True)
     _may_be_endless: bool = field(default=False, kw_only=True)
 
@@ -128,7 +129,7 @@ class BenchArguments:
             as_go_ycsb=self.go_ycsb_compatibility_mode,
             may_be_endless=self._may_be_endless,
         )
-        config = replace(config, is_through_link=self.go_ycsb_compatibility_mode or is_java_link())
+        config = replace(config, is_through_link=self._is_through_link)
         return _with_record_range_of_other_tools(config) if self._is_load_through_link else config
 
 
@@ -231,6 +232,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         context = click.get_current_context()
         as_go_ycsb = context.find_root().info_name == "go-ycsb"
         arguments = replace(arguments, _is_load_through_link=as_go_ycsb and context.command.name == "load")
+        arguments = replace(arguments, _is_through_link=context.find_root().info_name in LINK_NAMES)
         arguments = replace(arguments, _may_be_endless=context.command.name == "run")
         command(replace(arguments, go_ycsb_compatibility_mode=as_go_ycsb, go_ycsb_checkout=checkout), **rest)
 

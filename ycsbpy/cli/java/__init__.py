@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.cli import JAVA_LINK_NAMES
 from ycsbpy.errors import PropertyError
 
 if TYPE_CHECKING:
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
 
 __all__ = [
     "JVM_FLAGS",
-    "LINK_NAMES",
     "WRITTEN_WORDS_KEY",
     "accept_java_properties",
     "has_java_flag",
@@ -32,7 +32,6 @@ __all__ = [
     "runs_job_for_java_link",
 ]
 
-LINK_NAMES = ("ycsb", "ycsb.sh")
 JVM_FLAGS = ("-cp", "-jvm-args")
 WRITTEN_WORDS_KEY = "ycsbpy.java.words"
 """The key in click's ``meta`` for a command line as it was written. It is set if Java's flags or the link are used."""
@@ -53,7 +52,7 @@ def has_java_flag(words: Iterable[str]) -> bool:
 def is_java_link() -> bool:
     """Return whether the program was started through a link with the name of one of Java YCSB's launchers."""
     context = click.get_current_context(silent=True)
-    return context is not None and context.find_root().info_name in LINK_NAMES
+    return context is not None and context.find_root().info_name in JAVA_LINK_NAMES
 
 
 def runs_job_for_java_link() -> bool:

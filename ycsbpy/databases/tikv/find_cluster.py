@@ -7,8 +7,8 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.database_names import describe_other_address
 from ycsbpy.errors import NoClusterError, NotSupportedError
-from ycsbpy.jobs.other_addresses import describe_other_address
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
