@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.force import is_forced
 from ycsbpy.drivers.rowcodec import record_key, table_prefix
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.proto.etcdpb_pb2 import PutRequest, RangeRequest, RequestOp, TxnRequest
@@ -47,7 +48,7 @@ async def check_job_allowed(send: SendRequest, intent: JobToValidate) -> None:
     config, table = intent.config, intent.table
     key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")
     if intent.writes_data:
-        await check_not_pd(send, force=config.boolean("force"))
+        await check_not_pd(send, force=is_forced(config))
         await check_writable(send, table, key)
     if await send_ignoring_permission_error(send, RangeRequest(key=key, keys_only=True)) is None:
         raise _permission_error("read", table)

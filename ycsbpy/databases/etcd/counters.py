@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.etcd.members import EtcdConnector
 
-__all__ = ["read_etcd_stats"]
+__all__ = ["fetch_metrics", "read_etcd_stats"]
 
 _COUNTER_BY_ETCD_METRIC: CounterConversionTable = {
     "process_start_time_seconds": ("uptime_s", -1),
@@ -65,7 +65,7 @@ finished (etcd issue 14370)."""
 async def read_etcd_stats(
     members: Sequence[EtcdConnector], send: Callable[[object], Awaitable[Any]]
 ) -> ServerStatsSnapshot:
-    responses = await asyncio.gather(*(asyncio.to_thread(_fetch_metrics, member) for member in members))
+    responses = await asyncio.gather(*(asyncio.to_thread(fetch_metrics, member) for member in members))
     samples, found, missing_reason, unresponsive = {}, [], "", ""
     for member, metrics in zip(members, responses, strict=True):
         if isinstance(metrics, str):
@@ -121,7 +121,7 @@ def _uses_fsync(metrics: Mapping[str, str]) -> bool | None:
     return False if float(metrics.get("Put", 0)) > _PUTS_TO_DETECT_DISABLED_FSYNC else None
 
 
-def _fetch_metrics(member: EtcdConnector) -> dict[str, str] | str:
+def fetch_metrics(member: EtcdConnector) -> dict[str, str] | str:
     """Fetch an etcd member's ``/metrics``, or return an error message. Does not use an HTTP proxy or follow
     redirects."""
     connection = HTTPConnection(member.host, member.port, timeout=_HTTP_TIMEOUT_S)

@@ -30,6 +30,7 @@ from ycsbpy.databases.etcd.watcher import MemberWatcher
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
+from ycsbpy.drivers.force import is_forced
 from ycsbpy.drivers.leader_reads import must_read_from_leader
 from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.ops import Outcome, Result
@@ -69,6 +70,8 @@ class EtcdDriver(Driver):
         validate_job_before_connect=lambda driver, intent: driver.suggest_blind_updates(intent),
         check_server_can_run_job=lambda driver, intent: check_job_allowed(driver.request, intent),
         may_read_stale_data=lambda driver: driver.may_read_stale_data(),
+        find_unavailable_servers=lambda driver: driver.members.find_unavailable(),
+        database_class_path="ycsbpy.databases.etcd.quota:EtcdDatabase",
         create_server_watcher=lambda driver: MemberWatcher(driver.members, driver.request),
         create_engine_adapter=lambda driver: EtcdAdapter(driver.members, driver.config),
     )
@@ -81,7 +84,7 @@ class EtcdDriver(Driver):
         self._calls = DatabaseCallRunner(config.number("etcd.timeout"), classify_error)
         self._fields = RecordFieldSorter(config)
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
-        self._catalog = EtcdCatalog(self.request, force=config.boolean("force"))
+        self._catalog = EtcdCatalog(self.request, force=is_forced(config))
         self._info: dict[str, str] = {}
 
     @classmethod

@@ -254,6 +254,11 @@ class MemberConnections(ConnectionSource[Channel]):
     def connected_members(self) -> list[EtcdConnector]:
         return [connector for connector, member in self._members.items() if member.take_idle()]
 
+    async def find_unavailable(self) -> list[str]:
+        """Describe the members that have no connection."""
+        connected = self.connected_members()
+        return [one.connect_error or one.server_label for one in self.connectors if one not in connected]
+
     async def open(self) -> None:
         """Connect to all members. Raises ``ClusterError`` if none responds."""
         results = await asyncio.gather(*(member.take() for member in self._members.values()), return_exceptions=True)

@@ -131,7 +131,9 @@ def test_a_batch_may_be_larger_than_a_transaction(etcd, table, count, size):
 
 def test_a_member_that_is_down_gets_no_calls_and_is_named(etcd, table):
     with reserved_port() as port:
-        result = invoke(etcd, "load", table=table, recordcount=20, **{"etcd.endpoints": f"127.0.0.1:{port},{etcd.url}"})
+        result = invoke(
+            etcd, "load --force", table=table, recordcount=20, **{"etcd.endpoints": f"127.0.0.1:{port},{etcd.url}"}
+        )
     assert "Member left out: 1 of 2 in etcd.endpoints" in words(result.output)
     assert f"cannot connect to etcd at 127.0.0.1:{port}" in words(result.output)
 

@@ -1,0 +1,129 @@
+"""Keeps a job within etcd's space quota, beyond which etcd rejects the writes of all its clients.
+
+A load that cannot fit is refused. What a run adds depends on etcd's compactions, so every job that writes is also
+watched, and stopped before the quota.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
+
+from ycsbpy.databases.common.watcher import format_byte_size
+from ycsbpy.databases.etcd.counters import fetch_metrics
+from ycsbpy.drivers.force import refuse_unless_forced
+from ycsbpy.errors import ClusterError
+from ycsbpy.jobs.database import DatabaseUnderTest
+from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.runner.stop import LOW_DISK
+from ycsbpy.workload.registry import settings_of
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from ycsbpy.databases.etcd.members import EtcdConnector, MemberConnections
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["EtcdDatabase"]
+
+_DEFAULT_QUOTA_BYTES = 2 * 2**30
+_USABLE_FRACTION = 0.9
+_PAGE_BYTES, _PAGE_FILL, _MIN_RECORDS_PER_NODE = 4096, 0.9, 2
+"""How etcd's storage engine, bbolt, packs records."""
+_FIELD_OVERHEAD_BYTES, _RECORD_OVERHEAD_BYTES = 8, 45
+_MAX_GROWTH_BYTES_PER_S = 200e6
+_MIN_POLL_INTERVAL_S, _MAX_POLL_INTERVAL_S = 0.05, 5.0
+_LOOK_AHEAD_POLLS = 3
+_ADVICE = "compact and defragment etcd, or raise its --quota-backend-bytes"
+
+
+class _Space(NamedTuple):
+    """The bytes of a member's database. ``size`` is what the quota limits, and includes pages that can be reused."""
+
+    size: float
+    in_use: float
+    quota: float
+
+    @property
+    def limit(self) -> float:
+        """The size up to which a job may fill the database. If little is left, it gets half of that."""
+        return max(_USABLE_FRACTION * self.quota, (self.size + self.quota) / 2)
+
+    def __str__(self) -> str:
+        return f"etcd holds {format_byte_size(self.in_use)}, and rejects all writes at {format_byte_size(self.quota)}"
+
+
+class EtcdDatabase(DatabaseUnderTest):
+    @asynccontextmanager
+    async def protect_server_during_job(
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
+    ) -> AsyncIterator[None]:
+        members: MemberConnections = cast("Any", driver).members  # an EtcdDriver, whose module names this one
+        if not intent.writes_data:
+            yield
+            return
+        needed = _stored_bytes(running.job.workload) if intent.loads_records else 0
+        space = await _read_fullest_member(members)
+        known = space or _Space(0, 0, _DEFAULT_QUOTA_BYTES)
+        if known.in_use + needed > known.limit:
+            state = str(space or "etcd does not serve /metrics, so its default quota of 2 GiB is assumed")
+            danger = f"this load needs about {format_byte_size(needed)}, but {state}" if needed else state
+            advice = f"load fewer records, {_ADVICE}" if needed else _ADVICE
+            running.report_problem(refuse_unless_forced(intent.config, danger, advice))
+            yield
+        elif space is None:
+            yield
+        else:
+            watching = asyncio.create_task(_stop_before_quota(running, members, space))
+            try:
+                yield
+            finally:
+                watching.cancel()
+
+
+def _stored_bytes(workload: Workload) -> float:
+    """Estimate by how much a load grows etcd's database. Without YCSB's records, only keys and values are counted."""
+    total, settings = workload.load_bytes(), settings_of(workload)
+    if not total or settings is None or not settings.insertcount:
+        return total
+    in_base64 = total / settings.insertcount * 4 / 3
+    record = in_base64 + _FIELD_OVERHEAD_BYTES * len(settings.fieldnames) + _RECORD_OVERHEAD_BYTES
+    per_node = max(_MIN_RECORDS_PER_NODE, _PAGE_FILL * _PAGE_BYTES // record)
+    return settings.insertcount / per_node * math.ceil(per_node * record / _PAGE_BYTES) * _PAGE_BYTES
+
+
+async def _stop_before_quota(running: RunningJob, members: MemberConnections, first: _Space) -> None:
+    space, growth = first, 0.0
+    while not growth or (space.size <= first.limit and space.size + _LOOK_AHEAD_POLLS * growth <= space.quota):
+        until_full_s = (first.limit - space.size) / _MAX_GROWTH_BYTES_PER_S
+        await asyncio.sleep(min(max(until_full_s, _MIN_POLL_INTERVAL_S), _MAX_POLL_INTERVAL_S))
+        before, space = space, await _read_fullest_member(members) or space
+        growth = max(0.0, space.size - before.size)
+    if not running.stop.reason and not running.has_run_measured_phase:
+        running.report_problem(
+            make_problem(ProblemKind.DISK_ALMOST_FULL, f"{space}; {_ADVICE}", ClusterError.exit_code)
+        )
+        running.stop.request(LOW_DISK)
+
+
+async def _read_fullest_member(members: MemberConnections) -> _Space | None:
+    spaces = await asyncio.gather(*(asyncio.to_thread(_read_space, member) for member in members.connected_members()))
+    return min(filter(None, spaces), key=lambda space: space.quota - space.size, default=None)
+
+
+def _read_space(member: EtcdConnector) -> _Space | None:
+    metrics = fetch_metrics(member)
+    if isinstance(metrics, str):
+        return None
+    try:
+        size = float(metrics["etcd_mvcc_db_total_size_in_bytes"])
+        in_use = float(metrics["etcd_mvcc_db_total_size_in_use_in_bytes"])
+        quota = float(metrics["etcd_server_quota_backend_bytes"])
+    except (KeyError, ValueError):
+        return None
+    return _Space(size, in_use, quota if quota > 0 else math.inf)
