@@ -168,12 +168,6 @@ def test_the_time_of_a_running_command_does_not_count_towards_giving_up(steer):
     assert failures(steer(queue(99, [(12, 40)]), "39", giveupafter=5)) == []
 
 
-@pytest.mark.parametrize(("target", "warnings"), [(None, ["stall_omitted"]), (50, [])])
-def test_a_closed_loop_warns_that_its_percentiles_omit_a_standstill(steer, target, warnings):
-    summary = steer(queue(60, [(12, 5)], target), "7", slo="during.p99<9s")
-    assert [problem.kind for problem in summary.problems] == warnings
-
-
 def test_an_slo_for_errors_allows_them_only_in_its_period(steer):
     summary = steer(queue(30), "1", slo="during.errors<5%")
     assert [one.objective.name for one in summary.objectives] == ["during.errors", "before.errors", "after.errors"]

@@ -69,7 +69,7 @@ class Scripted(Driver):
         return await self.answer(int(key))
 
 
-OK = Result(Outcome.OK, row={})
+OK = Result(Outcome.OK, row={"field0": b""})
 
 
 def taking(clock: VirtualClock, ns: int) -> Answer:

@@ -184,11 +184,12 @@ _DATASET_PROPERTIES = (
     Property(
         "allowmisses",
         Kind.ERRORS,
-        "1%",
+        None,
         "Number or percentage of operations that may find no record. With more than 1%, the database counts as a "
         "cache, which may evict records and ycsbpy's metadata during a load too.",
         _RECORDS_DOC_SECTION,
         example="100%",
+        unset="0 if a complete load has written every record and nothing can have removed it, otherwise 1%",
         affects_result=False,
     ),
     Property(

@@ -30,7 +30,7 @@ from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
@@ -74,7 +74,9 @@ def validate_and_merge_reports(documents: Mapping[str, Document]) -> Document:
     merged = merge_shard_reports(
         {shard: documents[by_shard[shard]] for shard in sorted(by_shard, key=lambda one: one.index)}
     )
-    phases = (with_facts(phase, limits=_limits_in_reports(phase.phase, documents.values())) for phase in merged.phases)
+    phases = (
+        with_facts(phase, limits=_limits_in_reports(phase, next(iter(documents.values())))) for phase in merged.phases
+    )
     return conclude(replace(merged, phases=tuple(phases)))
 
 
@@ -189,11 +191,12 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     )
     all_facts = [facts_of(part) for part in parts.values()]
     facts = PhaseFacts(
-        all_facts[0].limits,
+        replace(all_facts[0].limits, allowed_misses=_fewest_allowed_misses(all_facts)),
         tuple(seen),
         breaks=tuple(each for one in all_facts for each in one.breaks),
         covers_all_shards=not without and not has_problem(seen, ProblemKind.WORKER_LOST),
         store_changes=tuple(change for one in all_facts for change in one.store_changes),
+        downtimes_ns=tuple(each for one in all_facts for each in one.downtimes_ns),
     )
     recorded = metrics_of_merged_shards(merged, parts.values(), is_expected=is_wanted)
     return replace(merged, diagnosis=recorded, _facts=facts)
@@ -228,9 +231,14 @@ def with_load_generator_info(shard: Shard | str, document: Document, summary: Su
     return replace(summary, load_generators=(generator,))
 
 
-def _limits_in_reports(title: str, documents: Collection[Document]) -> Limits:
-    """Return the limits for the merged phase ``title``, from the settings that the shards' reports have stored."""
-    document = next(iter(documents))
+def _fewest_allowed_misses(shards: Iterable[PhaseFacts]) -> AllowedErrors | None:
+    """Return the strictest limit, because only a shard that had misses has found out how many are allowed."""
+    limits = filter(None, (shard.limits.allowed_misses for shard in shards))
+    return min(limits, key=lambda limit: (limit.count, limit.percent or 0), default=None)
+
+
+def _limits_in_reports(phase: Summary, document: Document) -> Limits:
+    """Return the limits for a merged phase, from the settings that a shard's report has stored."""
 
     def value(name: str) -> object:
         entry = find_property(name)
@@ -240,18 +248,14 @@ def _limits_in_reports(title: str, documents: Collection[Document]) -> Limits:
     allowed, give_up = value("allowerrors"), value("giveupafter")
     assert isinstance(allowed, AllowedErrors)
     assert isinstance(give_up, float)
-    # The report does not state whether all records must exist. But if too many are missing in total, at least one shard
-    # has reported that problem.
-    finds_all = any(facts_of(phase).limits.allowed_misses for one in documents for phase in one.phases)
-    misses = value("allowmisses") if "allowmisses" in document.everything else AllowedErrors(percent=1)
-    assert isinstance(misses, AllowedErrors)
-    slos = filter(None, document.everything.get("slo", "").split(",")) if title == document.command else ()
-    return Limits(
-        is_load=title == "load",
+    texts = document.everything.get("slo", "").split(",") if phase.phase == document.command else ()
+    slos = tuple(map(Objective.parse, filter(None, texts)))
+    return replace(
+        facts_of(phase).limits,
         allowed_errors=allowed,
-        allowed_misses=misses if finds_all else None,
         no_progress_timeout_s=give_up,
-        slos=tuple(map(Objective.parse, slos)),
+        slos=slos,
+        has_rate_slo=any(slo.figure == "rate" for slo in slos),
     )
 
 

@@ -15,8 +15,8 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, RunError
-from ycsbpy.measure.call_counts import count_missing_rows, sends_deletes
-from ycsbpy.measure.facts import facts_of, with_facts
+from ycsbpy.measure.call_counts import sends_deletes
+from ycsbpy.measure.facts import facts_of, has_misses, with_facts
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.scenario.load_config import DataLoadingConfig
@@ -65,8 +65,7 @@ class MissWatcher:
             await self._tell_later_runs()
             return summary
         found, sampled = getattr(request.workload, "_ycsbpy_records_left", ()) or (0, 0)
-        missing_rows, _ = count_missing_rows(summary.calls)
-        if not (summary.accounting.not_found or summary.empty_reads or missing_rows or found < sampled):
+        if not has_misses(summary) and found == sampled:
             return summary
         if isinstance(config, DataLoadingConfig) and self._must_find_rows(config):
             limits = replace(limits, allowed_misses=allowed_misses(config))

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.measure.call_counts import count_missing_rows
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.ops import OpKind
 
@@ -31,6 +32,7 @@ __all__ = [
     "PhaseFacts",
     "count_misses",
     "facts_of",
+    "has_misses",
     "has_observed",
     "observations_among",
     "with_facts",
@@ -65,6 +67,12 @@ def count_misses(by_kind: Mapping[str, Accounting]) -> tuple[int, int]:
     """Return how many operations found no record, and how many needed one, which are all but inserts."""
     lookups = [outcomes for kind, outcomes in by_kind.items() if kind not in _INSERT_KIND_NAMES]
     return sum(one.not_found for one in lookups), sum(one.done for one in lookups)
+
+
+def has_misses(summary: Summary) -> bool:
+    """Whether any operation or statement of a phase has lacked its record."""
+    missing_rows, _ = count_missing_rows(summary.calls)
+    return bool(summary.accounting.not_found or summary.empty_reads or missing_rows)
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,7 @@ from ycsbpy.measure.dataclass_json import (
     register_types_for_json_parsing,
     to_json_value,
 )
-from ycsbpy.measure.facts import ConnectionBreak, facts_of, with_facts
+from ycsbpy.measure.facts import ConnectionBreak, facts_of, has_misses, with_facts
 from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_base64
 from ycsbpy.measure.objectives import Objective, PeriodObjective, Verdict
 from ycsbpy.measure.overview import INGEST_ENGINE
@@ -47,7 +47,7 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
     Computed values, such as the throughput, TPS and per-stage metrics, are included for tools that read the JSON.
     """
     load, facts = summary.client_load, facts_of(summary)
-    misses = facts.limits.allowed_misses
+    misses = facts.limits.allowed_misses if has_misses(summary) else None
     return dataclass_to_json(
         summary,
         series={name: _latency_histograms_to_json(series) for name, series in summary.series.items()},

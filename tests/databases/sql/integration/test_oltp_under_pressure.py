@@ -13,7 +13,7 @@ from servers import MariaDB, PostgreSQL
 from shared_servers import on
 from slow_proxy import Proxy
 
-from ycsbpy.measure.call_counts import missing_share
+from ycsbpy.measure.call_counts import count_missing_rows
 from ycsbpy.tables import heartbeat
 
 on_both_paths = pytest.mark.parametrize("engine", ["native", "python"])
@@ -118,12 +118,12 @@ def test_the_connections_of_all_shards_are_spread_evenly(server, workload):
 
 @on(MariaDB)
 @on_both_paths
-def test_writes_that_find_no_row_are_counted_and_give_a_warning(server, engine):
+def test_writes_that_find_no_row_are_counted(server, engine):
     assert not texts_of(run(server, "oltp_update_index", engine=engine), "rows_not_found")
     server.sql("UPDATE oltp_rows SET id = id + 100")
     for test in ("update_index", "update_non_index", "delete"):
-        summary = run(server, "oltp", test=test, tables=1, engine=engine, operationcount=3)
-        assert missing_share(summary.calls) == 1
+        summary = run(server, "oltp", test=test, tables=1, engine=engine, operationcount=3, check=False)
+        assert count_missing_rows(summary.calls) == (3, 3)
         assert texts_of(summary, "rows_not_found")
 
 

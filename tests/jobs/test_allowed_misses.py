@@ -1,0 +1,89 @@
+"""A run fails if it did less work because records were missing, or because a plugin returned none."""
+
+import pytest
+
+import ycsbpy
+from ycsbpy import Outcome, Result
+
+EACH_ONCE = {"recordcount": 1000, "operationcount": 1000, "insertorder": "ordered", "requestdistribution": "sequential"}
+
+
+class Forgetful(ycsbpy.MemoryDriver):
+    """Loses 8 of the records that a run loads first."""
+
+    async def insert(self, table, key, values):
+        is_lost = int(key.removeprefix(b"user")) in range(100, 108)
+        return Result(Outcome.OK) if is_lost else await super().insert(table, key, values)
+
+
+class Stub(ycsbpy.SyncDriver):
+    def read(self, *_):
+        return Result(Outcome.OK)
+
+    insert = update = delete = scan = read
+
+
+def failures(summary):
+    return [(problem.kind, problem.exit_code) for problem in summary.problems if problem.exit_code]
+
+
+@pytest.mark.parametrize(
+    ("settings", "fails"),
+    [
+        ({}, True),
+        ({"allowmisses": 7}, True),
+        ({"allowmisses": 8}, False),
+        ({"allowmisses": "1%"}, False),
+        ({"insertproportion": 0.01}, True),
+        ({"insertproportion": 0.01, "requestdistribution": "latest", "operationcount": 20_000}, False),
+    ],
+)
+def test_no_record_of_a_complete_load_may_be_missing(settings, fails):
+    summary = ycsbpy.run("workloadc", database=Forgetful, check=False, seed=1, **EACH_ONCE | settings)
+    assert summary.accounting.not_found
+    assert failures(summary) == [("records_not_found", 1)] * fails
+
+
+@pytest.mark.parametrize(
+    ("workload", "settings", "fails"),
+    [
+        ("workloada", {}, True),
+        ("workloadc", {}, True),
+        ("workloade", {}, True),
+        ("workloadf", {}, True),
+        ("workloadc", {"allowmisses": "100%"}, False),
+        ("workloadc", {"deleteproportion": 0.1}, False),
+        ("workloadc", {"absentreadfraction": 1}, False),
+        ("workloadc", {"readproportion": 0, "updateproportion": 1}, False),
+    ],
+)
+def test_reads_without_a_record_count_as_misses(workload, settings, fails):
+    summary = ycsbpy.run(workload, database=Stub, check=False, recordcount=100, operationcount=100, **settings)
+    assert failures(summary) == [("empty_reads", 1)] * fails
+
+
+@pytest.mark.parametrize(
+    ("is_counted", "deletes", "settings", "fails"),
+    [
+        (True, False, {}, True),
+        (True, False, {"allowmisses": "100%"}, False),
+        (True, True, {}, False),
+        (False, False, {}, False),
+    ],
+)
+def test_a_scenario_fails_only_for_rows_that_it_calls_missing(is_counted, deletes, settings, fails):
+    scenario = ycsbpy.Scenario("shop", recordcount=5)
+
+    @scenario.load
+    async def fill(db, draw):
+        await db.put(b"item%d" % draw.number, b"x")
+
+    @scenario.operation
+    async def view(db, draw):
+        if await db.get(b"other") is None and is_counted:
+            db.count("missing rows")
+        if deletes:
+            await db.delete(b"item0")
+
+    summary = ycsbpy.run(scenario, database="memory", check=False, operationcount=20, **settings)
+    assert failures(summary) == [("rows_not_found", 1)] * fails
