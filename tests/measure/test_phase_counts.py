@@ -104,6 +104,8 @@ def test_a_summary_has_only_the_counts_and_what_is_found_in_them():
     beside = {field.name for field in fields(Summary)} - {field.name for field in fields(PhaseCounts)}
     assert beside == {
         "_facts",
+        "_job_problems",
+        "_report",
         "problems",
         "objectives",
         "recovery",

@@ -143,6 +143,13 @@ def test_schema_1_is_a_baseline():
     assert "READ.p99" in command("run", "memory", "-P", "workloada", "--baseline", FIRST)
 
 
+def test_a_report_may_name_a_driver_that_is_gone(tmp_path):
+    old = changed(tmp_path / "old.json", database="tikv-python", config={"tikv.driver": "tikv-python"})
+    assert read_document(old).database == "tikv-python"
+    command("report", old)
+    assert "READ.p99" in command("compare", old, SECOND)
+
+
 def test_reports_of_schema_1_are_merged_if_they_ran_together(tmp_path):
     began = read_document(str(FIRST)).phases[0].started_wall_ns
     beside, later = (changed(tmp_path / f"{ns}.json", {"started_wall_ns": began + ns}) for ns in (10**6, 10**12))

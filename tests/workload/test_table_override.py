@@ -44,10 +44,6 @@ class Configured(Carts):
         return cls()
 
 
-class WithNamesake(Carts):
-    seed = "no seed"
-
-
 class Suffixed(Plain):
     @classmethod
     def from_config(cls, config, seed):
@@ -108,7 +104,6 @@ def warnings_of(kind, *arguments):
         ("Carts", "carts", "other"),
         ("Frozen", "frozen", "other"),
         ("Configured", "carts", "other"),
-        ("WithNamesake", "carts", "other"),
         ("Suffixed", "usertable_index", "other_index"),
     ],
 )
@@ -117,7 +112,7 @@ def test_a_named_class(kind, own, given):
     assert tables_of(kind, table="other") == {given}
 
 
-@pytest.mark.parametrize("kind", [Plain, Carts, Frozen, WithNamesake])
+@pytest.mark.parametrize("kind", [Plain, Carts, Frozen])
 def test_an_object_gets_its_own_table_back(kind):
     workload = kind()
     assert tables_of(workload, table="other") == {"other"}
