@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ScriptSession"]
 
-_SET_STATEMENT_PATTERN = re.compile(r"set\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
+_SET_STATEMENT_PATTERN = re.compile(r"set\b|(select|with)\b.*\bset_config\b", re.IGNORECASE | re.DOTALL)
 _BEGIN_OR_COMMIT_PATTERN = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
 _ATOMIC_DDL_PATTERN = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)
 """Matches atomic DDL statements. ``CONCURRENTLY`` is excluded, because it can leave an invalid index."""
