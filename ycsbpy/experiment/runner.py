@@ -8,7 +8,6 @@ import sys
 import time
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
-from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.find_capacity import make_capacity_search_executor
@@ -273,21 +272,17 @@ def _settings_that_affect_scenario(case: SweepCase) -> tuple[str, ...]:
 
 
 def _masked_command_line(plan: SweepPlan) -> list[str]:
-    """Return the command line with its secrets masked, for reports; empty if called through the Python API.
-
-    ``--before`` and ``--server`` take arbitrary shell commands that may contain secrets, so their values are omitted.
-    """
+    """Return the command line with its secrets masked, for reports; empty if called through the Python API."""
     arguments = sys.argv[1:]
     if arguments[:1] != ["sweep"]:
         return []
     tokens: list[str] = []
     for argument in arguments:
-        tokens += argument.split("=", 1) if argument.startswith(("--before=", "--server=", "--vary=")) else [argument]
-    shown = ["…" if flag in ("--before", "--server") else word for flag, word in pairwise(["", *tokens])]
+        tokens += argument.split("=", 1) if argument.startswith("--vary=") else [argument]
     configs = [case.job.config for case in plan.cases]
     secret = set.intersection(*(config.secret_names() for config in configs))  # known properties vary by variant
     secret |= {name for config in configs for name, entry in config.properties.items() if entry.secret}
-    return mask_command_line(shown, secret)
+    return mask_command_line(tokens, secret)
 
 
 def _format_run_outcome(document: Document) -> str:
