@@ -59,7 +59,10 @@ def _quote_for_shell(word: str) -> str:
     if word.isprintable():
         return shlex.quote(word)
     # A terminal must not get control characters, so the shell makes them from escapes.
-    data = word.encode(errors="surrogateescape")
+    try:
+        data = word.encode(errors="surrogateescape")
+    except UnicodeEncodeError:  # a damaged file can have any surrogate
+        data = word.encode(errors="replace")
     return "$'" + "".join(chr(byte) if bytes([byte]).isalnum() else f"\\{byte:03o}" for byte in data) + "'"
 
 

@@ -139,8 +139,7 @@ def recover_report(name: str, notify: Callable[[str], None]) -> str:
         return name
     folder = killed[-1]
     if Path(name).is_file() and _mtime_ns(path) > _mtime_ns(folder / "document"):
-        argument = f"./{folder}" if str(folder).startswith("-") else folder
-        notify(f"an earlier run was killed; to recover it: {format_command('ycsbpy', 'report', argument)}")
+        notify(f"an earlier run was killed; to recover it: {format_command('ycsbpy', 'report', folder)}")
         return name
     document, target = _read_saved_run(folder), str(_unused_report_path(path if name else Path("run.json")))
     write_or_save_elsewhere(target, lambda destination: write_document(document, destination))

@@ -99,6 +99,15 @@ def test_a_copy_shares_the_tables_of_a_built_in_scenario(app, tmp_path, monkeypa
 
 
 @on(PostgreSQL)
+def test_the_suggested_drop_quotes_the_table(app):
+    shop = scenario_of("CREATE TABLE item (id int)", tables=["item"])
+    load(app, shop, table="my run$(x)")
+    invoke(app, "load -P workloada", table="my run$(x)", recordcount=2)
+    with pytest.raises(UsageError, match=re.escape("drop --table 'my run$(x)'")):
+        app.drop(shop, table="my run$(x)")
+
+
+@on(PostgreSQL)
 def test_a_table_and_a_scenario_of_one_name_can_both_be_dropped(app):
     shop = scenario_of("CREATE TABLE item (id int)", tables=["item"])
     load(app, shop)
