@@ -6,10 +6,8 @@ import asyncio
 import math
 import re
 import time
-from contextlib import closing
 from dataclasses import replace
 from http import HTTPStatus
-from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.connections import one_line_message
@@ -24,6 +22,7 @@ from ycsbpy.databases.common.watcher import (
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
+from ycsbpy.webclient import http_request
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -122,20 +121,12 @@ def _uses_fsync(metrics: Mapping[str, str]) -> bool | None:
 
 
 def fetch_metrics(member: EtcdConnector) -> dict[str, str] | str:
-    """Fetch an etcd member's ``/metrics``, or return an error message. Does not use an HTTP proxy or follow
-    redirects."""
-    connection = HTTPConnection(member.host, member.port, timeout=_HTTP_TIMEOUT_S)
-    if member.tls is not None:
-        connection = HTTPSConnection(member.host, member.port, timeout=_HTTP_TIMEOUT_S, context=member.tls)
+    """Fetch an etcd member's ``/metrics``, or return an error message."""
     try:
-        with closing(connection):
-            connection.request("GET", "/metrics")
-            with connection.getresponse() as response:
-                if response.status != HTTPStatus.OK:
-                    return f"status {response.status}"
-                text = response.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
-    except HTTPException:
-        return "no valid HTTP"
+        with http_request(member.address, "/metrics", _HTTP_TIMEOUT_S, member.tls) as response:
+            if response.status != HTTPStatus.OK:
+                return f"status {response.status}"
+            text = response.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
     except OSError as error:
         return error.strerror or one_line_message(error)
     metrics = dict(
