@@ -29,5 +29,7 @@ class Reads(ycsbpy.Workload):
 
 
 class Inserts(ycsbpy.Workload):
+    fields = ycsbpy.Fields("user", "cart", length=1000)
+
     def draw(self, phase: Phase, number: int) -> Operation:
         return Operation(number, OpKind.INSERT, b"user%d" % number, values={"user": b"u1", "cart": b"x" * 1000})

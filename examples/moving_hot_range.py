@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from random import Random
 from typing import Self
 
-from ycsbpy import Config, Operation, OpKind, Phase, Workload
+from ycsbpy import Config, Fields, Operation, OpKind, Phase, Workload
 
 OPERATIONS_PER_LAP = 60_000
 
@@ -20,6 +20,7 @@ class MovingHotRange(Workload):
     records: int
     random_seed: int
     table = "moving"
+    fields = Fields("stock")
     finds_all = True
 
     @classmethod

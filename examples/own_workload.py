@@ -12,6 +12,7 @@ class Sessions(ycsbpy.Workload):
     """The first of every five operations writes a session, and the others read it."""
 
     table = "sessions"
+    fields = ycsbpy.Fields("user", "cart", length=200)
 
     def draw(self, phase: Phase, number: int) -> Operation:
         session, step = divmod(number, 5)

@@ -16,7 +16,7 @@ from ycsbpy.errors import UsageError, YcsbpyError
 HEAD = "from ycsbpy import *\nclass Mine(Workload):\n"
 DRAW = "  def draw(self, phase, number):\n"
 CLASS = "  @classmethod\n"
-INSERT = "Operation(number, OpKind.INSERT, f'é{number}', values={'a': 'ü', 'b': b'x'})"
+INSERT = "Operation(number, OpKind.INSERT, f'é{number}', values={'field0': 'ü', 'field1': b'x'})"
 
 
 def write(folder, body):
@@ -39,7 +39,7 @@ def test_a_file_a_class_and_an_object_run(tmp_path):
         assert ycsbpy.run(source, database="memory", recordcount=1, operationcount=5).by_kind["INSERT"].ok == 5
     driver = ycsbpy.MemoryDriver()
     ycsbpy.load(file, driver=driver, recordcount=1)
-    assert driver.tables.read("usertable", "é0".encode(), None).row == {"a": "ü".encode(), "b": b"x"}
+    assert driver.tables.read("usertable", "é0".encode(), None).row == {"field0": "ü".encode(), "field1": b"x"}
 
 
 def test_drop_does_not_mistake_the_table_of_an_object():

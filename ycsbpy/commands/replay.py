@@ -134,6 +134,7 @@ def prepare_trace_replay(
         yield replace(
             job,
             preload_record_count=records,
+            replays_trace=True,
             watchers=(watcher,),
             extra_input_files=tuple(attach_description_to_paths("the trace", *files)),
         )
@@ -285,9 +286,9 @@ async def _watch_replay(
     - ``not_found_explanation``: the explanation to include in a warning about records that were not found.
     - ``phase_request``: the benchmark phase to run, with its plan and workload.
     """
-    plan, workload = phase_request.plan, phase_request.workload
-    assert isinstance(workload, ReplayWorkload)
-    workload.key_order.waits = 0
+    plan, key_order = phase_request.plan, phase_request.workload.key_order
+    assert key_order is not None
+    key_order.waits = 0
     summary = await run(replace(phase_request, plan=replace(plan, trace_schedule=schedule)))
     ended, problems = summary.accounting, []
     reached = plan.shard.to_global_operation_numbers(0, ended.done + ended.dropped)
@@ -307,4 +308,4 @@ async def _watch_replay(
                 f"{ended.not_found:,} of {ended.done:,} operations; {not_found_explanation}",
             )
         )
-    return with_observed(with_facts(summary, key_waits=workload.key_order.waits), *problems)
+    return with_observed(with_facts(summary, key_waits=key_order.waits), *problems)

@@ -21,7 +21,7 @@ from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths
 from ycsbpy.tables.actions.record_range import RecordsToVerify
 from ycsbpy.tables.checks.before_run import check_load_complete, check_workload_data
-from ycsbpy.tables.columns import ColumnManager
+from ycsbpy.tables.columns import ColumnManager, lengths_of
 from ycsbpy.tables.lifecycle.factory import open_table
 from ycsbpy.wording import WarningLine, format_count
 from ycsbpy.workload.gaps import MissingRecordRanges
@@ -220,7 +220,7 @@ def verify_workload_invariants(
             if driver is None and not opened.keeps_data:
                 raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
             if driver is None and not is_defined_by_ycsbpy(workload.draw):
-                await _read_columns_of_class(opened, config, workload, notify)
+                await _read_columns_of_class(opened, config, workload)
             if workload.describes_table:
                 await check_load_complete(opened, config)
             return await check_workload_data(opened, config, workload, notify)
@@ -229,19 +229,14 @@ def verify_workload_invariants(
         return run_blocking(check())
 
 
-async def _read_columns_of_class(driver: DriverBase, config: Config, workload: Workload, notify: Notify) -> None:
+async def _read_columns_of_class(driver: DriverBase, config: Config, workload: Workload) -> None:
     """Make an SQL driver read the columns of a user's class, as it does in a run."""
     table = open_table(driver, config, workload.table)
     if table is None or not isinstance(table.catalog, ColumnCatalog):
         return
     with suppress(ClusterError):  # it only has the spelling of the fields
         await table.refresh_metadata()
-
-    def warn(line: str) -> None:
-        notify(WarningLine(line))
-
-    declared = declared_fields(workload)
-    await ColumnManager(table, table.catalog, config, declared, is_run=True, notify=notify, warn=warn).open()
+    await ColumnManager(table, table.catalog, config, lengths_of(declared_fields(workload)), is_run=True).refresh()
 
 
 def _config_for_full_read(config: Config) -> Config:

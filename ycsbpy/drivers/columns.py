@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from abc import abstractmethod
 from dataclasses import dataclass
-from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
@@ -14,12 +13,11 @@ from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
 __all__ = [
     "UNLIMITED_LENGTH",
     "ColumnCatalog",
-    "Emptying",
     "LockWaitError",
     "TableColumns",
     "WorkloadColumns",
@@ -38,38 +36,27 @@ class LockWaitError(DatabaseCallError):
         super().__init__(text, "table_locked")
 
 
-class Emptying(Enum):
-    """When ``dropdata`` deletes the rows of a table that the user has created. The load may add columns to it."""
-
-    AT_ONCE = auto()
-    AFTER_FIRST_OPERATIONS = auto()
-    """The class declares no fields, so only its first operations show whether the table can hold its records."""
-
-
 @dataclass(frozen=True, slots=True)
 class WorkloadColumns:
-    """What a user's ``Workload`` needs from a table, as far as that is known yet."""
+    """What a user's ``Workload`` or a trace needs from a table."""
 
     fields: Sequence[str]
-    """The fields of the workload's records."""
-    spare_fields: Sequence[str]
-    """Further columns of a new table: those of the table that ``dropdata`` replaces, which a run may need."""
-    length: int
-    """The length of new columns, unless ``fieldlength`` is greater."""
+    """The columns of a new table."""
     needed_lengths: Mapping[str, int]
-    """The fields that the workload uses, each with the number of characters that its column must hold."""
-    earlier_fields: Sequence[str]
-    """The fields that earlier jobs have written. They belong to a record if the table still has them."""
+    """The declared fields, each with the number of characters that its column must hold."""
+    optional_fields: Sequence[str]
+    """Further fields that belong to a record if the table has them."""
     reads_other_columns: bool
     """Whether all text columns of an existing table belong to a record, so that an insert replaces them too."""
     reads_whole_rows: bool
     """Whether a read of all fields returns all text columns, also those that do not belong to a record."""
-    may_grow: bool
-    """Whether later operations may need more, because the class has not declared its fields."""
-    report_missing: Callable[[Sequence[str]], None]
-    """Gets the fields that a read names and the table lacks, on any thread. The read's result omits them."""
-    emptying: Emptying | None = None
-    """Is set if this is a load with ``dropdata`` into a table of the user's."""
+    is_trace: bool
+    """A trace needs no load, because it may insert the records that it reads."""
+
+    @property
+    def length(self) -> int:
+        """The length of new columns, unless ``fieldlength`` is greater."""
+        return max(self.needed_lengths.values(), default=0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,8 +73,6 @@ class TableColumns:
     """Whether the columns are defined as by the releases that stored no list of a table's fields."""
     belongs_to_user: bool = False
     """Whether ``dropdata`` must keep the table's definition, because nothing shows that ycsbpy has written it."""
-    has_column_attributes: bool = False
-    """Whether a column other than the key has a default, ``NOT NULL`` or the like."""
 
 
 class ColumnCatalog(Catalog):
@@ -100,24 +85,6 @@ class ColumnCatalog(Catalog):
     @abstractmethod
     async def read_columns(self, table: str) -> TableColumns:
         """Read a table's current columns from the database."""
-
-    async def may_correct_new_table(self, table: str, *, by_dropping: bool) -> bool:
-        """Return false if a table is missing, and the user could not alter it after creating it. With
-        ``by_dropping``, the privilege to drop it is enough too. Nothing is written."""
-        return True
-
-    @abstractmethod
-    async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
-        """Drop an empty table of ycsbpy's that does not suit the expected columns, but only if this catalog has just
-        created it, or has emptied it for ``dropdata``. Return warnings about what is lost with it."""
-
-    @abstractmethod
-    async def empty(self, table: str) -> Sequence[str]:
-        """Delete all rows of a table, and keep its definition. Return remarks for the user."""
-
-    @abstractmethod
-    async def drop_if_just_created(self, table: str) -> None:
-        """Drop an empty table if this catalog has created it, and nobody has changed its definition since."""
 
     @abstractmethod
     async def add_columns(self, table: str, names: Sequence[str]) -> None:

@@ -145,8 +145,6 @@ class _WorkerLauncher:
         if IS_WORKER.get():
             raise UsageError('its module starts workers when it is imported; do that under if __name__ == "__main__":')
         job = replace(job, config=database.with_discovered_address(job.config))
-        if running.columns is not None:
-            job = replace(job, parents_emptying=running.columns.manager.emptying)
         if database.is_fresh and job.command == "run":
             await _load_data_into_new_cluster(job, running)
         packed = _pack_job(job)
@@ -284,7 +282,7 @@ def _pack_job(job: Job) -> bytes:
                 job.skipped_records,
                 job.reads_per_batch,
                 is_search,
-                _fields_for_isolated_worker(job) if is_isolated else {"parents_emptying": job.parents_emptying},
+                _fields_for_isolated_worker(job) if is_isolated else {},
             )
         )
     except Exception as error:  # pickling a user's object can raise anything

@@ -170,8 +170,6 @@ async def _connect(
 async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobConnection) -> None:
     """Prepare the table and run the benchmark. Nothing is written to the database before this call."""
     set_seed_for_field_values(running.job, resources.workload)
-    if running.columns is not None:
-        running.columns.validate()
     with _open_output_files(running, database) as files:
         async with database.record_cluster_events(running), create_table_and_mark_in_use(running, database, resources):
             running.watchers = list_watchers(running, database, resources.driver)

@@ -33,7 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.drivers.capabilities import Capabilities
-    from ycsbpy.drivers.columns import Emptying
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.measure.events import ClusterEvent
@@ -119,6 +118,7 @@ class Job:
 
     ``None`` selects the default: load all records if the database was started for this job, and none otherwise.
     """
+    replays_trace: bool = False
     extra_input_files: tuple[PathWithDescription, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     config_to_complete_from_db: IncompleteJobConfig | None = None
@@ -126,8 +126,6 @@ class Job:
     """The records that a verification skips, because their inserts were never acknowledged."""
     reads_per_batch: int = 1
     """How many reads a verification sends together; see ``PhasePlan.reads_per_batch``."""
-    parents_emptying: Emptying | None = None
-    """For a worker: how its parent's ``dropdata`` treats a table of the user's."""
 
     @classmethod
     def from_config(

@@ -7,12 +7,8 @@ These are a job's first writes to the database, and happen after validation.
 from __future__ import annotations
 
 from contextlib import AsyncExitStack, asynccontextmanager
-from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.columns import Emptying
-from ycsbpy.jobs.offline_checks import to_job_to_validate
 from ycsbpy.jobs.ordered_load import check_end_of_load, finish_load
 from ycsbpy.jobs.server_checks import make_heartbeat_info
 from ycsbpy.jobs.workload_checks import run_workload_checks
@@ -48,8 +44,6 @@ async def create_table_and_mark_in_use(
         yield
         if running.has_run_measured_phase:
             await _check_data_after_last_phase(running, resources, heartbeat)
-            if running.columns is not None and running.is_worker and running.job.config.boolean("check.after"):
-                await running.stop.unless_requested(running.columns.manager.refresh())  # for the others' new columns
             await run_workload_checks(running, resources.driver)
 
 
@@ -65,23 +59,15 @@ async def _prepare_table(
         heartbeat = await stack.enter_async_context(
             send_periodic_heartbeats(table, make_heartbeat_info(job), running.report_problem, running.stop)
         )
-        if running.columns is None:
-            await lifecycle.create_table(table)
-        else:
-            await running.columns.create_table(partial(_repeat_server_checks, running, database, resources))
+        await lifecycle.create_table(table)
+        if running.columns is not None:
+            await running.columns.alter_table(running)
         await stack.enter_async_context(track_deletes(job, driver, table, resources.workload))
         await stack.enter_async_context(track_inserts(job, driver, table, resources.workload))
     if job.command == "load" or resources.database_starts_empty:
         await lifecycle.begin_load(job, driver, table, running.notify)
     await database.prepare_table_for_load(running, driver)
     return heartbeat
-
-
-async def _repeat_server_checks(running: RunningJob, database: DatabaseUnderTest, resources: JobConnection) -> None:
-    """Check the table for the columns that the first operations of a user's workload have shown."""
-    if database.capabilities.check_server_can_run_job is not None:
-        intent = to_job_to_validate(running.job, running.warn, is_new=resources.database_starts_empty)
-        await database.capabilities.check_server_can_run_job(resources.driver, replace(intent, drops_table=False))
 
 
 async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
@@ -93,10 +79,9 @@ async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
     with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh_metadata()
     dropped = await TableDropper(with_metadata, running.job.config, running.notify).run(running.job.workload)
-    if running.columns is None or running.columns.manager.emptying is not Emptying.AFTER_FIRST_OPERATIONS:
-        first, *others = dropped._lines() or [""]  # noqa: SLF001  not for users
-        for line in (f"dropdata: {first}", *others):
-            running.notify(line)
+    first, *others = dropped._lines() or [""]  # noqa: SLF001  not for users
+    for line in (f"dropdata: {first}", *others):
+        running.notify(line)
     await table.refresh_metadata()
 
 

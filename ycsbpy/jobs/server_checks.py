@@ -152,11 +152,11 @@ async def _build_job_connection(running: RunningJob, database: DatabaseUnderTest
             table, is_needed=job.command == "load" or job.config_to_complete_from_db is not None
         )
         running.is_table_ingested = table.dataset_manifest is not None and table.dataset_manifest.is_ingested
-        is_users_class = not is_defined_by_ycsbpy(job.workload.draw)
-        if is_users_class and database.user_driver is None and isinstance(table.catalog, ColumnCatalog):
+        may_have_own_fields = job.replays_trace or not is_defined_by_ycsbpy(job.workload.draw)
+        if may_have_own_fields and database.user_driver is None and isinstance(table.catalog, ColumnCatalog):
             from ycsbpy.jobs.workload_columns import JobColumns
 
-            running.columns = JobColumns(job, table, table.catalog, running.notify, running.warn)
+            running.columns = JobColumns(job, table, table.catalog)
             await running.columns.open()
     return JobConnection(driver, table, job.workload, is_new)
 

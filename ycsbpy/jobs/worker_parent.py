@@ -106,8 +106,6 @@ async def set_up_database_for_workers(
     if job.drops_table and resources.table is not None:
         await validate_job_against_server(running, database, resources, stack)
         await drop_data(running, resources.table)
-        if running.columns is not None:
-            await running.columns.restore_users_columns()
     elif job.command == "load" and resources.table is not None and database.capabilities.has_server:
         await check_clients_connect(
             phase_plans(job, load_first=False)[-1], job.workload, resources.driver, running.stop, running.notify

@@ -1,135 +1,109 @@
-"""The steps that a job adds if it runs a user's ``Workload`` on a database whose tables have columns."""
+"""The steps that a job adds if it runs a user's ``Workload`` or a trace on a database whose tables have columns."""
 
 from __future__ import annotations
 
-from contextlib import closing
+import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
-from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.runner.first_operations import HeldWorkload
-from ycsbpy.tables.columns import ColumnManager
-from ycsbpy.tables.heartbeat import writers_with_heartbeat
-from ycsbpy.tables.metadata.load_parts import ShardLoadRange
+from ycsbpy.config.user_code import location_of
+from ycsbpy.drivers.columns import UNLIMITED_LENGTH
+from ycsbpy.errors import UsageError
+from ycsbpy.tables.columns import KEY_COLUMN, ColumnManager, lengths_of
+from ycsbpy.workload.field_check import CheckedWorkload, FieldCheck, format_declaration
 from ycsbpy.workload.registry import declared_fields
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Iterable, Mapping
 
     from ycsbpy.drivers.columns import ColumnCatalog
     from ycsbpy.jobs.job import Job
+    from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
+    from ycsbpy.workload.trace import ReplayWorkload
 
 __all__ = ["JobColumns"]
 
+_ADVICE_FOR_STREAMED_TRACE = (
+    "only the beginning of the trace was read before the run; pass it through a pipe, which is read at once"
+)
+
 
 class JobColumns:
-    """Prepares the table for each phase: for the declared ``Fields``, or else for the phase's first operations.
+    """Prepares the table for the declared fields, and ends the job at an operation that needs others."""
 
-    ``draw`` may look at the table, so it is first called when the table has been dropped and created. The columns of a
-    new table are provisional until then.
-    """
-
-    def __init__(
-        self,
-        job: Job,
-        table: BenchmarkTable,
-        catalog: ColumnCatalog,
-        notify: Callable[[str], None],
-        warn: Callable[[str], None],
-    ) -> None:
-        declared = declared_fields(job.workload)
-        self.manager = ColumnManager(
-            table, catalog, job.config, declared, is_run=job.command == "run", notify=notify, warn=warn
-        )
-        self.manager.emptying = job.parents_emptying
+    def __init__(self, job: Job, table: BenchmarkTable, catalog: ColumnCatalog) -> None:
         self._job = job
         self._table = table
-        self._catalog = catalog
-        self._is_unsharded_load = job.command == "load" and job.settings.shard.is_unsharded
-        self._holds_operations = declared is None and job.may_write
-        self._check_server: Callable[[], Awaitable[None]] | None = None
+        self._trace = cast("ReplayWorkload", job.workload) if job.replays_trace else None
+        if self._trace is None:
+            self._declared = lengths_of(declared_fields(job.workload))
+        else:
+            self._declared = self._trace.find_field_lengths()
+        self._manager = ColumnManager(
+            table, catalog, job.config, self._declared, is_run=job.command == "run", is_trace=job.replays_trace
+        )
+        self._loaded_fields: list[str] = []
+        """The fields of the records that a run finds, which its class must declare too."""
 
     async def open(self) -> None:
-        """Read the table's columns. Nothing is written."""
-        await self.manager.open(drops_table=self._job.drops_table)
+        """Read the table's columns, and raise ``UsageError`` if the job cannot get its own. Nothing is written."""
+        job, manager = self._job, self._manager
+        await manager.refresh()
+        if job.drops_table:
+            self._check_class_can_reload_table()
+        elif job.may_write:
+            manager.check_may_alter()
+        if job.command == "run" and self._trace is None and not self._declared and not await self._table.is_empty():
+            spellings = {name.lower(): name for name in manager.earlier_fields}
+            self._loaded_fields = [spellings.get(name.lower(), name) for name in manager.existing.fields]
 
-    def validate(self) -> None:
-        """Raise ``UsageError`` if the table lacks a declared column, and may not be altered."""
-        if self._job.may_write and not self._job.drops_table:
-            self.manager.check_may_alter()
+    def _check_class_can_reload_table(self) -> None:
+        """Keep a class without ``fields`` from emptying a table of the user's that has other columns than YCSB's."""
+        existing = self._manager.existing
+        numbered = re.compile(f"{re.escape(self._job.config.text('fieldnameprefix'))}[0-9]+", re.IGNORECASE)
+        if existing.belongs_to_user and not self._declared and not all(map(numbered.fullmatch, existing.fields)):
+            raise UsageError(
+                f"{self._table} has other columns than YCSB's, so it stays; if they are the workload's fields, "
+                f"{self._advise_declaration(existing.fields, 0)}"
+            )
 
-    async def create_table(self, check_server: Callable[[], Awaitable[None]]) -> None:
-        """Create the table unless it exists. ``check_server`` repeats the job's checks when the columns are known.
-
-        If the user could never correct provisional columns, the table must wait for the first operations.
-        """
-        name = self._table.name
-        by_dropping = self._is_unsharded_load
-        if not self._holds_operations or await self._catalog.may_correct_new_table(name, by_dropping=by_dropping):
-            await self._catalog.create(name)
-            await self.manager.record_columns()
-        self._check_server = check_server
-
-    async def restore_users_columns(self) -> None:
-        """Create the table after a parent's ``dropdata``, because its workers do not know which columns must stay."""
-        if self.manager.users_columns:
-            await self._catalog.create(self._table.name)
-            await self.manager.record_columns()
+    async def alter_table(self, running: RunningJob) -> None:
+        """Add and widen columns. The first worker goes ahead, because the others would wait in vain for its lock."""
+        is_first = self._job.settings.shard.index == 0
+        if is_first:
+            await self._manager.alter(running.notify, running.warn)
+        if running.start_barrier is not None:
+            await running.start_barrier.wait_for_all_workers_ready()
+        if not is_first:
+            await self._manager.alter(running.notify, running.warn)
 
     async def run_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
-        """Prepare the table for a phase, and run it."""
-        if not self._holds_operations:
-            if self._job.may_write:
-                await request.stop.unless_requested(self._alter(request.start_barrier))
+        """Run a phase, and check the fields of each operation unless all are known."""
+        columns = self._manager.existing.lengths  # empty if the table is missing, or the user may not see its columns
+        if not columns or (self._trace is not None and not self._trace.is_streamed):
             return await run(request)
-        uses_threads = isinstance(self._table.driver, SyncDriver)
-        with closing(HeldWorkload(request.workload, self.manager, uses_threads=uses_threads)) as held:
-            await request.stop.unless_requested(self._prepare(held, request))
-            return await run(request if request.stop.reason else replace(request, workload=cast("Workload", held)))
+        writable = columns
+        if self._declared and self._trace is None:
+            writable = {name.lower(): columns.get(name.lower(), UNLIMITED_LENGTH) for name in self._declared}
+        field_check = FieldCheck(str(self._table), writable, {KEY_COLUMN, *columns}, self._advise)
+        return await run(replace(request, workload=cast("Workload", CheckedWorkload(request.workload, field_check))))
 
-    async def _prepare(self, held: HeldWorkload, request: RunPhaseArguments) -> None:
-        try:
-            await held.hold_first_operations(request.plan)
-        except (Exception, SystemExit):
-            if self._check_server is not None and await self._has_table_to_itself():
-                await self.manager.drop_provisional_table()
-            raise
-        if request.start_barrier is not None:  # all workers must agree on the columns
-            for lengths in await request.start_barrier.all_gather(self.manager.needed_lengths.copy()):
-                for name, length in lengths.items() if isinstance(lengths, dict) else ():
-                    self.manager.require(name, length)
-        if self._check_server is not None:
-            self.manager.update_driver()
-            if self._is_unsharded_load and await self._has_table_to_itself():
-                await self.manager.drop_if_unsuitable()
-            await self._check_server()
-            await self._catalog.create(self._table.name)
-            self._check_server = None
-        await self._alter(request.start_barrier)
+    def _advise(self, used: Mapping[str, int]) -> str:
+        """Return the way forward for a job whose operations have these fields, each with its longest value."""
+        if self._trace is not None:
+            return _ADVICE_FOR_STREAMED_TRACE
+        length = max(self._declared.values(), default=0)
+        longest = max(used.values())
+        too_long = (size > self._manager.existing.lengths.get(name.lower(), size) for name, size in used.items())
+        if longest > max(length, self._job.config.integer("fieldlength")) or any(too_long):
+            length = max(length, 1 << longest.bit_length())  # with room for later values
+        return self._advise_declaration([*self._declared, *self._loaded_fields, *used], length)
 
-    async def _has_table_to_itself(self) -> bool:
-        """Return whether no other process can be about to write to the table."""
-        if not self._job.settings.shard.is_unsharded:
-            return False
-        await self._table.refresh_metadata()
-        if writers := writers_with_heartbeat(self._table):
-            return len(writers) == 1
-        if self._job.command != "load":
-            return False
-        own = ShardLoadRange.from_config(self._job.config)  # without heartbeats, another range may be loading unseen
-        return (own.first, own.end) == (0, own.recordcount)
-
-    async def _alter(self, start: PhaseStartBarrier | None) -> None:
-        """Alter the table. The first worker goes ahead, because the others would wait in vain for its lock."""
-        if self._job.settings.shard.index == 0:
-            await self.manager.alter_before_phase()
-            await self.manager.empty_if_postponed()
-        if start is not None:
-            await start.wait_for_all_workers_ready()
-        if self._job.settings.shard.index != 0:
-            await self.manager.alter_before_phase()
+    def _advise_declaration(self, names: Iterable[str], length: int) -> str:
+        workload = self._job.workload
+        line = format_declaration(workload, names, length)
+        return f"declare all its fields in {type(workload).__name__} ({location_of(type(workload))}): {line}"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import nullcontext
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import ClientLoop, DirectlyResumedCoroutine, ScenarioFunctionCaller
 from ycsbpy.runner.driver_calls import (
@@ -25,13 +25,11 @@ from ycsbpy.runner.read_modify_write import time_read_and_update_separately
 from ycsbpy.scenario.client_count import override_client_count
 from ycsbpy.scenario.db import CLIENT_NUMBER
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
-from ycsbpy.workload.base import ColumnWatch, Workload
+from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from ycsbpy.drivers.base import Driver
-    from ycsbpy.ops import Operation, Result
+    from ycsbpy.ops import Result
     from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.runner.phase_state import PhaseState
 
@@ -59,8 +57,6 @@ async def run_clients_as_coroutines(phase: PhaseState, driver: Driver) -> FinalC
     if phase.retries is not None:
         custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
         methods = phase.retries.add_retries_to_async_handlers(methods, custom_kinds)
-    if phase.column_watch is not None:
-        methods = tuple(_wait_for_columns_before(method, phase.column_watch) for method in methods)
     clients = _CoroutineClients(phase, methods)
     clients.start_clients(plan.expected_client_count)
     starter = asyncio.create_task(clients.start_clients_on_demand()) if plan.has_auto_clients else None
@@ -91,14 +87,6 @@ async def run_clients_as_coroutines(phase: PhaseState, driver: Driver) -> FinalC
         has_lacked_clients=clients.has_lacked_clients,
         started_clients=len(clients.tasks),
     )
-
-
-def _wait_for_columns_before(method: Callable[[Operation], Any], columns: ColumnWatch) -> Callable[[Operation], Any]:
-    async def alter_and_call(operation: Operation) -> Any:
-        await columns.alter_during_phase()
-        return await method(operation)
-
-    return lambda operation: alter_and_call(operation) if columns.is_change_pending else method(operation)
 
 
 class _CoroutineClients(ClientLoop):

@@ -18,7 +18,6 @@ __all__ = [
     "check_python_fallback_allowed",
     "phase_operation_names",
     "why_native_engine_cannot_run",
-    "why_workload_needs_db_results",
 ]
 
 
@@ -29,7 +28,7 @@ def why_native_engine_cannot_run(driver: DriverBase, workload: Workload, plan: P
     statements = workload._ycsbpy_get_single_statement_op(driver, plan.phase)  # noqa: SLF001  ours
     is_generated_in_python = workload.native_source is None and statements is None
     if is_generated_in_python and (
-        reason := why_workload_needs_db_results(workload) or _why_cannot_pregenerate_ops(workload, plan)
+        reason := _why_workload_needs_db_results(workload) or _why_cannot_pregenerate_ops(workload, plan)
     ):
         return reason
     if plan.insert_retries.max_retries:
@@ -43,7 +42,7 @@ def why_native_engine_cannot_run(driver: DriverBase, workload: Workload, plan: P
     )
 
 
-def why_workload_needs_db_results(workload: Workload) -> str:
+def _why_workload_needs_db_results(workload: Workload) -> str:
     """Return why a workload needs each operation's result, which the native engine cannot provide; empty if it does
     not."""
     if (own_calls := _underlying_function(workload.own_calls)) is not Workload.own_calls:

@@ -15,6 +15,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import deque
+from copy import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -22,7 +23,6 @@ from ycsbpy._native.engine import OperationQueue
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import generate_batch
-from ycsbpy.runner.first_operations import clone_operation_or_batch
 from ycsbpy.runner.pacing import count_due_operations, make_send_schedule
 from ycsbpy.runner.python_delays import SlowOpGenerationDetector
 from ycsbpy.workload.base import Workload
@@ -112,7 +112,7 @@ class OperationPregenerator:
         if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
             return generated
         self._generate = self._generate_once
-        first = clone_operation_or_batch(generated)
+        first = _clone_operation_or_batch(generated)
         second = self._generate_once(phase, number)
         if _inserted_keys(second) == keys:
             return first
@@ -128,7 +128,7 @@ class OperationPregenerator:
 
         def generate_and_keep(phase: Phase, number: int) -> Any:
             generated = self._generate(phase, number)
-            self._unsent_operations.append(clone_operation_or_batch(generated))
+            self._unsent_operations.append(_clone_operation_or_batch(generated))
             return generated
 
         self._enqueue_initial_operations(generate_and_keep, min(_OPS_TO_CHECK_FOR_NATIVE_SUPPORT, self._count))
@@ -176,10 +176,7 @@ class OperationPregenerator:
                     continue
                 first = self.queue.added_operation_count
                 self._generate_chunk(self._generate, self._count)
-                if state.column_watch is not None and state.column_watch.is_change_pending:
-                    await state.column_watch.alter_during_phase()
-                    self.queue.submit_buffered_operations()  # the clients have waited for the database, not for Python
-                elif waiting_since_ns := self.queue.submit_buffered_operations():
+                if waiting_since_ns := self.queue.submit_buffered_operations():
                     self._add_time_waited_for_generator(state, first, waiting_since_ns)
                 await asyncio.sleep(0)
         finally:
@@ -287,3 +284,20 @@ def _inserted_keys(generated: Any) -> list[bytes]:
     """Return the keys that an operation or a batch inserts."""
     rows = generated if type(generated) is list else [generated]
     return [row.key for row in rows if isinstance(row, Operation) and row.kind == OpKind.INSERT]
+
+
+def _clone_operation_or_batch(generated: Any) -> Any:
+    """Copy an operation or a batch, because the workload may reuse its objects for the next operation."""
+    if type(generated) is list:
+        return [_clone_operation_or_batch(row) for row in generated]
+    if type(generated) is not Operation or generated.key is None:
+        return generated
+    return Operation(
+        generated.number,
+        generated.kind,
+        generated.key,
+        key_number=generated.key_number,
+        fields=copy(generated.fields) if isinstance(generated.fields, list) else generated.fields,
+        values=copy(generated.values) if isinstance(generated.values, dict) else generated.values,
+        scan_length=generated.scan_length,
+    )

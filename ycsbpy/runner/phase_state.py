@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.python_delays import EventLoopDelayDetector, GilContentionWatch, SlowOpGenerationDetector
     from ycsbpy.runner.stop import StopSignal
-    from ycsbpy.workload.base import ColumnWatch, Workload
+    from ycsbpy.workload.base import Workload
 
 __all__ = ["NOT_STARTED_RESULT", "DbResponseVerifier", "FinalClientStats", "PhaseState"]
 
@@ -75,7 +75,6 @@ class PhaseState:
         *,
         in_engine: bool = False,
         origin_ns: int | None = None,
-        column_watch: ColumnWatch | None = None,
         turns: PhaseTurns | None = None,
     ) -> None:
         """Create the schedule, counters and latency recorders of a benchmark phase that starts at ``origin_ns`` (by
@@ -87,7 +86,6 @@ class PhaseState:
         self.plan = plan
         self.workload = workload
         self.driver = driver
-        self.column_watch = column_watch
         self.turns = turns
         self.stopwatch = ThreadStopwatch() if turns is None else turns.stopwatch
         if not in_engine:

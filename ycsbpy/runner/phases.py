@@ -98,9 +98,6 @@ async def run_phase(
             observer.problem(connections.cache_warning)
         engine = clients.native_engine
         counting_engine = engine or await clients.start_native_network_layer()
-        columns = workload._ycsbpy_column_watch  # noqa: SLF001  ours
-        if columns is not None:  # for the operations in the engine's queue
-            await stop.unless_requested(columns.alter_during_phase())
         restore_gc_threshold()
         origin_ns, late_ns = await _wait_for_start(start, plan, clock, stop, engine)
         in_engine = engine is not None
@@ -114,7 +111,6 @@ async def run_phase(
             sinks,
             in_engine=in_engine,
             origin_ns=origin_ns,
-            column_watch=columns,
             turns=turns,
         )
         if turns is not None:

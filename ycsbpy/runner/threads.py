@@ -10,11 +10,10 @@ import asyncio
 import threading
 import time
 from contextlib import suppress
-from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.errors import RunError
+from ycsbpy.errors import RunError, UsageError
 from ycsbpy.runner.driver_calls import (
     check_driver_return_type,
     make_dispatch_table,
@@ -80,27 +79,25 @@ async def run_clients_on_threads(phase: PhaseState) -> FinalClientStats:
         phase.waking_at_turns(shared.wake_waiting_for_turn),
         shared.delays,
     ):
-        _start_threads(clients, shared, phase)
+        _start_threads(clients, shared)
         try:
             await done
         except asyncio.CancelledError:
             end(INTERRUPT, at_once=True)
             raise
     if (error := shared.first_error) is not None:
-        if not isinstance(error, Exception) or isinstance(error, _ThreadLimitError):  # such as SystemExit
+        if not isinstance(error, Exception) or isinstance(error, _ThreadLimitError | UsageError):  # such as SystemExit
             raise error
         raise RunError(f"a client thread failed: {type(error).__name__}: {error}") from error
     ended_ns = max(client.ended_ns for client in clients)
     return FinalClientStats(ended_ns, client_bottleneck_detector=shared.delays)
 
 
-def _start_threads(
-    clients: list[_BlockingBenchmarkClient], shared: _ClientThreadCoordinator, phase: PhaseState
-) -> None:
+def _start_threads(clients: list[_BlockingBenchmarkClient], shared: _ClientThreadCoordinator) -> None:
     """Start the clients' threads. If the system refuses one, end the phase with an error."""
     for started, client in enumerate(clients):
         try:
-            thread = client.start(shared)
+            threading.Thread(target=client.run, args=(shared,), daemon=True).start()
         except RuntimeError:
             error = _ThreadLimitError(
                 f"each client of a blocking driver needs a thread, but the system has started only {started:,} of "
@@ -109,9 +106,6 @@ def _start_threads(
             for _ in clients[started:]:
                 shared.on_thread_exit(error)
             return
-        # The first thread's workload has drawn the first operation in advance, and must get its result.
-        while phase.column_watch is not None and not phase.dispenser.issued_operation_count and thread.is_alive():
-            thread.join(_YIELD_S)
 
 
 class _ThreadLimitError(RunError):
@@ -177,21 +171,11 @@ class _BlockingBenchmarkClient:
     def __init__(self, phase: PhaseState, workload: Workload) -> None:
         self.phase = phase
         self.workload = workload
-        self._loop = asyncio.get_running_loop()
         self._key_order_slot = None if workload.key_order is None else workload.key_order.new_client_handle()
         self.ended_ns = phase.origin_ns
         self._in_flight: list[tuple[Operation, int, int]] = []
         """The operation in flight, if any, with its due time and its start. Whoever pops it, this thread or
         ``abandon_call``, records its result."""
-
-    def start(self, shared: _ClientThreadCoordinator) -> threading.Thread:
-        """Run on the thread that has drawn from this client's workload, or else on a new one."""
-        drawing_thread = self.workload._ycsbpy_drawing_thread  # noqa: SLF001  ours
-        if drawing_thread is not None:
-            return drawing_thread.end_after(partial(self.run, shared))
-        thread = threading.Thread(target=self.run, args=(shared,), daemon=True)
-        thread.start()
-        return thread
 
     def run(self, shared: _ClientThreadCoordinator) -> None:
         error: BaseException | None = None
@@ -275,10 +259,7 @@ class _BlockingBenchmarkClient:
                 return
 
     def _call_driver(self, methods: HandlersByOperationType, operation: Operation) -> Result:
-        columns = self.phase.column_watch
         try:
-            if columns is not None and columns.is_change_pending:
-                asyncio.run_coroutine_threadsafe(columns.alter_during_phase(), self._loop).result()
             return check_driver_return_type(methods[operation.kind](operation))
         except Exception as error:  # noqa: BLE001  an error in a driver must not end the run
             return result_from_exception(operation.kind, error)

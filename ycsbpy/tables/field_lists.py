@@ -1,4 +1,4 @@
-"""Records which fields ``Workload`` classes have written to an SQL table.
+"""Records which fields ``Workload`` classes and traces have declared for an SQL table.
 
 A run learns from this how the load has spelt the fields, and ``drop`` which columns are the benchmark's. Each list of
 fields has its own metadata entry, so that processes cannot overwrite each other's.
@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import zlib
 from contextlib import suppress
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import VersionedFormat
@@ -25,25 +25,25 @@ _FORMAT = VersionedFormat("list of fields", version_key="format")
 _KEY_PREFIX = "fields-"
 
 
-def recorded_fields(table: BenchmarkTable, member: Literal["fields", "columns"] = "fields") -> list[str]:
-    """Return the names in the metadata that has been read: the ``fields`` that classes have written, or the ``columns``
-    that were taken over from a table without such a list, and whose spelling in the class is unknown."""
-    fields: list[str] = []
-    for key in sorted(table.metadata):
-        entry = table.parse_metadata_entry(key, _FORMAT) if key.startswith(_KEY_PREFIX) else None
-        if entry is not None and isinstance(entry.get(member), list):
-            fields += map(str, entry[member])
-    return fields
+def recorded_fields(table: BenchmarkTable) -> list[str]:
+    """Return the names in the metadata that has been read.
+
+    Some releases have also listed the ``columns`` that a table took over from the one that it replaced. These come
+    first, because a later name decides the spelling, and theirs is only the server's.
+    """
+    keys = (key for key in sorted(table.metadata) if key.startswith(_KEY_PREFIX))
+    entries = [table.parse_metadata_entry(key, _FORMAT) or {} for key in keys]
+    lists = (entry.get(member) for member in ("columns", "fields") for entry in entries)
+    return [str(name) for names in lists if isinstance(names, list) for name in names]
 
 
-async def record_fields(
-    table: BenchmarkTable, fields: Iterable[str], member: Literal["fields", "columns"] = "fields"
-) -> None:
+async def record_fields(table: BenchmarkTable, fields: Iterable[str]) -> None:
     """Store those names that the metadata lacks. A job can go on without them, so errors are ignored."""
-    new = sorted(set(fields) - set(recorded_fields(table)) - set(recorded_fields(table, member)))
+    spellings = {name.lower(): name for name in fields}
+    new = sorted(set(spellings.values()) - set(recorded_fields(table)))
     if not new or not table.uses_metadata or table.is_read_only or table.is_lost:
         return
-    text = json.dumps({**_FORMAT.version_field, member: new})
+    text = json.dumps({**_FORMAT.version_field, "fields": new})
     key = f"{_KEY_PREFIX}{zlib.crc32(text.encode()):08x}"
     with suppress(ClusterError):
         await table.catalog.write_note(table.name, key, text)

@@ -9,14 +9,13 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from inspect import signature
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
-    from threading import Thread
     from typing import Self
 
     from ycsbpy._native.workload import IntegrityChecker, OperationSource
@@ -32,7 +31,7 @@ __all__ = ["Fields", "Workload"]
 
 
 class Fields:
-    """Declares the fields that a ``Workload`` writes, which become the columns of an SQL table.
+    """Declares the fields that a ``Workload`` uses, which become the columns of an SQL table.
 
     Assign it to the workload's attribute ``fields``, as in ``fields = Fields("owner", "items", length=200)``.
     ``length`` is that of the longest value; you can leave it out if ``fieldlength`` is enough. A workload that only
@@ -48,29 +47,12 @@ class Fields:
         self.length = length
 
 
-class ColumnWatch(Protocol):
-    """Sees each operation before it is sent, and gives an SQL table the columns for it. Only ycsbpy uses this."""
-
-    is_change_pending: bool
-
-    def observe(self, operation: Operation) -> None: ...
-
-    async def alter_during_phase(self) -> None: ...
-
-
-class RunningThread(Protocol):
-    """A thread that can take on a client. Only ycsbpy uses this."""
-
-    def end_after(self, function: Callable[[], None]) -> Thread: ...
-
-
 class Workload(ABC):
     """Generates the operations of a benchmark. Each thread needs its own instance; see ``for_thread``.
 
-    A subclass may also have these two attributes. If one has any other content, ycsbpy leaves it alone.
+    A subclass may also have these two attributes:
 
-    - ``fields``: a ``Fields`` object. Without it, an SQL table gets its columns from the operations that are about
-      to be sent.
+    - ``fields``: a ``Fields`` object. Without it, a new SQL table has YCSB's columns, and another field ends the job.
     - ``properties``: a list of ``Property`` objects, as in a driver. ``from_config`` can read their values.
     """
 
@@ -132,10 +114,6 @@ class Workload(ABC):
     """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""
     _ycsbpy_tpmc_operation: str = ""
     """The operation whose rate per minute is reported as tpmC."""
-    _ycsbpy_column_watch: ColumnWatch | None = None
-    """Set during a phase whose operations may need further columns."""
-    _ycsbpy_drawing_thread: RunningThread | None = None
-    """The thread that has already called this instance's ``draw``, and so must run its client."""
     _ycsbpy_generates_ops_lazily: bool = False
     """Whether each operation is generated just before it is sent, rather than in advance.
 

@@ -13,7 +13,7 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field, replace
 from importlib import import_module
 from importlib.metadata import entry_points
-from inspect import getattr_static, ismemberdescriptor
+from inspect import getattr_static
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import PROPERTY_TABLE, Config, Placed, Property
@@ -106,13 +106,15 @@ def workload_names() -> list[str]:
     return ["core", BANK_TRANSFER_WORKLOAD_NAME, *sorted(point.name for point in entry_points(group=ENTRY_POINT_GROUP))]
 
 
-def declared_fields(workload: Workload | type[Workload]) -> Fields | None:
-    """Return the ``Fields`` that an object or a class declares. An attribute with other content is its own matter."""
-    workload = getattr(workload.draw, "__self__", workload)  # the user's object, if this is a proxy
-    declared = getattr_static(workload, "fields", None)
-    if ismemberdescriptor(declared):  # it has __slots__
-        declared = getattr(workload, "fields", None)
-    return declared if isinstance(declared, Fields) else None
+def declared_fields(workload: Workload) -> Fields | None:
+    """Return the ``Fields`` that a workload declares. Raises ``UsageError`` if the attribute has other content."""
+    declared = getattr(workload, "fields", None)
+    if declared is None or isinstance(declared, Fields):
+        return declared
+    raise UsageError(
+        f"{type(workload).__name__}.fields is a {type(declared).__name__}; "
+        'write fields = ycsbpy.Fields("a", "b"), or rename the attribute if it is not about columns'
+    )
 
 
 def settings_of(workload: Workload) -> WorkloadSettings | None:

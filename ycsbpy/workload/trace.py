@@ -14,6 +14,7 @@ from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.workload.base import Workload
+from ycsbpy.workload.field_check import count_characters
 from ycsbpy.workload.key_order import PerKeySequencer
 from ycsbpy.workload.trace_formats.json_lines import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
@@ -124,6 +125,30 @@ class ReplayWorkload(Workload):
         self._preload_keys, size, without_size = self._store.keys_to_preload(keep_misses=keep_misses)
         self._load_bytes = size + without_size * len(self._fields) * self._field_length
         return len(self._preload_keys)
+
+    @property
+    def is_streamed(self) -> bool:
+        """Whether only the beginning of the trace has been read before the replay."""
+        return self._stream is not None
+
+    def find_field_lengths(self) -> dict[str, int]:
+        """Return the fields that the trace and its preload use, each with the characters of its longest value."""
+        lengths: dict[str, int] = {}
+        generated_sizes = {size for _, size in self._preload_keys}
+        for kind, _, size, _, details in self._operations:
+            fields, values, _ = (None, None, 1) if details is None else unpack_request_arguments(details)
+            for name in fields or ():
+                lengths.setdefault(name, 0)
+            if values is not None:
+                for name, value in values.items():
+                    if len(value) > lengths.setdefault(name, 0):
+                        lengths[name] = max(lengths[name], count_characters(value))
+            elif kind in _WRITE_KINDS:
+                generated_sizes.add(size)
+        for size in generated_sizes:
+            generated = dict.fromkeys(self._fields, self._field_length) if size is None else {self._fields[0]: size}
+            lengths |= {name: max(length, lengths.get(name, 0)) for name, length in generated.items()}
+        return lengths
 
     def load_bytes(self) -> int:
         return self._load_bytes

@@ -110,6 +110,8 @@ def test_a_refused_drop_leaves_an_applications_file_unchanged(file, on_file, col
 
 def test_a_workloads_own_fields_become_columns(file, on_file):
     class Carts(ycsbpy.Workload):
+        fields = ycsbpy.Fields("Owner", "order")
+
         def draw(self, phase, number):
             return Operation(number, OpKind.INSERT, f"cart{number}", values={"Owner": "ann", "order": "7"})
 

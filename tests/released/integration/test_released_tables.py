@@ -122,8 +122,13 @@ def test_the_probes_of_a_killed_run_do_not_disturb_the_next(restored, tmp_path):
 @pytest.mark.parametrize("release", ["6b790a5e", "2271ee0c"])
 def test_a_table_with_the_columns_of_a_workload_is_run_and_dropped(restored, tmp_path, release, name, other):
     """Only the run writes ``coupon``. 6b790a5e has created that column, but left no note. 2271ee0c has not created it
-    without ``Fields``, but has marked the table as one that may be altered."""
+    without ``Fields``, but has marked the table as one that may be altered once the class declares it."""
     database, workload, report = restored("columns", release), f"-P {tmp_path / name}.py", tmp_path / "run.json"
+    if (release, name) == ("2271ee0c", "sampled"):
+        ended = invoke(database, f"run {workload}", 2, recordcount=20, operationcount=20)
+        line = ended.stderr.splitlines()[-1].rpartition("): ")[2]
+        (tmp_path / "pasted.py").write_text(f"{(tmp_path / 'sampled.py').read_text()}\n    {line}\n")
+        workload = f"-P {tmp_path}/pasted.py"
     invoke(database, f"run {workload} --json {report}", recordcount=20, operationcount=20)
     assert read_document(str(report)).phases[0].accounting.ok == 20
     for column, prefix in (("owner", "user"), ("itemList", "book"), ("coupon", "off")):

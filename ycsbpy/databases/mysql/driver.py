@@ -479,17 +479,6 @@ class _MysqlDialect(Dialect):
             return False
         return True
 
-    async def may_correct_new_table(self, connection: SqlConnection, table: TableName, *, by_dropping: bool) -> bool:
-        """Test the privileges with statements that need them, but would leave a table as it is."""
-        for command in ("ALTER TABLE", "DROP VIEW") if by_dropping else ("ALTER TABLE",):
-            try:
-                await connection.execute_unprepared(f"{command} {self.qualified_name(table)}")
-            except MySQLError as error:
-                if error.args[0] in (ER.TABLEACCESS_DENIED_ERROR, ER.DBACCESS_DENIED_ERROR):
-                    continue
-            return True
-        return False
-
     async def create_table(
         self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
     ) -> None:

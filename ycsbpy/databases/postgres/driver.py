@@ -382,9 +382,6 @@ class PostgresDialect(Dialect):
             self.alter_table_sql(table.name, dict.fromkeys(names, "ALTER"), "TYPE VARCHAR")
         )
 
-    def sql_to_hide_length(self, column: str) -> str:
-        return f"{column}::varchar"
-
 
 async def _is_passthrough_proxy(connection: SqlConnection, name: str) -> bool:
     """Return whether the proxy simply relays this connection to the server, rather than pooling connections.

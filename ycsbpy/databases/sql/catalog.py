@@ -17,7 +17,6 @@ from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.columns import (
     UNLIMITED_LENGTH,
     ColumnCatalog,
-    Emptying,
     LockWaitError,
     TableColumns,
     WorkloadColumns,
@@ -88,8 +87,6 @@ class SqlTableAdmin(ColumnCatalog):
         truncated."""
         self.reloads_users_table = False
         """Whether ``dropdata`` empties a table of the user's. It then gets the columns that the records need."""
-        self._created: dict[str, TableLayout] = {}
-        """The tables that this object has created, as they were then. The server's defaults may have added grants."""
         self.optional_queries = BestEffortQueryRunner(dialect, calls, admin_pool)
         self.check_new_table: Callable[[TableName], Awaitable[None]] | None = None
         """Is called before ycsbpy creates a table, and raises ``ClusterError`` if that would do harm."""
@@ -156,7 +153,7 @@ class SqlTableAdmin(ColumnCatalog):
             fields = self.fields_of_new_table
             create = partial(self._dialect.create_table, table=layout.name, fields=fields, length=self.value_length)
             await self.run_admin_call(create, *_CONCURRENT_CREATE_ERRORS)
-            self._created[table] = await self.refresh_table_definition(table)
+            await self.refresh_table_definition(table)
         self.check_columns(table, writes=True)
         await self.choose_insert_or_upsert(table)
 
@@ -221,15 +218,12 @@ class SqlTableAdmin(ColumnCatalog):
 
     async def _empty_before_load(self, table: str, selection: Selection) -> list[str]:
         """Empty a table that stays. A user's table is altered first, so that it keeps its rows if that fails."""
-        workload = self._workload_columns
-        if workload is not None and workload.emptying is Emptying.AFTER_FIRST_OPERATIONS:
-            return []
         warnings = await self._fit_columns(table) if self.reloads_users_table else []
-        remarks = await self.empty(table)
+        remarks = await self._empty(table)
         selection.emptied_whole()
         return [*remarks, *warnings]
 
-    async def empty(self, table: str) -> Sequence[str]:
+    async def _empty(self, table: str) -> list[str]:
         layout = self._statements.layout(table)
         remarks = await self._name_child_tables(layout)
         if self._dialect.what_truncate_also_discards and await self.is_empty(table):
@@ -261,9 +255,8 @@ class SqlTableAdmin(ColumnCatalog):
 
     def expect_columns(self, table: str, columns: WorkloadColumns) -> None:
         self._workload_columns = columns
-        self.fields_of_new_table = (*columns.fields, *columns.spare_fields)
+        self.fields_of_new_table = columns.fields
         self.value_length = max(self.value_length, columns.length)
-        self.reloads_users_table = columns.emptying is not None
         self._use_layout(table, self._statements.layout(table))
 
     async def read_columns(self, table: str) -> TableColumns:
@@ -279,30 +272,7 @@ class SqlTableAdmin(ColumnCatalog):
             is_created_by_ycsbpy=layout.ddl_options.has_owner_comment,
             has_legacy_definition=layout.has_legacy_definition,
             belongs_to_user=layout.belongs_to_user,
-            has_column_attributes=layout.ddl_options.has_column_attributes,
         )
-
-    async def may_correct_new_table(self, table: str, *, by_dropping: bool) -> bool:
-        layout = await self.refresh_table_definition(table)
-        query = partial(self._dialect.may_correct_new_table, table=layout.name, by_dropping=by_dropping)
-        return layout.exists or await self.optional_queries.try_query("the user's privileges", query) is not False
-
-    async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
-        layout = await self.refresh_table_definition(table)
-        if table in self._created:
-            if not self._columns_match_workload(layout):
-                await self.drop_if_just_created(table)
-            return []
-        was_truncated = self._recreate_reasons.get(table) == ""
-        if not was_truncated or self.decide_whether_to_truncate(table, max_key_bytes=0):
-            return []
-        await self._run_command_on_table("DROP TABLE IF EXISTS", table)
-        return _warn_of_lost_customisations(layout, self._recreate_reasons[table])
-
-    async def drop_if_just_created(self, table: str) -> None:
-        layout = await self.refresh_table_definition(table)
-        if layout == self._created.get(table) and layout.columns:
-            await self._run_command_on_table("DROP TABLE IF EXISTS", table)
 
     async def add_columns(self, table: str, names: Sequence[str]) -> None:
         await self._alter(self._dialect.add_columns, table, names)
@@ -323,10 +293,8 @@ class SqlTableAdmin(ColumnCatalog):
         await self.run_ddl(lambda connection: change(connection, layout, names, self.value_length))
 
     @property
-    def knows_fields(self) -> bool:
-        """False if the workload's fields come from its operations, and none has had a field yet."""
-        workload = self._workload_columns
-        return workload is None or not workload.may_grow or bool(workload.needed_lengths)
+    def serves_trace(self) -> bool:
+        return self._workload_columns is not None and self._workload_columns.is_trace
 
     # -- for the driver and its checks
 
@@ -355,12 +323,6 @@ class SqlTableAdmin(ColumnCatalog):
         return not why_replaced
 
     def _columns_match_workload(self, layout: TableLayout) -> bool:
-        workload = self._workload_columns
-        if workload is not None and workload.may_grow:
-            if not layout.ddl_options.has_owner_comment:
-                return False  # a run could not add its columns
-            if workload.spare_fields and not self.knows_fields:
-                return True  # a class has made these columns, and the first operations will show if they still fit
         lengths = {KEY_COLUMN: MAX_KEY_LENGTH} | dict.fromkeys(self.fields_of_new_table, self.value_length)
         wanted = {self._dialect.fold_column_case(name): length for name, length in lengths.items()}
         return wanted == {name: column.max_length for name, column in layout.columns.items()}
@@ -379,14 +341,12 @@ class SqlTableAdmin(ColumnCatalog):
             statements.set_fields(self._fields_of_record(layout, workload, with_others=workload.reads_other_columns))
             if workload.reads_whole_rows:
                 statements.row_fields[table] = tuple(self._fields_of_record(layout, workload, with_others=True))
-            statements.columns_may_widen = workload.may_grow
-            statements.report_missing = workload.report_missing
         statements.set_layout(table, layout)
 
     def _fields_of_record(self, layout: TableLayout, workload: WorkloadColumns, *, with_others: bool) -> Sequence[str]:
         """Return those of a table's columns that belong to a workload's records, as the workload spells them."""
         fold = self._dialect.fold_column_case
-        fields = {fold(name): name for name in (*workload.fields, *workload.earlier_fields)}
+        fields = {fold(name): name for name in (*workload.fields, *workload.optional_fields)}
         fields = {column: name for column, name in fields.items() if column in layout.columns}
         fields |= {fold(name): name for name in workload.needed_lengths if fold(name) in fields}
         if with_others or not fields:
@@ -424,7 +384,7 @@ class SqlTableAdmin(ColumnCatalog):
         fields = self._needed_lengths() if is_reloading else self._statements.fields
         written = {self._dialect.fold_column_case(name) for name in (KEY_COLUMN, *fields)}
         for name, column in layout.columns.items():
-            if column.is_required and name not in written and self.knows_fields:
+            if column.is_required and name not in written:
                 return f"needs a value for {printable(name)}, which records lack"
         key = layout.columns.get(KEY_COLUMN.lower())
         if key is not None and key.max_length is not None and key.max_length < max_key_bytes:
@@ -471,9 +431,12 @@ class SqlTableAdmin(ColumnCatalog):
         return self._why_columns_are_unusable(layout, writes=writes, may_alter=may_alter)
 
     def _needed_lengths(self) -> Mapping[str, int]:
-        if self._workload_columns is not None:
-            return self._workload_columns.needed_lengths
-        return dict.fromkeys(self._statements.fields, self.value_length)
+        """Return the columns that the job needs. A class that declares none takes what the table has, unless it is to
+        be loaded anew."""
+        workload = self._workload_columns
+        if workload is not None and (workload.needed_lengths or not self.reloads_users_table):
+            return workload.needed_lengths
+        return dict.fromkeys(self.fields_of_new_table, self.value_length)
 
     def _why_columns_are_unusable(self, layout: TableLayout, *, writes: bool, may_alter: bool) -> str:
         lengths = self._needed_lengths()

@@ -411,10 +411,6 @@ class Dialect(Connector[SqlConnection]):
     async def may_create_table(self, connection: SqlConnection, table: TableName) -> bool:
         """Return false if the user certainly lacks the privilege to create the table. Nothing is written."""
 
-    async def may_correct_new_table(self, connection: SqlConnection, table: TableName, *, by_dropping: bool) -> bool:
-        """Return whether the user could alter, or else drop, a table that is still missing. An owner always can."""
-        return True
-
     @abstractmethod
     async def create_table(
         self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
@@ -441,10 +437,6 @@ class Dialect(Connector[SqlConnection]):
         """Return the statement that gives columns one definition, each with its action, such as ``ADD``."""
         changes = ", ".join(f"{action} COLUMN {self.quoted(name)} {definition}" for name, action in actions.items())
         return f"ALTER TABLE {self.qualified_name(table)} {changes}"
-
-    def sql_to_hide_length(self, column: str) -> str:
-        """Return an expression for a column with which a prepared query stays valid if the column is widened."""
-        return column
 
     def create_table_sql(self, table: TableName, fields: Sequence[str], value_type: str, key_option: str = "") -> str:
         columns = [f"{KEY_COLUMN} {self.key_column_type(MAX_KEY_LENGTH)} PRIMARY KEY{key_option}"]

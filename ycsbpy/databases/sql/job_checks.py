@@ -126,23 +126,23 @@ class SqlPreflightChecker:
         no_schema = ""
         if parts and not layout.name.schema and not layout.exists:
             no_schema = f"there is no schema {printable(parts.schema)} that the user can see"
-        has_no_records = "INSERT" in operations and not self.planned_job.config.integer("recordcount")
+        may_start_empty = self.table_admin.serves_trace or not self.planned_job.config.integer("recordcount")
+        inserts_own_records = "INSERT" in operations and may_start_empty
         if operations - {"INSERT"} and not (
-            self.planned_job.loads_records or self.planned_job.verifies_data or has_no_records
+            self.planned_job.loads_records or self.planned_job.verifies_data or inserts_own_records
         ):
             advice = no_schema or "load it first, or name another with --table"
             raise RunError(f"no such table: {table}; {advice}")
         if not self.planned_job.writes_data:
             return
-        if self.table_admin.knows_fields:
-            self._check_table_width()
+        self._check_table_width()
         if not await self.table_admin.may_create_table(self.planned_job.table):
             user = printable(self.dialect.login.user)
             raise UsageError(
                 f"the user {user} may not create the table {table}; grant CREATE, or let another user load it"
             )
         cost = self.dialect.wide_row_warning(len(self.table_admin.fields_of_new_table), self.table_admin.value_length)
-        if cost and self.table_admin.knows_fields:
+        if cost:
             self.planned_job.warn(cost)
         if no_schema:
             self.planned_job.warn(f"{no_schema}, so the new table has the name {table}, with the dot")

@@ -11,7 +11,7 @@ from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Iterable, Sequence
 
     from ycsbpy.databases.sql.dialect import Dialect
 
@@ -21,7 +21,6 @@ FieldNames = tuple[str, ...]
 
 _PARAMETER_OVERHEAD_BYTES = 12
 """The protocol overhead for a parameter's type and length."""
-_NO_VALUE = "CAST(NULL AS CHAR)"
 
 
 class YcsbSqlBuilder:
@@ -34,12 +33,8 @@ class YcsbSqlBuilder:
     def __init__(self, dialect: Dialect, fields: Sequence[str]) -> None:
         self.set_fields(fields)
         self._dialect = dialect
-        self.columns_may_widen = False
-        """Whether prepared queries must survive the widening of a column. Set it before ``set_layout``."""
         self.row_fields: dict[str, FieldNames] = {}
         """For each table, what a read of all fields returns, if that is more than ``fields``."""
-        self.report_missing: Callable[[Sequence[str]], None] | None = None
-        """If this is set, a query selects NULL for the fields that the table lacks, and reports them here."""
         self._layouts: dict[str, TableLayout] = {}
         cached = lru_cache(maxsize=4096)
         self.read, self.read_many, self.scan = (
@@ -128,14 +123,7 @@ class YcsbSqlBuilder:
     def _build_select_from(self, table: str, fields: FieldNames | None, *, with_key: bool) -> tuple[str, FieldNames]:
         dialect, layout = self._dialect, self.layout(table)
         names = self.row_fields.get(table, self.fields) if fields is None else self.sort_fields(fields)
-        missing = []
-        if self.report_missing is not None and fields and layout.columns:
-            missing = [name for name in names if dialect.fold_column_case(name) not in layout.columns]
-            self.report_missing(missing)
-        columns = [
-            _NO_VALUE if name in missing else self._select_expression_for_column(layout, name, dialect.quoted(name))
-            for name in names
-        ]
+        columns = [self._select_expression_for_column(layout, name, dialect.quoted(name)) for name in names]
         if with_key:
             columns.append(self._select_expression_for_column(layout, KEY_COLUMN, KEY_COLUMN))
         hint = dialect.index_hint if layout.key_index.is_primary else ""
@@ -145,8 +133,6 @@ class YcsbSqlBuilder:
         column = layout.columns.get(self._dialect.fold_column_case(name))
         if column and column.is_padded:
             return self._dialect.sql_to_trim_padding(quoted_name)
-        if column and column.max_length and self.columns_may_widen and name != KEY_COLUMN:
-            return self._dialect.sql_to_hide_length(quoted_name)
         return quoted_name
 
     def _qualified_name(self, table: str) -> str:

@@ -14,7 +14,6 @@ from ycsbpy.drivers.catalog import NOTES, Selection
 from ycsbpy.drivers.columns import (
     UNLIMITED_LENGTH,
     ColumnCatalog,
-    Emptying,
     TableColumns,
     WorkloadColumns,
     describe_columns,
@@ -65,11 +64,6 @@ class SqliteCatalog(ColumnCatalog):
         self._fields = fields
         self._field_length = field_length
         self._required_fields = fields
-        self._workload_columns: WorkloadColumns | None = None
-        self._readable: dict[str, set[str]] = {}
-        """The names that a query may select from each table of a user's workload, in lower case."""
-        self._created: dict[str, str] = {}
-        """The schema of each table that this object has created."""
         self._is_reloading = False
         """Whether the job is a load with ``dropdata``."""
         self._stored_spelling = _SPELLING_OF_GO_YCSB
@@ -88,26 +82,11 @@ class SqliteCatalog(ColumnCatalog):
         column = field.replace("field", "FIELD") if field in self._ycsb_fields else field  # as in go-ycsb
         return f"{quote(column)} VARCHAR({self._field_length})"
 
-    def _definition_of_table(self) -> str:
-        spare = () if self._workload_columns is None else self._workload_columns.spare_fields
-        return f"({', '.join([_KEY_DEFINITION, *map(self._definition_of, [*self._fields, *spare])])})"
-
-    def without_missing_fields(self, table: str, fields: Sequence[str]) -> Sequence[str]:
-        """Return the fields that a read can select. If a user's workload names others, report them."""
-        if self._workload_columns is None or not (readable := self._readable.get(table)):
-            return fields
-        missing = [name for name in fields if name.lower() not in readable]
-        if not missing:
-            return fields
-        self._workload_columns.report_missing(missing)
-        return [name for name in fields if name not in missing]
-
     def expect_columns(self, table: str, columns: WorkloadColumns) -> None:
-        self._workload_columns = columns
         self._fields = columns.fields
         self._field_length = max(self._field_length, columns.length)
         self._required_fields = ()  # the job checks them, and may add them
-        self._spellings |= {name.upper(): name for name in (*columns.earlier_fields, *columns.fields)}
+        self._spellings |= {name.upper(): name for name in (*columns.optional_fields, *columns.fields)}
         self.field_names.cache_clear()
 
     async def read_columns(self, table: str) -> TableColumns:
@@ -115,9 +94,7 @@ class SqliteCatalog(ColumnCatalog):
         columns = {name.decode(): declared.decode() for name, declared in rows}
         fields = [name for name in columns if name.upper() != "YCSB_KEY"]
         if len(fields) == len(columns):
-            self._readable.pop(table, None)
             return TableColumns({})
-        self._readable[table] = {"rowid", "oid", "_rowid_", *map(str.lower, columns)}
         rows = await self._query("SELECT sql FROM sqlite_master WHERE name = ? COLLATE NOCASE", table)
         _, key, definitions = b"".join(sql for (sql,) in rows).decode().partition(f"` ({_KEY_DEFINITION}")
         self._stored_spelling = _SPELLING_OF_EARLIER_RELEASES if key else _SPELLING_OF_GO_YCSB
@@ -127,16 +104,12 @@ class SqliteCatalog(ColumnCatalog):
             is_created_by_ycsbpy=bool(key),
             has_legacy_definition=_FIELD_DEFINITIONS_PATTERN.fullmatch(definitions) is not None,
             belongs_to_user=not key,
-            has_column_attributes=bool(await self._required_columns(table)),
         )
 
     async def check_job(self, job: JobToValidate) -> None:
         """Raise ``UsageError`` if ``dropdata`` would empty a table of the user's that rejects the records."""
-        workload = self._workload_columns
         self._is_reloading = job.drops_table
-        if not job.drops_table and (workload is None or workload.emptying is None):
-            return
-        if workload is not None and workload.may_grow and not workload.needed_lengths:  # its fields are not known yet
+        if not job.drops_table:
             return
         written = {name.lower() for name in self._fields}
         if unwritten := [name for name in await self._required_columns(job.table) if name.lower() not in written]:
@@ -148,20 +121,6 @@ class SqliteCatalog(ColumnCatalog):
     async def _required_columns(self, table: str) -> list[str]:
         sql = 'SELECT name FROM pragma_table_info(?) WHERE "notnull" AND dflt_value IS NULL AND NOT pk'
         return [name.decode() for (name,) in await self._query(sql, table) if name.upper() != b"YCSB_KEY"]
-
-    async def drop_if_unsuitable(self, table: str) -> Sequence[str]:
-        if not self._created.get(table, "").endswith(self._definition_of_table()):
-            await self.drop_if_just_created(table)
-        return []
-
-    async def drop_if_just_created(self, table: str) -> None:
-        if self._created.get(table) == await self._schema_of(table):
-            await self._query(f"DROP TABLE {quote(table)}")
-
-    async def _schema_of(self, table: str) -> str:
-        """Return the statements that define a table, its indexes and its triggers."""
-        rows = await self._query("SELECT sql FROM sqlite_master WHERE tbl_name = ? COLLATE NOCASE", table)
-        return "; ".join(sql.decode() for (sql,) in rows if sql)
 
     async def add_columns(self, table: str, names: Sequence[str]) -> None:
         for name in names:
@@ -187,8 +146,8 @@ class SqliteCatalog(ColumnCatalog):
 
     async def create(self, table: str) -> None:
         if not await self._columns(table):
-            await self._query(f"CREATE TABLE IF NOT EXISTS {quote(table)} {self._definition_of_table()}")
-            self._created[table] = await self._schema_of(table)
+            definitions = ", ".join([_KEY_DEFINITION, *map(self._definition_of, self._fields)])
+            await self._query(f"CREATE TABLE IF NOT EXISTS {quote(table)} ({definitions})")
         existing = await self._columns(table)
         required = ["YCSB_KEY", *(name.replace("field", "FIELD") for name in self._required_fields)]
         if missing := [name for name in required if name.lower() not in existing]:
@@ -210,12 +169,9 @@ class SqliteCatalog(ColumnCatalog):
         return []
 
     async def _empty_before_load(self, table: str, selection: Selection, columns: Sequence[str]) -> list[str]:
-        workload = self._workload_columns
-        if workload is not None and workload.emptying is Emptying.AFTER_FIRST_OPERATIONS:
-            return []
-        missing = [name for name in self._required_fields if name.lower() not in columns]
+        missing = [name for name in self._fields if name.lower() not in columns]
         await self.add_columns(table, missing)
-        remarks = [*await self.empty(table)]
+        remarks = await self._empty(table)
         selection.emptied_whole()
         if missing:
             remarks.append(WarningLine(f"added {describe_columns(missing)} in the table {printable(table)}"))
@@ -227,7 +183,7 @@ class SqliteCatalog(ColumnCatalog):
         rows = await self._query(f"{sql} AND sql IS NOT NULL ORDER BY rowid", table)
         return [(kind.decode(), name.decode(), statement.decode()) for kind, name, statement in rows]
 
-    async def empty(self, table: str) -> Sequence[str]:
+    async def _empty(self, table: str) -> list[str]:
         """Delete the rows without firing a trigger, which could change other tables. ``TRUNCATE`` fires none either."""
         attachments = await self._attachments(table)
         triggers = {name: statement for kind, name, statement in attachments if kind == "trigger"}

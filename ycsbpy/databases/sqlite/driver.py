@@ -119,10 +119,7 @@ class SqliteDriver(SyncDriver):
     def _select(
         self, connection: sqlite3.Connection, template: str, table: str, fields: Sequence[str] | None, *arguments: Any
     ) -> Result:
-        wanted: Sequence[str] = ()
-        if fields:
-            present = self._catalog.without_missing_fields(table, fields)
-            wanted = sorted(present, key=lambda name: self._positions.get(name, 0))
+        wanted = sorted(fields, key=lambda name: self._positions.get(name, 0)) if fields else ()
         cursor = connection.execute(_statement(template, table, *wanted), arguments)
         names = self._catalog.field_names(cursor.description) if fields is None else wanted
         found = cursor.fetchall()

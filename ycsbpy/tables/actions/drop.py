@@ -25,7 +25,7 @@ from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY, Manifest
 from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
 from ycsbpy.wording import format_count
-from ycsbpy.workload.registry import declared_fields
+from ycsbpy.workload.base import Fields
 from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
@@ -125,7 +125,6 @@ class TableDropper:
         named = Manifest.from_config(config)
         self._recognizer = BenchmarkDataRecognizer(named, stored)
         self._class_fields: set[str] = set()
-        self._is_before_load = config.boolean("dropdata")
         self._checked_records = 0
         self._has_ycsb_rows = not (stored or named).is_from_scenario
         self._key_predicate = (
@@ -176,20 +175,16 @@ class TableDropper:
         return self.result
 
     async def _find_fields_of_classes(self, workload: Workload | type[Workload] | None) -> Iterable[str]:
-        """Return the columns that users' ``Workload`` classes have written. No operation is drawn to find them."""
+        """Return the columns that users' ``Workload`` classes and traces have declared or written."""
         table = self._table
-        recorded = [*recorded_fields(table), *recorded_fields(table, "columns")]
+        recorded = recorded_fields(table)
         if workload is None or is_defined_by_ycsbpy(workload.draw) or not isinstance(table.catalog, ColumnCatalog):
             return recorded
-        declared = declared_fields(workload)
-        if declared is not None:
+        declared = getattr(workload, "fields", None)  # on a class, it may be a property
+        if isinstance(declared, Fields):
             return [*recorded, *declared.names]
         columns = await table.catalog.read_columns(table.name)
-        if are_all_columns_ours(table, columns):
-            return columns.lengths
-        if self._is_before_load and not columns.is_created_by_ycsbpy:  # the user has made it for this class
-            return columns.fields
-        return columns.lengths if self._is_before_load and await table.is_empty() else recorded
+        return columns.lengths if are_all_columns_ours(table, columns) else recorded
 
     async def _can_drop_atomically(self) -> bool:
         """Return whether the drop cannot be left half done, because the table is empty or is dropped atomically.

@@ -56,10 +56,12 @@ def test_values_that_fit_an_existing_table_are_written(server, table):
     assert ycsbpy.load(Accents, **where).accounting.ok == 5
     assert ycsbpy.run(Accents, operationcount=5, **where).accounting.ok == 5
     ycsbpy.load("workloada", fieldlength=79, dropdata=True, **where)
-    assert "widened the column field0" in str(ycsbpy.run(Accents, operationcount=5, **where).problems)
+    declared = Accents()
+    declared.fields = ycsbpy.Fields("field0", length=80)
+    assert "widened the column field0" in str(ycsbpy.run(declared, operationcount=5, **where).problems)
     server.sql(f"DROP TABLE {table}; CREATE TABLE {table} (YCSB_KEY VARCHAR(64) PRIMARY KEY, field0 VARCHAR(79))")
     with pytest.raises(UsageError, match="values have up to 80"):
-        ycsbpy.run(Accents, operationcount=5, **where)
+        ycsbpy.run(declared, operationcount=5, **where)
 
 
 class Reads(ycsbpy.Workload):

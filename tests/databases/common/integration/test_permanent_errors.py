@@ -16,6 +16,7 @@ MIB = 2**20
 class OneOddValue(ycsbpy.Workload):
     def __init__(self, table, value):
         self.table, self.value = table, value
+        self.fields = ycsbpy.Fields("field0", length=2 * MIB)
 
     def draw(self, phase, number):
         values = {"field0": self.value if number == 4 else b"x"}

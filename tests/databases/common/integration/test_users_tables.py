@@ -9,7 +9,7 @@ from sqlite_file import SQLite
 
 import ycsbpy
 from ycsbpy import Fields, Operation, OpKind
-from ycsbpy.errors import UsageError, YcsbpyError
+from ycsbpy.errors import UsageError
 
 KEY = "YCSB_KEY VARCHAR(64) PRIMARY KEY"
 CUSTOMERS = f"({KEY}, email VARCHAR(80) NOT NULL UNIQUE, note VARCHAR(90) DEFAULT 'none', story TEXT)"
@@ -39,18 +39,11 @@ class Writes(ycsbpy.Workload):
     def __init__(self, *names, length=1):
         self.names = names
         self.length = length
+        self.fields = Fields(*names, length=length)
 
     def draw(self, phase, number):
         values = dict.fromkeys(self.names, str(number).ljust(self.length, "x"))
         return Operation(number, OpKind.INSERT, f"k{number}", values=values)
-
-
-class Declares(Writes):
-    fields = Fields("email", "note", "story", "owner", length=20)
-
-
-class DeclaresOwner(Writes):
-    fields = Fields("owner")
 
 
 def definition_of(server, table):
@@ -79,10 +72,12 @@ def count(server, table, condition="1 = 1"):
 
 @on_all
 @with_workers
-@pytest.mark.parametrize("kind", [Writes, Declares])
-def test_the_table_keeps_its_definition_and_gains_a_missing_column(server, table, reload, kind, workers):
+def test_the_table_keeps_its_definition_and_gains_a_missing_column(server, table, reload, workers):
     before = create_with_row(server, table, CUSTOMERS)
-    warnings = [problem.text for problem in reload(kind("email", "owner"), workers=workers).problems]
+    warnings = [
+        problem.text
+        for problem in reload(Writes("email", "note", "story", "owner", length=2), workers=workers).problems
+    ]
     [added] = definition_of(server, table) - before
     assert "owner" in added
     assert before < definition_of(server, table)
@@ -92,22 +87,26 @@ def test_the_table_keeps_its_definition_and_gains_a_missing_column(server, table
 
 @on_all
 @with_workers
-@pytest.mark.parametrize("kind", [Writes, DeclaresOwner])
-def test_records_without_a_required_column_are_refused_before_any_deletion(server, table, reload, kind, workers):
+def test_records_without_a_required_column_are_refused_before_any_deletion(server, table, reload, workers):
     before = create_with_row(server, table, CUSTOMERS)
     for _ in range(2):
         with pytest.raises(UsageError, match="email"):
-            reload(kind("owner"), workers=workers)
+            reload(Writes("owner"), workers=workers)
         assert (definition_of(server, table), count(server, table, "YCSB_KEY = 'mine'")) == (before, 1)
 
 
 @on_all
 @with_workers
-def test_a_class_that_fails_deletes_nothing(server, table, reload, workers):
-    create_with_row(server, table, f"({KEY}, email TEXT)")
-    with pytest.raises((TypeError, YcsbpyError)):
-        reload(Writes("email", length=None), workers=workers)
-    assert count(server, table) == 1
+def test_a_class_without_fields_empties_only_a_table_with_ycsbs_columns(server, table, reload, workers):
+    undeclared = Writes("field1")
+    undeclared.fields = None
+    before = create_with_row(server, table, f"({KEY}, email TEXT)")
+    with pytest.raises(UsageError, match=r'Fields\("email"\)'):
+        reload(undeclared, workers=workers)
+    assert (definition_of(server, table), count(server, table)) == (before, 1)
+    server.sql(f"ALTER TABLE {table} RENAME COLUMN email TO field0")
+    reload(undeclared, workers=workers)
+    assert (count(server, table), count(server, table, "field1 IS NOT NULL")) == (20, 20)
 
 
 @with_workers
@@ -115,7 +114,7 @@ def test_a_class_that_fails_deletes_nothing(server, table, reload, workers):
 def test_a_short_column_with_attributes_is_left_to_the_user(server, table, reload, workers):
     before = create_with_row(server, table, CUSTOMERS)
     with pytest.raises(UsageError, match="more room in the column email"):
-        reload(Writes("email", length=81), workers=workers)
+        reload(Writes("email", "note", "story", length=81), workers=workers)
     assert (definition_of(server, table), count(server, table)) == (before, 1)
 
 
@@ -139,7 +138,7 @@ def test_a_column_of_the_wrong_type_is_refused_before_any_deletion(server, table
 
 
 @on_all
-def test_a_class_finds_the_table_empty_after_its_own_load(server, table, reload):
+def test_a_class_finds_the_table_empty(server, table, reload):
     rows_at_first_draw = []
 
     class Counts(Writes):
@@ -151,7 +150,7 @@ def test_a_class_finds_the_table_empty_after_its_own_load(server, table, reload)
     create_with_row(server, table, f"({KEY}, email TEXT)")
     for _ in range(2):
         reload(Counts("email"))
-    assert rows_at_first_draw == [1, 0]
+    assert rows_at_first_draw == [0, 0]
 
 
 @on_servers

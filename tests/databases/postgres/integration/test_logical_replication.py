@@ -17,6 +17,8 @@ class Publisher(PostgreSQL):
 
 
 class NewColumn(ycsbpy.Workload):
+    fields = ycsbpy.Fields("coupon")
+
     def draw(self, phase, number):
         return ycsbpy.Operation(number, ycsbpy.OpKind.INSERT, "k", values={"coupon": "v"})
 

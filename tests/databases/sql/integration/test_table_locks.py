@@ -49,44 +49,28 @@ def open_transaction(server, table):
 
 
 class Notes(ycsbpy.Workload):
+    fields = ycsbpy.Fields("owner")
+
     def draw(self, phase, number):
         if phase == Phase.LOAD:
             return Operation(number, OpKind.INSERT, f"k{number}", values={"owner": "ann"})
         return Operation(number, OpKind.UPDATE, "k1", values={"note" if number else "owner": "new"})
 
 
-class LateNotes(Notes):
-    def completed(self, phase, operation, result):
-        pass
+class MoreNotes(Notes):
+    fields = ycsbpy.Fields("owner", "note")
 
 
 def test_each_change_of_a_locked_table_ends(server, table, where, open_transaction):
     ycsbpy.load(Notes, **where)
     open_transaction()
-    with pytest.raises(ClusterError, match=r"no column note.* a lock .*Fields"):
-        ycsbpy.run(Notes, operationcount=3, **where)
-    late = ycsbpy.run(LateNotes, operationcount=3, threads=1, **where)
-    assert (late.accounting.ok, "a lock" in str(late.problems)) == (1, True)
+    with pytest.raises(ClusterError, match=r"no column note.* a lock "):
+        ycsbpy.run(MoreNotes, operationcount=3, **where)
     with pytest.raises(ClusterError, match=r"a lock .*stays as it was"):
         ycsbpy.load(Notes, dropdata=True, **where)
     with pytest.raises(ClusterError, match=r"a lock .*stays as it was"):
         ycsbpy.drop(Notes, **where)
     assert server.sql(f"SELECT count(owner) FROM {table}") == "3"
-
-
-@pytest.mark.parametrize("field", ["field0", "owner"])
-def test_a_transaction_of_draw_fails_a_load_only_if_the_new_table_lacks_a_column(where, open_transaction, field):
-    class Counts(ycsbpy.Workload):
-        def draw(self, phase, number):
-            if number == 0:
-                open_transaction()
-            return Operation(number, OpKind.INSERT, f"k{number}", values={field: "x" * 80})
-
-    if field == "field0":
-        assert ycsbpy.load(Counts, **where).accounting.ok == 3
-    else:
-        with pytest.raises(ClusterError, match=r"no column owner.* a lock .*Fields"):
-            ycsbpy.load(Counts, **where)
 
 
 def test_a_drop_of_the_core_workloads_locked_table_ends(server, table, where, open_transaction):
