@@ -85,6 +85,8 @@ class SqlTableAdmin(ColumnCatalog):
         self._recreate_reasons: dict[str, str] = {}
         """The reason why ``decide_whether_to_truncate`` decided to recreate each table; empty if the table is only
         truncated."""
+        self._is_reloading = False
+        """Whether the job is a load with ``dropdata``."""
         self.reloads_users_table = False
         """Whether ``dropdata`` empties a table of the user's. It then gets the columns that the records need."""
         self.optional_queries = BestEffortQueryRunner(dialect, calls, admin_pool)
@@ -308,6 +310,7 @@ class SqlTableAdmin(ColumnCatalog):
         - it contradicts a setting, such as the requested type of primary key; or
         - its columns differ from the workload's, and it has no custom indexes, grants or options to lose.
         """
+        self._is_reloading = True
         layout = self._statements.layout(table)
         if layout.belongs_to_user:
             if not layout.ddl_options.can_be_emptied:
@@ -380,8 +383,7 @@ class SqlTableAdmin(ColumnCatalog):
 
     def why_inserts_would_fail(self, layout: TableLayout, max_key_bytes: int) -> str:
         """Return why inserts would fail although the table has all columns, or an empty string if they would work."""
-        is_reloading = self.reloads_users_table or bool(self._recreate_reasons)
-        fields = self._needed_lengths() if is_reloading else self._statements.fields
+        fields = self._needed_lengths() if self._is_reloading else self._statements.fields
         written = {self._dialect.fold_column_case(name) for name in (KEY_COLUMN, *fields)}
         for name, column in layout.columns.items():
             if column.is_required and name not in written:
@@ -427,14 +429,15 @@ class SqlTableAdmin(ColumnCatalog):
             return f"has no column {KEY_COLUMN}, so it is not a benchmark table"
         if writes and layout.ddl_options.storage_engine == "BLACKHOLE":
             return "has the engine BLACKHOLE, which stores nothing"
-        may_alter = may_alter or (self._workload_columns is not None and layout.ddl_options.has_owner_comment)
+        declares_fields = self._workload_columns is not None and bool(self._workload_columns.needed_lengths)
+        may_alter = may_alter or (declares_fields and layout.ddl_options.has_owner_comment)
         return self._why_columns_are_unusable(layout, writes=writes, may_alter=may_alter)
 
     def _needed_lengths(self) -> Mapping[str, int]:
         """Return the columns that the job needs. A class that declares none takes what the table has, unless it is to
         be loaded anew."""
         workload = self._workload_columns
-        if workload is not None and (workload.needed_lengths or not self.reloads_users_table):
+        if workload is not None and (workload.needed_lengths or not self._is_reloading):
             return workload.needed_lengths
         return dict.fromkeys(self.fields_of_new_table, self.value_length)
 
