@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.shard import Shard
-from ycsbpy.errors import ClusterError, DriverError, Interrupted
+from ycsbpy.errors import ClusterError, DriverError, Interrupted, UsageError
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.merge import merge_shard_reports
@@ -85,9 +85,9 @@ class WorkerPool:
             on_host = sum(other.link.host == worker.link.host for other in self._workers)
             _send(worker, messages.AssignShard(job, worker.shard, on_host))
         await self._wait_until(
-            lambda: all(worker.has_validated_job for worker in self._workers) or bool(self._startup_error())
+            lambda: all(worker.has_validated_job for worker in self._workers) or bool(self._fatal_error())
         )
-        if failure := self._startup_error():
+        if failure := self._fatal_error():
             raise failure
 
     async def run_phase(self, request: RunPhaseArguments) -> Summary:
@@ -190,10 +190,10 @@ class WorkerPool:
             if request.stop is not self._running.stop:
                 stack.enter_context(self._forward_stop_requests(request.stop))
             self._on_state_change()
-            await self._wait_until(lambda: is_over() or bool(self._startup_error()))
+            await self._wait_until(lambda: is_over() or bool(self._fatal_error()))
             if showing.done():
                 showing.result()  # an observer has raised an exception
-            if failure := self._startup_error():
+            if failure := self._fatal_error():
                 if any(worker.error is not None and not worker.has_ended for worker in self._workers):
                     for worker in self._workers:  # the search may go on with fewer clients
                         _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_capacity_search_step=True))
@@ -213,10 +213,13 @@ class WorkerPool:
 
         return stop.listening(forward)
 
-    def _startup_error(self) -> YcsbpyError | None:
-        """Return the error that prevents the measured phase from starting, if any."""
-        if self._is_measuring or self._running.stop.reason:
+    def _fatal_error(self) -> YcsbpyError | None:
+        """Return the error that ends the job for all workers: any before the measured phase, and then only a mistake
+        of the user's, which would end a job in one process too."""
+        if self._running.stop.reason:
             return None
+        if self._is_measuring:
+            return next((worker.error for worker in self._workers if isinstance(worker.error, UsageError)), None)
         is_isolated = self._running.job.declared_capabilities.needs_isolated_worker
         for worker in self._workers:
             if isinstance(worker.error, DriverError) and not is_isolated:
@@ -235,7 +238,7 @@ class WorkerPool:
             self._progress is None
             or not busy
             or not all(worker.pending_barrier_request for worker in busy)
-            or self._startup_error()
+            or self._fatal_error()
         ):
             return
         values = tuple(
