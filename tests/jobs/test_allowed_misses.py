@@ -39,7 +39,7 @@ def failures(summary):
     ],
 )
 def test_no_record_of_a_complete_load_may_be_missing(settings, fails):
-    summary = ycsbpy.run("workloadc", database=Forgetful, check=False, seed=1, **EACH_ONCE | settings)
+    summary = ycsbpy.run("workloadc", database=Forgetful, seed=1, **EACH_ONCE | settings)
     assert summary.accounting.not_found
     assert failures(summary) == [("records_not_found", 1)] * fails
 
@@ -58,7 +58,7 @@ def test_no_record_of_a_complete_load_may_be_missing(settings, fails):
     ],
 )
 def test_reads_without_a_record_count_as_misses(workload, settings, fails):
-    summary = ycsbpy.run(workload, database=Stub, check=False, recordcount=100, operationcount=100, **settings)
+    summary = ycsbpy.run(workload, database=Stub, recordcount=100, operationcount=100, **settings)
     assert failures(summary) == [("empty_reads", 1)] * fails
 
 
@@ -85,5 +85,21 @@ def test_a_scenario_fails_only_for_rows_that_it_calls_missing(is_counted, delete
         if deletes:
             await db.delete(b"item0")
 
-    summary = ycsbpy.run(scenario, database="memory", check=False, operationcount=20, **settings)
+    summary = ycsbpy.run(scenario, database="memory", operationcount=20, **settings)
     assert failures(summary) == [("rows_not_found", 1)] * fails
+
+
+@pytest.mark.parametrize(
+    ("call", "settings", "fails"),
+    [("get", {}, True), ("", {}, True), ("get", {"allowmisses": "100%"}, False), ("put", {}, False)],
+)
+def test_a_scenario_whose_load_writes_nothing_fails(call, settings, fails):
+    scenario = ycsbpy.Scenario("shop", recordcount=5)
+
+    @scenario.load
+    async def fill(db, draw):
+        if call:
+            await (db.get(b"item") if call == "get" else db.put(b"item", b"x"))
+
+    summary = ycsbpy.load(scenario, database="memory", **settings)
+    assert failures(summary) == [("nothing_written", 1)] * fails

@@ -8,6 +8,7 @@ from serverkit import invoke, lose, said
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, set_read_only
 from shared_servers import FIVE_DATABASES, TIKV, on
 
+import ycsbpy
 from ycsbpy.fleet.merge_files import merge_files
 
 SHAPE = {"recordcount": 1000, "insertorder": "ordered", "fieldcount": 1, "fieldlength": 1}
@@ -33,7 +34,7 @@ def failures(summary):
 @on(TIKV, *FIVE_DATABASES)
 def test_a_few_lost_records_fail_the_run(server, damaged):
     assert "4 of 1,000 operations found no record" in read_all(server, damaged, exit_code=1)
-    summary = run(server, "workloadc", table=damaged, engine="python", check=False, **EACH_ONCE)
+    summary = run(server, "workloadc", table=damaged, engine="python", **EACH_ONCE)
     assert failures(summary) == [("records_not_found", 1)]
     read_all(server, damaged, allowmisses="1%")
     read_all(server, damaged, insertcount=500)
@@ -111,7 +112,7 @@ def test_stale_reads_may_lack_one_percent(server, damaged):
 @pytest.fixture
 def oltp(server):
     load(server, "oltp", recordcount=500, dropdata=True)
-    yield lambda test, **more: run(server, "oltp", test=test, check=False, **{"operationcount": 100, **more})
+    yield lambda test, **more: run(server, "oltp", test=test, **{"operationcount": 100, **more})
     invoke(server, "drop --yes -P oltp")
 
 
@@ -146,3 +147,22 @@ def test_the_tables_of_sysbench_may_have_gaps(server, table):
     assert [(one.kind, one.exit_code) for one in summary.problems if one.kind == "rows_not_found"] == [
         ("rows_not_found", 0)
     ]
+
+
+@on(MariaDB)
+@pytest.mark.parametrize(
+    ("statement", "fails"), [("SELECT 1", True), ("INSERT INTO {} SELECT 1", False), ("", False)], ids=str
+)
+def test_a_load_may_write_nothing_only_if_it_just_creates_tables(server, table, statement, fails):
+    scenario = ycsbpy.Scenario(table, recordcount=2, tables=[f"{table}_jobs"])
+
+    @scenario.schema
+    async def create(db):
+        await db.sql(f"CREATE TABLE {table}_jobs (id int)")
+
+    @scenario.load
+    async def fill(db, draw):
+        if statement:
+            await db.sql(statement.format(f"{table}_jobs"))
+
+    assert failures(load(server, scenario)) == [("nothing_written", 1)] * fails

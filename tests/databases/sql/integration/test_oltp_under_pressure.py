@@ -122,7 +122,7 @@ def test_writes_that_find_no_row_are_counted(server, engine):
     assert not texts_of(run(server, "oltp_update_index", engine=engine), "rows_not_found")
     server.sql("UPDATE oltp_rows SET id = id + 100")
     for test in ("update_index", "update_non_index", "delete"):
-        summary = run(server, "oltp", test=test, tables=1, engine=engine, operationcount=3, check=False)
+        summary = run(server, "oltp", test=test, tables=1, engine=engine, operationcount=3)
         assert count_missing_rows(summary.calls) == (3, 3)
         assert texts_of(summary, "rows_not_found")
 

@@ -168,7 +168,8 @@ def test_a_server_that_rejects_updates_does_not_win(urls, tmp_path):
 )
 def test_rows_that_a_run_has_deleted_are_different_work(urls, workload, deletes, reads, workers):
     def verdicts():
-        return verdicts_of(ycsbpy.sweep(workload, vary={"database": urls}, operationcount=4, workers=workers, **reads))
+        options = {"operationcount": 4, "workers": workers, "allowmisses": "100%", **reads}
+        return verdicts_of(ycsbpy.sweep(workload, vary={"database": urls}, **options))
 
     for url in urls:
         ycsbpy.load(workload, database=url, recordcount=200)
