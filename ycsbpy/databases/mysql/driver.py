@@ -148,7 +148,7 @@ class _MysqlDialect(Dialect):
         instances = [parse_host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
         if socket and instances:
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
-        super().__init__("mysql", SqlConnectionSettings.from_config(config, "mysql", socket), instances)
+        super().__init__("mysql", SqlConnectionSettings.from_config(config, "mysql", socket, instances), instances)
         self.variables = session_variables(config)
         self._key_clustering = ClusteredIndexSetting(
             config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index")
@@ -184,7 +184,7 @@ class _MysqlDialect(Dialect):
             autocommit=None,  # the library would trust the login response
             use_unicode=False,
             client_flag=CLIENT.FOUND_ROWS,  # count matched rows, even if unchanged
-            allow_public_key_retrieval=True,  # as Go's library does, for MySQL's passwords without TLS
+            allow_public_key_retrieval=login.allows_cleartext_password,
         )
         try:
             await library.connect()

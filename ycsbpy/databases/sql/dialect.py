@@ -196,6 +196,7 @@ class Dialect(Connector[SqlConnection]):
         self.cancellations = CallCanceller()
         self.assign_servers_to_connections(range(0))
         self._is_tls_settled = login.needs_tls
+        self._sslmode_property = f"{name}.sslmode"
 
     def sql_to_set_session_variables(self) -> str:
         """Return the statement that sets the user's session variables at login. If it is rejected, the login fails."""
@@ -307,7 +308,7 @@ class Dialect(Connector[SqlConnection]):
         if isinstance(error, NoUsableHostError):
             return self.error_message(error)
         if not isinstance(error, NoTlsError) and (problem := describe_tls_failure(error)):
-            return problem
+            return problem if self.login.needs_tls else f"{problem}; {self._sslmode_property}=disable turns TLS off"
         if isinstance(error.__cause__ or error, ConnectionRefusedError | FileNotFoundError):
             return "nothing listens there"
         return self.error_message(error)

@@ -104,7 +104,7 @@ def test_the_suggested_drop_quotes_the_table(app):
     load(app, shop, table="my run$(x)")
     invoke(app, "load -P workloada", table="my run$(x)", recordcount=2)
     with pytest.raises(UsageError, match=re.escape("drop --table 'my run$(x)'")):
-        app.drop(shop, table="my run$(x)")
+        load(app, shop, table="my run$(x)")
 
 
 @on(PostgreSQL)
