@@ -32,7 +32,6 @@ __all__ = [
     "capabilities_of",
     "engine_adapter_of",
     "get_table_admin",
-    "get_underlying_driver",
 ]
 
 _DECLARED_CAPABILITIES = ("needs_tikv", "keeps_data", "batches", "has_server", "any_loop", "data_limits")
@@ -282,8 +281,3 @@ def engine_adapter_of(driver: DriverBase) -> NativeEngineAdapter | None:
     """Return the driver's adapter for the native engine, or ``None``."""
     native = capabilities_of(driver).create_engine_adapter
     return None if native is None else native(driver)
-
-
-def get_underlying_driver(driver: DriverBase) -> DriverBase:
-    """Return the underlying driver of a wrapper, or else the driver itself."""
-    return driver.unwrapped

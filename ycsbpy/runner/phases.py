@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, get_underlying_driver
+from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of
 from ycsbpy.drivers.connection_log import current_connection_log, use_connection_log
 from ycsbpy.garbage import restore_gc_threshold
 from ycsbpy.measure.collector import LatencyCollector
@@ -77,20 +77,16 @@ async def run_phase(
     problems yet (see ``conclusion``). Pass ``start`` to begin at the same moment as other load generators.
     """
     stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or MeasurementSinks()
-    replaces_records = capabilities_of(get_underlying_driver(driver)).does_insert_overwrite
+    replaces_records = capabilities_of(driver.unwrapped).does_insert_overwrite
     is_scenario_load = bool(workload._ycsbpy_sizes_of_load_steps)  # noqa: SLF001  it decides itself what is safe to retry
-    if (
-        replaces_records
-        and not is_scenario_load
-        and not replaces_records(get_underlying_driver(driver), workload.table)
-    ):
+    if replaces_records and not is_scenario_load and not replaces_records(driver.unwrapped, workload.table):
         # a retry could duplicate a record
         plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff_delays_s=()))
     if start is not None:
         await stop.unless_requested(start.wait_for_all_workers_ready())
     async with AsyncExitStack() as stack:
         connections = stack.enter_context(use_connection_log(current_connection_log()))
-        adapter = engine_adapter_of(get_underlying_driver(driver))
+        adapter = engine_adapter_of(driver.unwrapped)
         clients = await stack.enter_async_context(
             open_client_connections(plan, workload, driver, adapter, stop, sinks, notify)
         )
@@ -126,7 +122,7 @@ async def check_clients_connect(
     plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal, notify: Callable[[str], None]
 ) -> None:
     """Test that a phase's clients can connect, without running any operation. Connection and setup errors propagate."""
-    adapter = engine_adapter_of(get_underlying_driver(driver))
+    adapter = engine_adapter_of(driver.unwrapped)
     async with open_client_connections(
         plan, workload, driver, adapter, stop, MeasurementSinks(), notify, prefill=False
     ) as clients:
@@ -179,7 +175,7 @@ class _BenchmarkPhaseExecutor:
         self._engine = clients.native_engine
         self._engine_name = "python" if clients.native_engine is None else "native"
         self._counting_engine = counting_engine
-        driver = get_underlying_driver(state.driver)
+        driver = state.driver.unwrapped
         unreachable = driver.unreachable_stores if capabilities_of(driver).can_list_unreachable_stores else None
         self._monitor = PhaseMonitor(
             state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight
@@ -470,7 +466,7 @@ class _BenchmarkPhaseExecutor:
         ]
         if result.client_bottleneck_detector is not None:
             service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
-            advice = python_bottleneck_advice(self._plan, get_underlying_driver(self._state.driver))
+            advice = python_bottleneck_advice(self._plan, self._state.driver.unwrapped)
             if delayed := result.client_bottleneck_detector.detect_client_bottleneck(service_ns, advice):
                 observed.append(delayed)
         if result.has_lacked_clients:

@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 import random
-import weakref
-from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ycsbpy.config import make_config
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.go_bindings import LETTER_OF_BYTE
 from ycsbpy.drivers.rowcodec import field_names
@@ -17,21 +14,18 @@ from ycsbpy.workload.base import Workload
 from ycsbpy.workload.field_check import count_characters
 from ycsbpy.workload.key_order import PerKeySequencer
 from ycsbpy.workload.trace_formats.json_lines import format_trace_line
-from ycsbpy.workload.trace_formats.reader import TraceReader
 from ycsbpy.workload.trace_formats.request import unpack_request_arguments
-from ycsbpy.workload.trace_store import DiskBackedTrace
 from ycsbpy.workload.user_errors import locate_workload_errors
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-    from pathlib import Path
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.workload.trace_formats.reader import TraceStream
-    from ycsbpy.workload.trace_store import DiskBackedList
+    from ycsbpy.workload.trace_store import DiskBackedList, DiskBackedTrace
 
-__all__ = ["ReplayWorkload", "TraceWorkload", "generate_trace_lines"]
+__all__ = ["ReplayWorkload", "generate_trace_lines"]
 
 _MAX_OPS_TO_FAST_FORWARD = 100_000_000
 _MAX_BYTES_TO_FAST_FORWARD = 10**12
@@ -200,29 +194,3 @@ class ReplayWorkload(Workload):
         while start + size > len(self._random_pool):  # a stream can have larger values than its beginning
             self._random_pool += self._random_pool[:_RANDOM_BUFFER_BYTES]
         return self._random_pool[start : start + size]
-
-
-class TraceWorkload(ReplayWorkload):
-    """A workload that reads its operations from a trace file, ignoring the recorded timing and TTLs. To keep those,
-    call ``ycsbpy.replay`` instead."""
-
-    def __init__(self, path: Path, table: str) -> None:
-        """Read the trace. Raises ``UsageError`` if the file cannot be read or is not a trace."""
-        store = DiskBackedTrace()
-        weakref.finalize(self, store.close)
-        with closing(TraceReader(path, table)) as reader:
-            store.append_requests(reader)
-        super().__init__(store, make_config({"table": table}))
-
-    def __len__(self) -> int:
-        return self._count
-
-    def draw(self, phase: Phase, number: int) -> Operation:
-        """Return the trace's operation at index ``number``."""
-        return super().draw(Phase.RUN, number)  # a load repeats the trace, too
-
-    @property
-    def times(self) -> list[float]:
-        """The recorded time of each operation in seconds; empty if the trace has no timestamps."""
-        times = self._store.timestamps()
-        return [] if times[0] is None else [times[index] for index in range(self._count)]
