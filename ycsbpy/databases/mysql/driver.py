@@ -90,6 +90,12 @@ missing or invalid column values, a prepared statement whose table has changed, 
 _CLIENT_ERROR_CODES = range(2000, 3000)
 _LOGIN_REFUSAL_CODES = frozenset({1044, 1045, 1049, 1130, 1698})
 _HUNG_UP_CODES = (2006, 2013)
+_STALE_READ_VARIABLES = (
+    "tidb_read_staleness",
+    "tidb_read_consistency",
+    "tidb_low_resolution_tso",
+    "tidb_enable_external_ts_read",
+)
 _PRIMARY_QUERY = "SELECT 1 FROM DUAL WHERE CONCAT(@@read_only, @@innodb_read_only) REGEXP '^(0|OFF)+$'"
 """Aurora's replicas set only ``innodb_read_only``. MySQL gives the values as numbers, and MariaDB as words."""
 _FAILOVER_ERRORS = {
@@ -650,6 +656,7 @@ class MysqlDriver(SqlDriver):
         ),
         skips_noop_updates=True,
         supports_tidb=True,
+        may_read_stale_data=lambda driver: driver.may_read_stale_data(),
         may_have_shards=lambda driver: any(mark in driver.describe()["server"] for mark in ("Vitess", "OceanBase")),
         unusual_durability_marks=("ENGINE=",),
         check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
@@ -746,6 +753,14 @@ class MysqlDriver(SqlDriver):
 
     def describe(self) -> Mapping[str, str]:
         return {**super().describe(), **drop_empty_values(session=self._session_variables_for_report)}
+
+    async def may_read_stale_data(self) -> bool:
+        """Whether the server is a replica, or the clients of TiDB read an earlier state."""
+        if any(each.name in _STALE_READ_VARIABLES for each in self.dialect.variables):
+            return True
+        return not await self._query_or_empty(
+            self._admin_pool, lambda connection: query_text_rows(connection, _PRIMARY_QUERY)
+        )
 
     async def read_server_stats(self) -> ServerStatsSnapshot:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:

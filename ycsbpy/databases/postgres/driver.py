@@ -488,6 +488,7 @@ class PostgresDriver(SqlDriver):
         is_login_refusal=lambda error: isinstance(error, _LOGIN_REFUSALS),
         unusual_durability_marks=("UNLOGGED",),
         check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
+        may_read_stale_data=lambda driver: driver.may_read_stale_data(),
         protect_replication=lambda driver, table: driver.replication.protect(table),
         why_not_replicated=lambda driver, table: driver.replication.why_not_replicated(table),
         may_have_shards=lambda driver: any(mark in driver.describe()["server"] for mark in ("CockroachDB", "-YB-")),
@@ -527,6 +528,9 @@ class PostgresDriver(SqlDriver):
     def describe(self) -> Mapping[str, str]:
         session = describe_timeouts(self.dialect.settings.startup_parameters.get("options", ""))
         return {**super().describe(), **drop_empty_values(session=sanitize_for_output(session))}
+
+    async def may_read_stale_data(self) -> bool:
+        return self.dialect.server_is_read_only or self.dialect.settings.load_balance_hosts
 
     async def read_server_stats(self) -> ServerStatsSnapshot:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:
