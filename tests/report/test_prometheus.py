@@ -104,6 +104,14 @@ def test_objectives_are_judged_until_now() -> None:
     assert shown["ycsbpy_objective_met", "READ.p50 < 10ms"] == 1
 
 
+@pytest.mark.parametrize(("others", "is_met"), [([], 0), (["rate>=1"], 1)])
+def test_dropped_operations_miss_a_latency_objective(others, is_met) -> None:
+    metrics = PrometheusMetrics([Objective.parse(text) for text in ("p99<1s", *others)])
+    two_of_five = WindowSeries(coarse(1, 1), coarse(1, 1, 20, 20, 20))
+    metrics.progress(replace(progress(1), target=5, window=Window(0, 1000 * MS, {"READ": two_of_five})))
+    assert samples(metrics)["ycsbpy_objective_met", "p99 < 1s"] == is_met
+
+
 @pytest.mark.parametrize(
     ("batch", "steps"),
     [(50, ()), (500, (DataLoadStepPlan("READ", 1000, 50), DataLoadStepPlan("a later step", 10_000, 500)))],

@@ -11,7 +11,7 @@ from ycsbpy.measure.load_steps import mean_planned_batch_size
 from ycsbpy.measure.objectives import TimeSpanMetrics, count_responses
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
-from ycsbpy.measure.target_rate.target_lag import TargetLag
+from ycsbpy.measure.target_rate.target_lag import has_dropped_too_many
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.stop import MISSED_OBJECTIVE
 
@@ -63,7 +63,7 @@ class SloMonitor:
         is_due = target is None or target * seconds >= batch
         metrics = TimeSpanMetrics(series, found / seconds, done / seconds / target if target and is_due else None)
         self.verdicts = tuple(slo.judge(metrics) for slo in self._plan.slos)
-        if target and not self._plan.has_rate_slo and _has_dropped_too_many(series, target / batch):
+        if target and not self._plan.has_rate_slo and has_dropped_too_many(series, target / batch):
             self.verdicts = tuple(verdict.overruled("the target rate was missed") for verdict in self.verdicts)
         # Without operations of a kind, its latency is unknown. If nothing succeeds although operations are due, the
         # cluster stands still, which misses any limit.
@@ -102,10 +102,3 @@ class SloMonitor:
         text = f"an SLO was missed for {self._plan.slo_abort_after_s:g} s (--slo-abort); in the end, {verdict.text}"
         self.problem = make_problem(ProblemKind.STOPPED, text, ObjectiveMissed.exit_code)
         self._stop.request(MISSED_OBJECTIVE)
-
-
-def _has_dropped_too_many(series: Mapping[str, Series], rate: float) -> bool:
-    """Whether a window has missed its target by dropping operations. A backlog shows in the latencies instead."""
-    parts = [part for name, part in series.items() if name != TOTAL]
-    sent, due = sum(part.count for part in parts), sum(part.latencies().total for part in parts)
-    return TargetLag(sent, due, rate).is_missed

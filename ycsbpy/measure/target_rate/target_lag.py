@@ -15,13 +15,17 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.target_rate.normal_latency import find_calm_cohorts, find_final_queue_ns, slice_latencies
 from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES
+from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.measure.objectives import OperationLatencies
     from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.target_rate.normal_latency import Cohort
     from ycsbpy.measure.windows import Window, WindowSeries
 
-__all__ = ["TargetLag", "measure_target_lag"]
+__all__ = ["TargetLag", "has_dropped_too_many", "measure_target_lag"]
 
 _MISSED_SHARE = 0.98
 _MIN_MISSED_NS = 100_000_000
@@ -51,6 +55,17 @@ class TargetLag(NamedTuple):
     def is_missed(self) -> bool:
         """Whether so much is missing that the phase has not kept up."""
         return self.share <= _MISSED_SHARE and self.late_ns >= _MIN_MISSED_NS
+
+
+def has_dropped_too_many(series: Mapping[str, OperationLatencies], rate: float) -> bool:
+    """Whether a running phase misses its target of ``rate`` operations a second by dropping them.
+
+    Only the response times include the dropped ones. A backlog shows in the latencies instead.
+    """
+    parts = [part for name, part in series.items() if name != TOTAL]
+    sent = sum(part.service.total for part in parts)
+    due = sum(part.response.total for part in parts if part.response is not None)
+    return due > sent and TargetLag(sent, due, rate).is_missed
 
 
 def measure_target_lag(phase: PhaseCounts, rate: float, unused_slots: int, *, counts_failures: bool) -> TargetLag:

@@ -15,6 +15,7 @@ from ycsbpy.measure.load_steps import mean_planned_batch_size
 from ycsbpy.measure.objectives import TimeSpanMetrics, count_responses
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.series_names import denotes_successful_operations, split_series_name
+from ycsbpy.measure.target_rate.target_lag import has_dropped_too_many
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
 from ycsbpy.version import __version__
@@ -111,8 +112,11 @@ class PrometheusMetrics(NullObserver):
             series = {**self._series, TOTAL: total}
             share = count_responses(series) * batch / self._records_due if self._records_due else None
             period = TimeSpanMetrics(series, records * NS_PER_SECOND / last.elapsed_ns, share)
+            due_rate = self._records_due / batch * NS_PER_SECOND / last.elapsed_ns
+            has_rate_slo = any(slo.figure == "rate" for slo in self._slos)
+            is_behind = due_rate > 0 and not has_rate_slo and has_dropped_too_many(series, due_rate)
             for slo in self._slos:
-                family.add_metric([str(slo)], slo.judge(period).met)
+                family.add_metric([str(slo)], slo.judge(period).met and not (is_behind and slo.is_for_latency))
         return family
 
     def _build_operation_counters(self, phase: str) -> Metric:

@@ -93,11 +93,22 @@ def test_the_profiler_listens_where_the_property_says(tiny, tmp_path):
 
 
 @on_both_paths
-def test_empty_reads_are_counted_but_never_pass_a_check(loaded, engine):
+def test_empty_reads_count_as_misses(loaded, engine):
     loaded.change_records(dict.popitem)
     each_once = {"engine": engine, "requestdistribution": "sequential", "operationcount": 100}
     summary = loaded.run("workloadc", **each_once)
     assert (summary.accounting.ok, summary.empty_reads, summary.problems[0].kind) == (100, 1, "empty_reads")
+    assert summary.problems[0].exit_code == 0
+    loaded.change_records(dict.clear)
+    for settings, exit_code in (({}, 1), ({"allowmisses": "100%"}, 0)):
+        problems = loaded.run("workloadc", **each_once, **settings).problems
+        assert ("empty_reads", exit_code) in [(problem.kind, problem.exit_code) for problem in problems]
+
+
+@on_both_paths
+def test_an_empty_read_never_passes_a_check(loaded, engine):
+    loaded.change_records(dict.popitem)
+    each_once = {"engine": engine, "requestdistribution": "sequential", "operationcount": 100}
     summary = loaded.run("workloadc", dataintegrity=True, **each_once, **{"batch.size": 10})
     assert (summary.integrity_violations, summary.problems[0].exit_code) == (1, 3)
 
