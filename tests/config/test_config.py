@@ -304,7 +304,6 @@ def test_lenient_makes_unknown_properties_a_warning() -> None:
     [
         ("debug.pprof=:6060", "there is no profiler"),
         ("silence=false", "the outcome of each operation is always counted and shown"),
-        ("dropdata=true", "TiKV's tables are never dropped before a load; ycsbpy drop deletes a table"),
         ("htrace.sampler.classes=AlwaysSampler", "there is no HTrace"),
         ("measurement.trackjvm=true", "there is no JVM"),
         ("db=site.ycsb.BasicDB", "the database is an argument of load and run"),
@@ -317,7 +316,7 @@ def test_known_properties_of_other_tools_warn(written: str, why: str) -> None:
     assert config.non_default() == {}
 
 
-@pytest.mark.parametrize("written", ["silence=true", "dropdata=false", "measurement.trackjvm=no"])
+@pytest.mark.parametrize("written", ["silence=true", "measurement.trackjvm=no"])
 def test_asking_for_what_is_so_anyway_does_not_warn(written: str) -> None:
     assert load_config(overrides=[written]).warnings == ()
 

@@ -125,10 +125,21 @@ _DATASET_PROPERTIES = (
         Kind.BOOL,
         "false",
         "Continue although a safety check fails: raw calls beside transactional data, writes with tikv.cf, a load "
-        "that cannot fit, or a server that is down. The report records it. It has no effect in a file.",
+        "that cannot fit or whose table has other data, or a server that is down. The report records it. It has no "
+        "effect in a file.",
         _RECORDS_DOC_SECTION,
         flag="--force",
         affects_result=False,
+    ),
+    Property(
+        "dropdata",
+        Kind.BOOL,
+        "false",
+        "Drop the table before a load. Through the links go-ycsb and ycsb, it has no effect on TiKV.",
+        _RECORDS_DOC_SECTION,
+        _TOOLS_GO_YCSB,
+        _role=Role.CLIENT,
+        extensible=True,  # a driver that cannot drop tables replaces this property
     ),
     Property(
         "workload",
@@ -748,17 +759,6 @@ _IGNORED_PROPERTIES = (
         ignored="ycsbpy trace prints the operations, and -v all properties",
         affects_result=False,
         extensible=True,  # the link replaces this property for basic
-    ),
-    Property(
-        "dropdata",
-        Kind.BOOL,
-        "false",
-        "",
-        _IGNORED_PROPERTIES_DOC_SECTION,
-        _TOOLS_GO_YCSB,
-        ignored="TiKV's tables are never dropped before a load; ycsbpy drop deletes a table",
-        _role=Role.CLIENT,
-        extensible=True,  # other databases replace this property
     ),
     _define_ignored_property("debug.pprof", "there is no profiler", _TOOLS_GO_YCSB),
     _define_ignored_property(

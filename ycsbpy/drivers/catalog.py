@@ -7,6 +7,7 @@ A driver implements it by returning a ``Catalog`` from ``catalog()``. The comman
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Protocol
 
 if TYPE_CHECKING:
@@ -20,6 +21,31 @@ UNMEASURED_S = 7 * 24 * 3600.0
 """The timeout for unmeasured calls that may process a whole table, such as schema changes, checks and drops."""
 NOTES = "ycsbpy_notes"
 """The name of the SQL table that stores ycsbpy's metadata about all other tables."""
+ROWS_AT_EACH_END = 32
+"""The keys of a benchmark have one prefix, so those of an application are mostly at the ends of a sorted table."""
+
+
+@dataclass(frozen=True, slots=True)
+class TableSample:
+    """A bounded sample of a table. If it has no rows and ``is_empty`` is false, nothing is known.
+
+    - ``rows``: keys with their rows. A key is empty if it is unknown, and a row is ``None`` if the value is no record.
+    - ``is_empty``: whether the table is known to have no keys.
+    - ``has_other_layout``: whether a record is stored in another way than the driver is configured to store it.
+    """
+
+    rows: Sequence[tuple[bytes, Row | None]] = ()
+    is_empty: bool = False
+    has_other_layout: bool = False
+
+    @classmethod
+    def from_sql_rows(cls, fields: Sequence[str], rows: Iterable[Sequence[bytes | None]]) -> TableSample:
+        """Convert rows that have the key and then these ``fields``. A ``NULL`` counts as a missing field."""
+        records: list[tuple[bytes, Row | None]] = []
+        for key, *values in rows:
+            row = {name: value for name, value in zip(fields, values, strict=True) if value is not None}
+            records.append((key or b"", row))
+        return cls(records)
 
 
 class Selection(Protocol):
@@ -85,6 +111,7 @@ class Catalog(ABC):
     """The separator between the table name and the record key, for messages that show a stored key."""
     _ycsbpy_drop_is_atomic: ClassVar[bool] = False
     """Whether ``drop`` is all or nothing."""
+    # A built-in catalog has ``_ycsbpy_sample(table) -> TableSample`` if its driver's scans cannot show every row.
 
     @abstractmethod
     async def notes(self, table: str) -> dict[str, str]:

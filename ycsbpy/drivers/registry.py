@@ -82,13 +82,6 @@ _YCSB_DUMMY_DATABASE = "basic"
 _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "python")}
 """The drivers that ``tikv.driver=auto`` tries, fastest first. tikv-client is not tried for transactions: it always uses
 two-phase commit, and fails if another transaction holds a lock for long."""
-_DROPDATA_PROPERTY = dataclasses.replace(
-    PROPERTY_TABLE["dropdata"], meaning="Drop the table before a load.", ignored=""
-)
-"""The definition of the ``dropdata`` property, which drops the table before a load.
-
-TiKV drivers ignore ``dropdata``, as in go-ycsb, so that scripts written for go-ycsb do not unexpectedly delete data.
-"""
 
 
 class SelectedDriver(NamedTuple):
@@ -234,13 +227,11 @@ def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Pr
     """Return the properties that have an effect only with this driver."""
     capabilities = capabilities_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties
-    if capabilities.needs_tikv:
+    can_drop = capabilities.can_manage_tables or capabilities.drops_table_on_open
+    if can_drop or any(entry.name == "dropdata" for entry in declared):
         return [*declared]
-    if capabilities.can_manage_tables or capabilities.drops_table_on_open:
-        return [*declared, _DROPDATA_PROPERTY]
-    if any(entry.name == "dropdata" for entry in declared):
-        return [*declared]
-    return [*declared, dataclasses.replace(_DROPDATA_PROPERTY, ignored="this driver has no catalog to drop tables")]
+    reason = "this driver has no catalog to drop tables"
+    return [*declared, dataclasses.replace(PROPERTY_TABLE["dropdata"], ignored=reason)]
 
 
 def credential_files() -> list[tuple[str, Path | str]]:

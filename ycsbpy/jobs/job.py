@@ -232,7 +232,14 @@ class Job:
     def drops_table(self) -> bool:
         """Whether this is a load that drops the table first (``dropdata``), on a database that supports that."""
         config = self.config
+        if config.is_through_link and self.declared_capabilities.needs_tikv:  # the originals ignore it there
+            return False
         return self.command == "load" and config.boolean("dropdata") and not config.properties["dropdata"].ignored
+
+    @property
+    def loads_table(self) -> bool:
+        """Whether this is a load, or a replay that first loads the records of its trace."""
+        return self.command == "load" or bool(self.preload_record_count)
 
     @property
     def should_pre_split_table(self) -> bool:
@@ -252,7 +259,7 @@ class Job:
     @property
     def may_write(self) -> bool:
         reads = {OpKind.READ.name, OpKind.BATCH_READ.name, OpKind.SCAN.name}
-        if self.command == "load" or self.preload_record_count:
+        if self.loads_table:
             return True
         return any(name not in reads for name in self.workload.operation_names(Phase.RUN))
 

@@ -171,6 +171,8 @@ def _check_dropdata_option(job: Job, database: DatabaseUnderTest, warn: Notify) 
         raise conflicting_properties_error(job.config, reason, "dropdata", part)
     if job.command != "load" and replace(job, command="load").drops_table:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
+    elif job.config.boolean("dropdata") and job.config.is_through_link and database.capabilities.needs_tikv:
+        warn(no_effect_warning("dropdata", "go-ycsb and YCSB ignore it on TiKV; ycsbpy load applies it"))
 
 
 def _warn_of_range_without_count(job: Job, warn: Notify) -> None:

@@ -62,6 +62,10 @@ async def _prepare_table(
         await lifecycle.create_table(table)
         if running.columns is not None:
             await running.columns.alter_table(running)
+        if job.loads_table and not (job.command == "load" and job.config_matches_workload):  # it stores no manifest
+            from ycsbpy.tables.lifecycle.ownership import claim_table
+
+            await claim_table(table)
         await stack.enter_async_context(track_deletes(job, driver, table, resources.workload))
         await stack.enter_async_context(track_inserts(job, driver, table, resources.workload))
     if job.command == "load" or resources.database_starts_empty:
@@ -73,6 +77,7 @@ async def _prepare_table(
 async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
     from ycsbpy.tables.actions.drop import TableDropper
+    from ycsbpy.tables.lifecycle.ownership import claim_table
 
     # Delete the metadata even with --ignore-manifest.
     with_metadata = BenchmarkTable(table.driver, table.catalog, table.name)
@@ -83,6 +88,13 @@ async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
     for line in (f"dropdata: {first}", *others):
         running.notify(line)
     await table.refresh_metadata()
+    table.has_only_benchmark_keys = not dropped.kept
+    if running.job.ingests:
+        from ycsbpy.tables.progress.ingested_ranges import check_table_can_be_ingested
+
+        await check_table_can_be_ingested(table, running.job.config)
+    if dropped.kept:  # workers would refuse these keys
+        await claim_table(table)
 
 
 async def _check_data_after_last_phase(

@@ -146,12 +146,13 @@ async def _build_job_connection(running: RunningJob, database: DatabaseUnderTest
     job = running.job
     driver = database.driver()
     is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
-    table = None if is_new else open_table(driver, job.config, job.workload.table)
+    table = None if is_new else open_table(driver, database.with_discovered_address(job.config), job.workload.table)
     if table is not None:
         await _refresh_table_metadata(
             table, is_needed=job.command == "load" or job.config_to_complete_from_db is not None
         )
-        running.is_table_ingested = table.dataset_manifest is not None and table.dataset_manifest.is_ingested
+        if (manifest := table.dataset_manifest) is not None:
+            running.table_size, running.is_table_ingested = manifest.total_records, manifest.is_ingested
         may_have_own_fields = job.replays_trace or not is_defined_by_ycsbpy(job.workload.draw)
         if may_have_own_fields and database.user_driver is None and isinstance(table.catalog, ColumnCatalog):
             from ycsbpy.jobs.workload_columns import JobColumns
@@ -179,8 +180,6 @@ async def validate_job_against_server(
     await stack.enter_async_context(database.protect_server_during_job(running, driver, intent))
     if database.capabilities.check_server_can_run_job is not None:
         await database.capabilities.check_server_can_run_job(driver, intent)
-    if table is not None and job.command == "load":
-        await make_data_lifecycle(job.workload).check_safe_to_load(job, table)
     workload = job.workload
     if job.command == "run" and not resources.database_starts_empty:
         workload = await _workload_for_existing_records(running, driver, table)
@@ -192,6 +191,8 @@ async def validate_job_against_server(
         if job.command == "run" and database.capabilities.why_not_replicated is not None:
             schema, dot, _ = table.name.rpartition(".")
             table.why_metadata_may_vanish = await database.capabilities.why_not_replicated(driver, schema + dot + NOTES)
+    if table is not None and job.loads_table:
+        await make_data_lifecycle(job.workload).check_safe_to_load(job, table, running.report_problem)
     if table is not None and job.command == "load" and database.capabilities.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)

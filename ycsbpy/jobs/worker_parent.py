@@ -137,6 +137,7 @@ async def run_on_workers(
     running.passed_checks += job_facts_of(shards).passed_checks
     running.closing_ns = job_facts_of(shards).closing_ns
     running.records_left = shards.environment.get("records_left", ())
+    running.table_size = shards.environment.get("table_size", 0)
     running.is_table_ingested = shards.environment.get("ingested", False)
     running.events += shards.events
     if running.has_run_measured_phase:

@@ -62,8 +62,8 @@ class BenchmarkTable:
         """Whether the database has accepted a write of this command's metadata, so that the address is no replica's."""
         self.batch_log_reader: Callable[[str], Awaitable[CommittedBatchLog | None]] | None = None
         """The function that reads the log of committed load batches. Set only for scenarios that keep such a log."""
-        self.was_empty = False
-        """Whether the table is known to have held no unrelated data before the scenario's schema was created."""
+        self.has_only_benchmark_keys = False
+        """Whether a load has found the table empty, or knows that the table's first load has."""
         self.check_metadata: Callable[[], Awaitable[None]] = self.refresh_metadata
         """Looks for lost metadata now, instead of at the next heartbeat."""
         self.failover_watch: FailoverWatch | None = None

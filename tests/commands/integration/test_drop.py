@@ -133,17 +133,16 @@ def test_a_scenario_has_any_keys(pd, kind):
     async def fill(db, draw):
         await db.put_many({b"session:%d" % draw.number: b"text", b"\xff\0%d" % draw.number: b"\1"})
 
-    before, neighbour = database.all_keys(), {f"any{kind}:b:user1".encode(): ROW}
-    for named in ({}, {"files": scenario}):  # a load that finds other keys leaves a table that needs its scenario
-        database.load(f"any{kind}", workload=scenario)
+    for table, named in ((f"any{kind}", {}), (f"named{kind}", {"files": scenario})):
+        before, neighbour = database.all_keys(), {f"{table}:b:user1".encode(): ROW}
+        database.load(table, workload=scenario)
         database.put(neighbour)
-        assert database.drop(f"any{kind}", **named).deleted == 60
+        assert database.drop(table, **named).deleted == 60
         assert database.all_keys() == before | neighbour.keys()
 
 
 def test_it_asks_on_a_terminal_and_needs_yes_otherwise(pd, monkeypatch):
     Database(pd, "raw").load("asked")
-    assert "ycsbpy drop" in str(Database(pd, "raw").load("asked", dropdata=True, insertcount=1).problems)
     drop = ["drop", "--pd", pd, "--table", "asked"]
     assert CliRunner().invoke(app, drop, input="y\n").exit_code == 2
     monkeypatch.setattr(_NamedTextIOWrapper, "isatty", lambda _: True)
@@ -165,8 +164,10 @@ def test_an_application_keeps_its_keys_beside_a_scenario(pd, when):
         database.load(table, files="economy")
     database.put(foreign := {f"{table}:".encode() + key: value for key, value in FOREIGN.items()})
     if when == "after":
-        assert "is not known to have written" in str(database.load(table, files="economy").problems)
-    assert ycsbpy.drop("economy", properties=database.properties, table=table).kept == len(FOREIGN)
-    assert database.all_keys() == before | foreign.keys()
+        database.load(table, files="economy")
+    in_table = {key for key in database.all_keys() if key.startswith(f"{table}:".encode())}
+    kept = in_table if when == "after" else foreign.keys()  # in a table that had keys, no shape proves anything
+    assert ycsbpy.drop("economy", properties=database.properties, table=table).kept == len(kept)
+    assert database.all_keys() == before | kept
     assert database.drop(table).deleted == 0
-    assert database.drop(table, all_keys=True).deleted == len(FOREIGN)
+    assert database.drop(table, all_keys=True).deleted == len(kept)

@@ -93,7 +93,7 @@ def test_a_load_with_more_fields_needs_dropdata_which_keeps_the_file(file, on_fi
     sql(file, "CREATE TABLE orders AS SELECT 7 AS id")
     ycsbpy.load("workloada", recordcount=20, fieldcount=2, **on_file)
     with pytest.raises(UsageError, match="no column FIELD2"):
-        ycsbpy.load("workloada", recordcount=5, fieldcount=3, **on_file)
+        ycsbpy.load("workloada", recordcount=20, fieldcount=3, **on_file)
     assert ycsbpy.run("workloada", operationcount=50, threadcount=4, **on_file).accounting.ok == 50
     ycsbpy.load("workloada", recordcount=5, fieldcount=3, dropdata=True, **on_file)
     assert sql(file, "SELECT count(FIELD2), count(*), id FROM usertable, orders") == [(5, 5, 7)]

@@ -13,7 +13,7 @@ from ycsbpy.databases.mongodb.connector import UNAUTHORIZED_ERROR_CODE, short_er
 from ycsbpy.databases.mongodb.databases import ADMIN_DB, METADATA_COLLECTION, first_cursor_batch
 from ycsbpy.databases.mongodb.layout import CollectionLayout, read_collection_layout
 from ycsbpy.databases.mongodb.write_concern import is_mongos
-from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
+from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, UNMEASURED_S, Catalog, TableSample
 from ycsbpy.errors import UsageError
 from ycsbpy.tables.metadata.manifest import MANIFEST_METADATA_KEY
 from ycsbpy.wording import WarningLine
@@ -89,6 +89,17 @@ class MongoCatalog(Catalog):
             return await self.run_in_session(partial(self._collection(table).find_one, {}, ["_id"])) is None
         except _NotAllowedError:  # a load needs only the privilege to insert
             return False
+
+    async def _ycsbpy_sample(self, table: str) -> TableSample:
+        rows: list[tuple[bytes, Row | None]] = []
+        for direction in (1, -1):
+            cursor = self._collection(table).find(sort=[("_id", direction)], limit=ROWS_AT_EACH_END)
+            for document in await self.run_in_session(cursor.to_list):
+                key = document["_id"]
+                rows.append((str(key).encode(), extract_binary_fields(document) if type(key) is str else None))
+            if len(rows) < ROWS_AT_EACH_END:
+                break
+        return TableSample(rows, is_empty=not rows)
 
     async def check_access(self, table: str) -> None:
         """Raise ``UsageError`` if the user may not read the table. The test read uses the workload's read

@@ -19,7 +19,7 @@ from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.hashes import parse_hash_reply
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
 from ycsbpy.databases.redis.scenario_commands import CommandTable
-from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, Catalog, TableSample
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.ops import Result
 
@@ -35,6 +35,8 @@ __all__ = ["PROGRESS_INTERVAL_S", "RedisCatalog"]
 PROGRESS_INTERVAL_S = 2.0
 _KEYS_PER_SCAN = 2000
 """The number of keys that one ``SCAN`` visits. This blocks the server for about a millisecond."""
+_SCANS_PER_SAMPLE = 50
+_DIGITS_TO_ZERO = bytes.maketrans(b"123456789", b"000000000")
 
 
 class RedisCatalog(Catalog):
@@ -42,8 +44,9 @@ class RedisCatalog(Catalog):
 
     separator = "/"
 
-    def __init__(self, router: Router, keyprefix: str) -> None:
+    def __init__(self, router: Router, keyprefix: str, datatype: str) -> None:
         self._router = router
+        self._datatype = datatype.encode()
         self._keyprefix = keyprefix
         self.is_cluster = router.is_cluster
         self._notify: Callable[[str], None] = lambda _: None
@@ -77,6 +80,27 @@ class RedisCatalog(Catalog):
 
     async def is_empty(self, table: str) -> bool:
         return await self.has_no_keys(self.scan_key_pages(record_key(table, b"")), f"the table {printable(table)}")
+
+    async def _ycsbpy_sample(self, table: str) -> TableSample:
+        """Read one key of each shape that a limited scan finds. On a large server, that may be none of the table's."""
+        prefix, key_by_shape, scans = record_key(table, b""), dict[bytes, bytes](), 0
+        await check_can_list_keys(self._router)
+        async with aclosing(self.scan_key_pages(prefix)) as pages:
+            async for page in pages:
+                key_by_shape |= {key.translate(_DIGITS_TO_ZERO): key[len(prefix) :] for key in page}
+                scans += 1
+                if scans == _SCANS_PER_SAMPLE:
+                    break
+        keys = sorted(key_by_shape.values())
+        keys = list(dict.fromkeys([*keys[:ROWS_AT_EACH_END], *keys[-ROWS_AT_EACH_END:]]))
+        rows = await self._read_rows(prefix, keys)
+        records = [prefix + key for key, row in rows.items() if row]
+        types = await self._send_for_each_key(READ_OUTCOME_IF_NO_RESPONSE, "TYPE", records)
+        return TableSample(
+            list(rows.items()),
+            is_empty=not keys and scans < _SCANS_PER_SAMPLE,
+            has_other_layout=bool(set(types) - {self._datatype, b"none"}),
+        )
 
     async def has_no_keys(self, pages: AsyncGenerator[list[bytes]], subject: str) -> bool:
         """Return whether a key scan finds nothing. Reports progress, because scanning a large database is slow."""

@@ -58,7 +58,7 @@ class RedisDriver(Driver):
         # The catalog has separate connections: an abandoned call closes its connection, which must not fail operations.
         self._catalog_router = Router(replace(self._settings, pool_size=0), renewals)
         fields = RecordFieldSorter(config)
-        self._catalog = RedisCatalog(self._catalog_router, config.text("keyprefix"))
+        self._catalog = RedisCatalog(self._catalog_router, config.text("keyprefix"), config.text("redis.datatype"))
         layout = HashLayout if config.text("redis.datatype") == "hash" else JsonStringLayout
         self._layout = layout(self._router, fields, field_names(config))
         self._server_version = "unknown"

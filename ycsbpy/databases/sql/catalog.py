@@ -6,14 +6,15 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from functools import partial
+from operator import methodcaller
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import LOCK_TIMEOUT_ERRORS, NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
-from ycsbpy.databases.sql.layout import KeyIndexInfo, TableDdlOptions, TableLayout, TableName
+from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions, TableLayout, TableName
 from ycsbpy.databases.sql.optional_queries import BestEffortQueryRunner
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
-from ycsbpy.drivers.catalog import UNMEASURED_S
+from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, UNMEASURED_S, TableSample
 from ycsbpy.drivers.columns import (
     UNLIMITED_LENGTH,
     ColumnCatalog,
@@ -145,6 +146,26 @@ class SqlTableAdmin(ColumnCatalog):
         sql = f"SELECT 1 FROM {self._dialect.qualified_name(await self._resolve_name_cached(table))} LIMIT 1"
         rows = await self.run_admin_call(lambda connection: connection.fetch_rows(sql, []), NO_TABLE_ERROR)
         return isinstance(rows, Result) or not rows
+
+    async def _ycsbpy_sample(self, table: str) -> TableSample:
+        """Read the first and the last rows. A table without the key column is refused by the check of the columns."""
+        layout = await self._fetch_layout(await self._resolve_name_cached(table))
+        if KEY_COLUMN.lower() not in layout.columns or await self.is_empty(table):
+            return TableSample(is_empty=not layout.exists or KEY_COLUMN.lower() in layout.columns)
+        names = [name for name in layout.columns if name != KEY_COLUMN.lower()]
+        columns = ", ".join([KEY_COLUMN, *(self._select_for_sample(name, layout.columns[name]) for name in names)])
+        orders = [f"ORDER BY {KEY_COLUMN}", f"ORDER BY {KEY_COLUMN} DESC"] if layout.key_index.is_unique else [""]
+        found: list[Any] = []
+        for order in orders:
+            sql = f"SELECT {columns} FROM {self._dialect.qualified_name(layout.name)} {order} LIMIT {ROWS_AT_EACH_END}"
+            rows = await self.optional_queries.try_query("the table's rows", methodcaller("fetch_rows", sql, []))
+            found += () if isinstance(rows, Result) else rows
+        return TableSample.from_sql_rows(names, found)
+
+    def _select_for_sample(self, name: str, column: Column) -> str:
+        """Select a column as text. Of other types, it only matters whether they are ``NULL``."""
+        quoted = self._dialect.quoted(name)
+        return quoted if column.holds_text else f"CASE WHEN {quoted} IS NOT NULL THEN 'x' END"
 
     async def create(self, table: str) -> None:
         """Create the table unless it exists. Raises ``UsageError`` if an existing table cannot hold the records."""

@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.catalog import NOTES, Selection
+from ycsbpy.drivers.catalog import NOTES, ROWS_AT_EACH_END, Selection, TableSample
 from ycsbpy.drivers.columns import (
     UNLIMITED_LENGTH,
     ColumnCatalog,
@@ -143,6 +143,19 @@ class SqliteCatalog(ColumnCatalog):
 
     async def is_empty(self, table: str) -> bool:
         return not (await self._columns(table) and await self._query(f"SELECT 1 FROM {quote(table)} LIMIT 1"))
+
+    async def _ycsbpy_sample(self, table: str) -> TableSample:
+        """Read the first and the last rows. A table without the key column is refused by the check of the columns."""
+        columns = await self._columns(table)
+        if "ycsb_key" not in columns:
+            return TableSample(is_empty=not columns)
+        names = [name for name in columns if name != "ycsb_key"]
+        selected = ", ".join(f"CAST({quote(name)} AS BLOB)" for name in ("YCSB_KEY", *names))
+        rows = []
+        for order in ("ASC", "DESC"):
+            sql = f"SELECT {selected} FROM {quote(table)} ORDER BY YCSB_KEY {order} LIMIT {ROWS_AT_EACH_END}"
+            rows += await self._query(sql)
+        return TableSample.from_sql_rows(names, rows) if rows else TableSample(is_empty=True)
 
     async def create(self, table: str) -> None:
         if not await self._columns(table):

@@ -17,16 +17,14 @@ from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.statement_progress import report_elapsed_time
-from ycsbpy.tables.columns import are_all_columns_ours
-from ycsbpy.tables.field_lists import recorded_fields
 from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.tables.lifecycle.ownership import describe_foreign_row, find_fields_of_classes, was_empty_before_first_load
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY, Manifest
 from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
+from ycsbpy.tables.records.sample import sample_table
 from ycsbpy.wording import format_count
-from ycsbpy.workload.base import Fields
-from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
@@ -87,7 +85,8 @@ class Dropped:
         if self.was_described:
             line += " and dropped its manifest" if self._was_table_truncated else " and its manifest"
         if self.kept:
-            line += f"\nkept {format_count(self.kept, 'key')} of another table or application (--all-keys deletes them)"
+            kept = format_count(self.kept, "key")
+            line += f"\nkept {kept} of another table or application, or of unknown origin (--all-keys deletes them)"
             line += f"\nthe first: {repr(self.example[:60])[1:]}"
         return [*line.splitlines(), *self.remarks]
 
@@ -123,20 +122,19 @@ class TableDropper:
         name = f"{table.name}:{inner}"[:-1]
         self.result = Dropped(name, was_described=stored is not None, _were_scenario_tables_dropped=has_scenario_tables)
         named = Manifest.from_config(config)
+        self._config = config
+        self._foreign_sql_row = ""
         self._recognizer = BenchmarkDataRecognizer(named, stored)
-        self._class_fields: set[str] = set()
         self._checked_records = 0
         self._has_ycsb_rows = not (stored or named).is_from_scenario
-        self._key_predicate = (
-            None if all_keys or has_scenario_tables else self._lifecycle.make_benchmark_key_matcher(load_only=True)
-        )
-        self._has_discovered_operation_keys = False
+        # An application's key can have the shape of a scenario's, so that counts only in a table that was empty.
+        uses_patterns = was_empty_before_first_load(table) and not (all_keys or has_scenario_tables)
+        self._key_predicate = self._lifecycle.make_benchmark_key_matcher(load_only=True) if uses_patterns else None
+        self._has_discovered_operation_keys = not uses_patterns
         self._dry_run_lock = asyncio.Lock()
         self._deletes_any_key = False
         # Without a pattern, a scenario's keys are known only if its load found the table empty.
-        self._may_delete_any_key = (
-            stored is not None and stored.is_from_scenario and not stored.table_had_keys_before_load
-        )
+        self._may_delete_any_key = stored is not None and stored.is_from_scenario and uses_patterns
         if named.is_from_scenario and stored is not None and stored.workload != named.workload:
             self._may_delete_any_key = False
         self._table = table
@@ -154,7 +152,8 @@ class TableDropper:
         """
         table = self._table
         try:
-            self._class_fields = {name.lower() for name in await self._find_fields_of_classes(workload)}
+            self._recognizer.accept_fields(await find_fields_of_classes(table, workload))
+            self._foreign_sql_row = await self._describe_foreign_sql_row(workload)
             if not table.metadata and await self._can_drop_atomically():
                 await self._drop_table_atomically()
             else:
@@ -174,17 +173,15 @@ class TableDropper:
             raise ClusterError(f"{table} is not dropped yet ({error}); repeat the command") from None
         return self.result
 
-    async def _find_fields_of_classes(self, workload: Workload | type[Workload] | None) -> Iterable[str]:
-        """Return the columns that users' ``Workload`` classes and traces have declared or written."""
-        table = self._table
-        recorded = recorded_fields(table)
-        if workload is None or is_defined_by_ycsbpy(workload.draw) or not isinstance(table.catalog, ColumnCatalog):
-            return recorded
-        declared = getattr(workload, "fields", None)  # on a class, it may be a property
-        if isinstance(declared, Fields):
-            return [*recorded, *declared.names]
-        columns = await table.catalog.read_columns(table.name)
-        return columns.lengths if are_all_columns_ours(table, columns) else recorded
+    async def _describe_foreign_sql_row(self, workload: Workload | type[Workload] | None) -> str:
+        """Describe a row of an SQL table that a load would refuse. ``dropdata`` goes only by the columns."""
+        table, config = self._table, self._config
+        if self.all_keys or config.boolean("dropdata") or not isinstance(table.catalog, ColumnCatalog):
+            return ""
+        if was_empty_before_first_load(table):
+            return ""
+        sample = await sample_table(table.driver, table.catalog, table.name, config.text("keyprefix"))
+        return await describe_foreign_row(table, config, workload, sample)
 
     async def _can_drop_atomically(self) -> bool:
         """Return whether the drop cannot be left half done, because the table is empty or is dropped atomically.
@@ -260,9 +257,8 @@ class TableDropper:
 
         ``--all-keys`` disables this check.
         """
-        for name in names:
-            if name.lower() not in self._class_fields and not self._recognizer.is_benchmark_field(name):
-                self.refuse(f'it has the field "{printable(name)}", which is not fieldnameprefix and a number')
+        if reason := self._recognizer.why_fields_are_foreign(names) or self._foreign_sql_row:
+            self.refuse(reason)
 
     async def check_records(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
@@ -273,8 +269,8 @@ class TableDropper:
         others = [key for key in keys if not self._key_belongs_to_table(key)]
         for at in range(0, len(others), _READ_BATCH_SIZE):
             for key, row in (await rows(others[at : at + _READ_BATCH_SIZE])).items():
-                if not self._recognizer.is_benchmark_record(key, row):
-                    self.refuse(f"its record {repr(key[:60])[1:]} has other fields")
+                if reason := self._recognizer.why_record_is_foreign(key, row):
+                    self.refuse(reason)
         self._checked_records += len(keys)
 
     def refuse(self, reason: str) -> None:

@@ -5,9 +5,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config import make_config
-from ycsbpy.config.properties import names_with_role
-from ycsbpy.config.property_class import Role
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
 from ycsbpy.tables.actions.record_range import find_end_of_records
@@ -21,14 +18,13 @@ from ycsbpy.tables.metadata.manifest import (
     is_set_by_user,
 )
 from ycsbpy.tables.progress.inserts import find_end_of_inserted_range
-from ycsbpy.tables.records.lookup import records_exist
-from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkload, make_workload
+from ycsbpy.tables.records.lookup import make_key_generating_workload, records_exist
+from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES, ConfigWithWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.table import BenchmarkTable
-    from ycsbpy.workload.base import Workload
 
 __all__ = ["fill_config_from_interrupted_load", "fill_config_from_table_metadata"]
 
@@ -57,10 +53,10 @@ async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: Be
             raise
         first = range(min(_KEY_SAMPLE_SIZE, manifest.total_records, config.integer("recordcount") or _KEY_SAMPLE_SIZE))
         wanted = await records_exist(
-            driver, _make_key_generating_workload(Manifest.from_config(config), table.name), first
+            driver, make_key_generating_workload(Manifest.from_config(config), table.name), first
         )
         if not all(wanted) or all(
-            await records_exist(driver, _make_key_generating_workload(manifest, table.name), first)
+            await records_exist(driver, make_key_generating_workload(manifest, table.name), first)
         ):
             raise
     config = config.with_warning(f"another tool has reloaded {table}, so its manifest is not used")
@@ -94,7 +90,7 @@ async def _apply_table_metadata_to_config(driver: Driver | SyncDriver, table: Be
     has_count = is_set_by_user(config, "recordcount")
     if has_count and config.integer("recordcount") <= manifest.total_records:
         return fill_config_from_dataset_manifest(config, text)
-    keys = _make_key_generating_workload(manifest, table.name)
+    keys = make_key_generating_workload(manifest, table.name)
     known = max(manifest.total_records, await find_end_of_inserted_range(driver, table, keys, manifest.total_records))
     records = await find_end_of_records(driver, keys, known)
     if has_count and _is_range_within(config, records):
@@ -113,9 +109,3 @@ def _is_range_within(config: Config, records: int) -> bool:
     """Return whether the user confines a command to a range among the first ``records`` records."""
     count = config.optional_integer("insertcount")
     return count is not None and config.integer("insertstart") + count <= records
-
-
-def _make_key_generating_workload(manifest: Manifest, table: str) -> Workload:
-    """Return a workload that generates keys in the format given by a table's load settings (``manifest``)."""
-    values = {name: manifest.properties[name] for name in names_with_role(Role.KEYS) if name in manifest.properties}
-    return make_workload(make_config({**values, "table": table, "recordcount": 1}), 0)

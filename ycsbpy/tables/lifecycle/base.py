@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.settings import database_may_evict_records
 from ycsbpy.drivers.capabilities import get_table_admin
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
-from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY, DROP_IN_PROGRESS_KEY
+from ycsbpy.tables.metadata.manifest import CLAIM_METADATA_KEY, DELETES_METADATA_KEY, DROP_IN_PROGRESS_KEY
 from ycsbpy.tables.progress.checkpoints import Checkpointer
 from ycsbpy.tables.table import BenchmarkTable
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities, JobToValidate
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.scenario.load import ScenarioDataLoader
-    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ReadOnlyJobView
+    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
 
 __all__ = ["DataLifecycle"]
@@ -92,12 +92,20 @@ class DataLifecycle:
         not saved."""
         return config
 
-    async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable) -> None:
-        """Raise ``UsageError`` if the existing data make it unsafe to load."""
+    async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable, report: ProblemCallback) -> None:
+        """Raise ``UsageError`` if the existing data make it unsafe to load. ``report`` gets what ``--force`` allows."""
+        from ycsbpy.tables.lifecycle.leftovers import check_no_other_records_remain
+        from ycsbpy.tables.lifecycle.ownership import examine_table
+
+        if job.drops_table:  # the drop spares what is not a benchmark's
+            return
         if job.ingests:
             from ycsbpy.tables.progress.ingested_ranges import check_table_can_be_ingested
 
             await check_table_can_be_ingested(table, job.config)
+        sample = await examine_table(job, table, report)
+        if job.command == "load":
+            await check_no_other_records_remain(job, table, sample, report)
 
     async def create_table(self, table: BenchmarkTable) -> None:
         """Create the table unless it exists, before a job writes to it."""
@@ -202,7 +210,7 @@ class DataLifecycle:
 
 def _metadata_keys_to_fetch(config: Config) -> list[str]:
     """Return the names of the metadata entries to fetch one by one if the driver cannot list a table's entries."""
-    names = [DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY]
+    names = [CLAIM_METADATA_KEY, DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY]
     if config.integer("recordcount"):
         names.append(ShardLoadRange.from_config(config).checkpoint_name(config))
     return names

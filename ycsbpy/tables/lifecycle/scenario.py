@@ -10,6 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.catalog import TableSample
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
@@ -60,7 +61,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
-    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ReadOnlyJobView
+    from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.state import TableLoadState
@@ -162,15 +163,25 @@ class ScenarioDataLifecycle(DataLifecycle):
             reason = f"names only the scenario's metadata, so {table} would not be used"
             raise UsageError(f"--table {reason}; {hint_on_using_other_tables(self._scenario)}")
 
-    async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable) -> None:
+    async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable, report: ProblemCallback) -> None:
         """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
 
         Existing rows are no conflict if the load is meant to add to them, with ``--resume`` or an explicit
         ``insertstart``.
         """
         if (catalog := _get_scenario_table_group(table)) is None:
+            await super().check_safe_to_load(job, table, report)
             return
         await self._validate_configured_table_name(catalog, table)
+        table.has_only_benchmark_keys = True  # its drop goes by the tables that it has created, and not by keys
+        if (
+            isinstance(catalog, ScenarioKeyValueTable)
+            and not job.drops_table
+            and await catalog.table_manager.has_key_value_table(table.name)
+        ):
+            from ycsbpy.tables.lifecycle.leftovers import check_no_other_records_remain
+
+            await check_no_other_records_remain(job, table, TableSample(is_empty=await table.is_empty()), report)
         adds_records = job.config.was_set("insertstart")
         is_first = _is_first_shard_of_load(job) or (
             self._config.is_resumed_load() and job.config.integer("insertstart") > 0
@@ -225,8 +236,10 @@ class ScenarioDataLifecycle(DataLifecycle):
         schema, catalog = partial(self._workload.create_schema, driver, notify), _get_scenario_table_group(table)
         if isinstance(catalog, ScenarioKeyValueTable) and self._workload.is_loaded_via_key_value_api:
             await catalog.table_manager.create_key_value_table(self._workload.table)
-        if table is not None and self._scenario.schema_steps:
-            table.was_empty = bool(self.tables_listed_in_script) or await table.is_empty()
+        if table is not None and catalog is None and self._scenario.schema_steps:  # it writes before the manifest
+            from ycsbpy.tables.lifecycle.ownership import claim_table
+
+            await claim_table(table)
         has_own_objects = (
             self.tables_listed_in_script or self.runs_custom_ddl or self._scenario._before_run_hooks_that_write  # noqa: SLF001
         )
@@ -297,6 +310,8 @@ class ScenarioDataLifecycle(DataLifecycle):
             _get_scenario_table_group(table),
             self._scenario._before_run_hooks_that_write,  # noqa: SLF001
         )
+        if table is not None and catalog is None and job.may_write and not self._workload.needs_load:
+            await _claim_table_if_empty(table)
         if catalog is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.remember_absent_tables()
@@ -472,6 +487,16 @@ class ScenarioDataLifecycle(DataLifecycle):
         if table.dataset_manifest is not None:
             return table.dataset_manifest.matches_workload(self._config)
         return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
+
+
+async def _claim_table_if_empty(table: BenchmarkTable) -> None:
+    """Let a later drop recognise the keys of a scenario that has no load."""
+    from ycsbpy.tables.lifecycle.ownership import claim_table, is_claimed
+
+    with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
+        if table.uses_metadata and not is_claimed(table) and await table.is_empty():
+            table.has_only_benchmark_keys = True
+            await claim_table(table)
 
 
 async def _mark_table_as_damaged(table: BenchmarkTable) -> None:

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.errors import UsageError
 
 __all__ = [
+    "CLAIM_METADATA_KEY",
     "CREATED_TABLES_METADATA_KEY",
     "DELETES_METADATA_KEY",
     "DROP_IN_PROGRESS_KEY",
@@ -48,6 +49,8 @@ __all__ = [
 MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY = "", "drop", "deletes"
 """The keys of three entries in a table's metadata: the manifest, the "drop in progress" marker, and the ranges of
 deleted records."""
+CLAIM_METADATA_KEY = "claim"
+"""The name of the metadata entry which shows that a benchmark has taken a table that has no manifest."""
 CREATED_TABLES_METADATA_KEY = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
 INGESTED_RANGES_METADATA_KEY = "ingested"
@@ -174,8 +177,8 @@ class Manifest:
     properties_for_load_phase: Mapping[str, str]
     explicit_properties: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the properties that the user set explicitly for the load."""
-    table_had_keys_before_load: bool = field(default=False, compare=False, repr=False)
-    """Whether the table already held someone else's keys before the benchmark data were loaded."""
+    table_may_have_had_keys: bool = field(default=False, compare=False, repr=False)
+    """False if the table is known to have been empty before its first load."""
     secret_fingerprints: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """A hash of each secret setting, such as an encryption key, that the table was loaded with. Keyed by setting
     name."""
@@ -215,14 +218,16 @@ class Manifest:
             MANIFEST_FORMAT.check_version(stored, f"table {printable(table)}")
             usual = {name: str(stored[name]) for name in _REQUIRED_PROPERTIES}
             more = {name: str(value) for name, value in stored.get("more", {}).items()}
+            workload = str(stored.get("workload", ""))
+            was_examined = stored.get("examined") or workload.startswith("scenario ")
             return cls(
                 properties=usual | more,
                 total_records=max(int(stored.get("allrecords", 0)), int(str(stored["recordcount"]))),
                 seed=int(stored["seed"]) if "seed" in stored else None,
-                workload=str(stored.get("workload", "")),
+                workload=workload,
                 properties_for_load_phase={name: str(stored[name]) for name in _LOAD_ONLY_PROPERTIES if name in stored},
                 explicit_properties=tuple(map(str, stored["given"])) if "given" in stored else None,
-                table_had_keys_before_load=bool(stored.get("shared")),
+                table_may_have_had_keys=bool(stored.get("shared")) or not was_examined,
                 secret_fingerprints={name: str(trace) for name, trace in stored.get("secrets", {}).items()},
                 parameters_affecting_ddl=None if stored.get("schema") is None else tuple(map(str, stored["schema"])),
                 is_ingested=stored.get("ingested") is True,
@@ -234,7 +239,8 @@ class Manifest:
         info = {"allrecords": self.total_records, "seed": self.seed, "workload": self.workload, "version": __version__}
         signs = {
             "given": self.explicit_properties or (),
-            "shared": self.table_had_keys_before_load,
+            "shared": self.table_may_have_had_keys,
+            "examined": True,
             "secrets": dict(self.secret_fingerprints),
         }
         if self.is_ingested:
@@ -269,6 +275,19 @@ class Manifest:
         return {
             name: text for name, text in self.properties.items() if name not in (self.parameters_affecting_ddl or ())
         }
+
+    def describe_other_shape(self, new: Manifest) -> str:
+        """Describe the properties that give this load's records other keys or values than those of ``new``, as in
+        "with fieldlength=700". Return an empty string if at most their number differs."""
+        then = {**_OPTIONAL_DEFAULTS, **self.data_generation_properties, **self.properties_for_load_phase}
+        now = {**_OPTIONAL_DEFAULTS, **new.data_generation_properties, **new.properties_for_load_phase}
+        differences = [
+            f"{name}={text}"
+            for name, text in then.items()
+            if name in now.keys() - {"recordcount", "tikv.ttl"}
+            and text not in (now[name], mask_secrets_by_legacy_rules(name, now[name]))
+        ]
+        return f"with {' and '.join(differences)}" if differences else ""
 
     def ddl_params_with_unknown_values(self, config: Config) -> list[str]:
         """Return the names of the parameters that affect the table definitions, but whose values were not saved at load

@@ -33,7 +33,7 @@ from ycsbpy.tables.metadata.manifest import (
 from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.records.failover_watch import FailoverWatch
-from ycsbpy.tables.records.lookup import estimate_missing_fraction
+from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record, records_exist
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
@@ -233,9 +233,11 @@ class Checkpointer(NullObserver):
                 for name in parts
                 if name != self._name and read_possibly_lost_record_ranges(table, [name]).written_during_outages
             ]
-        if new.is_from_scenario and await self._has_keys_from_other_workloads(old, new):
-            new = replace(new, table_had_keys_before_load=True)
-            warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
+        new = replace(new, table_may_have_had_keys=not table.has_only_benchmark_keys)
+        if old is None and new.table_may_have_had_keys:  # another tool may have loaded more records
+            size = await self._find_end_of_records(new.total_records)
+            has_later_records = size > new.total_records
+            new = replace(new, total_records=size)
         if old is not None and old.is_from_scenario and not new.is_from_scenario:
             warn(
                 f"this load replaces the manifest of the {printable(old.workload)}, which has the same name as {table}"
@@ -262,6 +264,14 @@ class Checkpointer(NullObserver):
         """Return the progress of an ingest, which an ordinary load takes over."""
         return set() if self.is_ingest else self._table.metadata.keys() & {INGESTED_RANGES_METADATA_KEY}
 
+    async def _find_end_of_records(self, start: int) -> int:
+        """Return the number after the table's last record, or ``start`` if no such record is found from there on."""
+        driver = cast("Driver | SyncDriver", self._table.driver)
+        with suppress(ClusterError):
+            if isinstance(self._workload, CoreWorkload) and all(await records_exist(driver, self._workload, [start])):
+                return await first_unused_record(driver, self._workload, start)
+        return start
+
     async def _find_missing_fraction(self, records: range) -> float | None:
         """Return which fraction of these records the table lacks, judging by a sample; ``None`` if that is unknown."""
         if not records:
@@ -286,16 +296,6 @@ class Checkpointer(NullObserver):
 
     def _load_step_info_for_checkpoint(self) -> dict[str, Any]:
         return {}
-
-    async def _has_keys_from_other_workloads(self, old: Manifest | None, new: Manifest) -> bool:
-        """Return whether the table may contain keys written by another workload or application."""
-        if old is not None and old.workload == new.workload:
-            return old.table_had_keys_before_load
-        if self._table.was_empty or await self._table.is_empty():
-            return False
-        await self._table.refresh_metadata()  # another shard may have stored the manifest and started loading
-        now = self._table.dataset_manifest
-        return now is None or now.workload != new.workload or now.table_had_keys_before_load
 
     def progress(self, progress: PhaseProgress) -> None:
         """Handle a periodic progress report by saving a checkpoint in the background."""

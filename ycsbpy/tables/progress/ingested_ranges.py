@@ -97,7 +97,7 @@ async def check_table_can_be_ingested(table: BenchmarkTable, config: Config) -> 
     is_ingested = manifest is not None and manifest.is_ingested
     if (is_ingested and is_setting_from_resumed_load(config.origin("insertstart"))) or await table.is_empty():
         return
-    advice = "drop it first, or choose another --table"
+    advice = "-p dropdata=true deletes a benchmark's records first, or choose another --table"
     if is_ingested and INGESTED_RANGES_METADATA_KEY in table.metadata:
         advice = "--resume continues its unfinished load"
     raise config.error("tikv.ingest", f"needs an empty table, but {table} has records; {advice}")

@@ -16,7 +16,9 @@ import asyncio
 import threading
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
+from ycsbpy.config import make_config
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, names_with_role
+from ycsbpy.config.property_class import Role
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
@@ -25,12 +27,14 @@ from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import run_in_thread_until_done
 from ycsbpy.workload.core import CoreWorkload, get_insert_tracker, possibly_missing_records
 from ycsbpy.workload.gaps import MissingRecordRanges
+from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
 
     from ycsbpy.drivers.base import SyncDriver
     from ycsbpy.ops import Result
+    from ycsbpy.tables.metadata.manifest import Manifest
     from ycsbpy.workload.base import Workload
 
 __all__ = [
@@ -39,6 +43,7 @@ __all__ = [
     "estimate_missing_fraction",
     "first_existing_record",
     "first_unused_record",
+    "make_key_generating_workload",
     "records_exist",
 ]
 
@@ -57,6 +62,12 @@ _END_OF_TABLE_PROBE_OFFSETS = [
 PROBE_OFFSETS_PAST_LAST_RECORD = [*range(MAX_CONSECUTIVE_MISSING_RECORDS), *_END_OF_TABLE_PROBE_OFFSETS]
 """The distances to look ahead from a missing record number, up to about 60 million. If no record exists at any of them,
 the table ends there."""
+
+
+def make_key_generating_workload(manifest: Manifest, table: str) -> Workload:
+    """Return a workload that generates keys in the format given by a table's load settings (``manifest``)."""
+    values = {name: manifest.properties[name] for name in names_with_role(Role.KEYS) if name in manifest.properties}
+    return make_workload(make_config({**values, "table": table, "recordcount": 1}), 0)
 
 
 async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:

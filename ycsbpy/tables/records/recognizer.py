@@ -1,11 +1,15 @@
-"""Distinguishes benchmark records from an application's data, on any database."""
+"""Distinguishes benchmark records from an application's data, on any database. Loads and drops both use this rule."""
 
 from __future__ import annotations
 
 import re
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.values import printable
+
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ycsbpy.ops import Row
     from ycsbpy.tables.metadata.manifest import Manifest
 
@@ -14,6 +18,8 @@ __all__ = ["BenchmarkDataRecognizer"]
 _MIN_NUMBER_IN_HASHED_KEY = 10**12
 """The threshold for recognising hashed YCSB keys, such as ``user6284781860667377211``. Almost all hashes are above it,
 while an application's sequential ids, as in ``user42``, are below it."""
+_KEY_NUMBER_PATTERN = re.compile(rb"(?P<prefix>.*?)-?(?P<number>[0-9]+)[A-Za-z]*", re.DOTALL)
+"""Splits a generated key. ``maxkeylength`` adds the letters."""
 
 
 class BenchmarkDataRecognizer:
@@ -21,6 +27,7 @@ class BenchmarkDataRecognizer:
     configured name prefixes and those that the table was loaded with."""
 
     def __init__(self, configured: Manifest, stored: Manifest | None) -> None:
+        self._class_fields: set[str] = set()
         loads = (stored or configured, configured)
         key_starts = [load.properties["keyprefix"].encode(errors="surrogateescape") for load in loads]
         self._numbered_key_pattern = re.compile(b"(?:%s)-?(?P<number>[0-9]+)" % b"|".join(map(re.escape, key_starts)))
@@ -28,18 +35,22 @@ class BenchmarkDataRecognizer:
         self._field_pattern = re.compile(f"(?:{'|'.join(map(re.escape, field_starts))})[0-9]+")
         self._first_fields = {f"{start}0" for start in field_starts}
         self._loaded_key_numbers = range(0)
-        if stored is not None and not stored.is_from_scenario:
+        if stored is not None and not stored.is_from_scenario and not stored.table_may_have_had_keys:
             self._loaded_key_numbers = range(_MIN_NUMBER_IN_HASHED_KEY, 2**63 + 1)
             if stored.properties["insertorder"] == "ordered":
                 self._loaded_key_numbers = range(stored.total_records)
+
+    def accept_fields(self, names: Iterable[str]) -> None:
+        """Count these columns of a user's class as a benchmark's too."""
+        self._class_fields |= {name.lower() for name in names}
 
     def has_ycsb_key_format(self, key: bytes) -> bool:
         """Return whether a key consists of ``keyprefix`` and a number."""
         return self._numbered_key_pattern.fullmatch(key) is not None
 
     def matches_loaded_keys(self, key: bytes) -> bool:
-        """Return whether the key has the prefix and number range of the keys loaded into this table. Such a key counts
-        as benchmark data, whatever its value."""
+        """Return whether the key has the prefix and number range of the keys loaded into this table, which had no
+        others then. Such a key counts as benchmark data, whatever its value."""
         found = self._numbered_key_pattern.fullmatch(key)
         return found is not None and int(found["number"][-30:]) in self._loaded_key_numbers
 
@@ -56,3 +67,37 @@ class BenchmarkDataRecognizer:
         if not row or not all(map(self.is_benchmark_field, row)):
             return False
         return self.has_ycsb_key_format(key) or any(name.lower() in self._first_fields for name in row)
+
+    def why_fields_are_foreign(self, names: Iterable[str]) -> str:
+        """Describe the first field that neither YCSB nor a user's class writes; empty if there is none."""
+        for name in names:
+            if name.lower() not in self._class_fields and not self.is_benchmark_field(name):
+                return f'it has the field "{printable(name)}", which is not fieldnameprefix and a number'
+        return ""
+
+    def why_record_is_foreign(self, key: bytes, row: Row | None, *, has_field_names: bool = True) -> str:
+        """Say why a key and its value are no benchmark's; empty if they are. TiKV's rows have no field names."""
+        if self.is_benchmark_record(key, row) or (row and not has_field_names):
+            return ""
+        return f"its record {_show(key)} has other fields" if key else "one of its values is not a record"
+
+    def why_sql_row_is_foreign(self, key: bytes, row: Row | None, *, by_key: bool) -> str:
+        """Say why a row is no benchmark's; empty if it is. ``row`` has the columns that are not ``NULL``.
+
+        Whoever writes to a table must use its columns. So in a table of the user's, keys count too (``by_key``).
+        """
+        if reason := self.why_fields_are_foreign(row or ()):
+            return reason
+        if by_key and not self._is_generated_key(key):
+            return f"its key {_show(key)} is not keyprefix and a number"
+        return ""
+
+    def _is_generated_key(self, key: bytes) -> bool:
+        if (found := _KEY_NUMBER_PATTERN.fullmatch(key)) is None:
+            return False
+        is_hashed = int(found["number"][-30:]) >= _MIN_NUMBER_IN_HASHED_KEY
+        return is_hashed or found["prefix"] == b"user" or self.has_ycsb_key_format(key[: found.end("number")])
+
+
+def _show(key: bytes) -> str:
+    return repr(key[:60])[1:]
