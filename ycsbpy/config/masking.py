@@ -30,7 +30,6 @@ from urllib.parse import quote, quote_plus, unquote
 
 from ycsbpy.config.database_url import BAD_PORT_PATTERN
 from ycsbpy.config.properties import PROPERTY_TABLE
-from ycsbpy.config.shell_commands import program_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
@@ -256,10 +255,10 @@ def mask_command_line(arguments: Sequence[str], secret: Collection[str] = ()) ->
         name = name.strip()
         if hide_next:
             shown.append(MASK)
-        elif previous in _SHELL_COMMAND_FLAGS:
-            shown.append(program_of(argument))
-        elif equals and name in _SHELL_COMMAND_FLAGS:
-            shown.append(f"{name}={program_of(value)}")
+        elif previous in _SHELL_COMMAND_FLAGS or (equals and name in _SHELL_COMMAND_FLAGS):
+            from ycsbpy.config.shell_commands import program_of
+
+            shown.append(program_of(argument) if previous in _SHELL_COMMAND_FLAGS else f"{name}={program_of(value)}")
         elif equals and ":" not in name:
             shown.append(
                 argument.removesuffix(value) + (MASK if name.lower() in map(str.lower, secret) else masked(name, value))
