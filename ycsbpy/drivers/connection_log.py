@@ -35,9 +35,6 @@ class ConnectionLog:
         self.listeners: list[Callable[[], None]] = []
         """Callbacks for any sign of a restart or failover, after which the server may have lost writes."""
         self.no_reconnect_reason = ""
-        self.pooler_with_settings = ""
-        """The label of the server, if it is a connection pooler and the scenario has an ``on_connect`` hook. The report
-        then warns that session settings may not persist."""
         self.setting_before_run = ""
         """A statement with which the ``before_run`` hook changed a session setting. The report warns about it, because
         the clients use other connections."""
@@ -162,12 +159,6 @@ class ConnectionLog:
             yield self.cache_warning
         if self.parameter_warning:
             yield make_problem(ProblemKind.WARNING, self.parameter_warning)
-        if self.pooler_with_settings:
-            yield make_problem(
-                ProblemKind.SETTINGS_NOT_KEPT,
-                f"{self.pooler_with_settings} is a pooler; in transaction mode, what on_connect sets reaches only some "
-                "calls, and other applications too; write SET LOCAL in each transaction, or use session mode",
-            )
         if self.setting_before_run:
             yield make_problem(
                 ProblemKind.SETTINGS_NOT_KEPT,

@@ -23,6 +23,7 @@ from ycsbpy.databases.postgres.hosted_services import HOSTED_SERVICE_QUERY, adju
 from ycsbpy.databases.postgres.hosts import HostSelector
 from ycsbpy.databases.postgres.login import ROUTE_TO_PRIMARY_HINT, Handshake
 from ycsbpy.databases.postgres.login_stream import LoginStream, connect_asyncpg
+from ycsbpy.databases.postgres.pooler import are_sessions_shared
 from ycsbpy.databases.postgres.properties import PROPERTIES
 from ycsbpy.databases.postgres.replication import ReplicationGuard
 from ycsbpy.databases.postgres.session_timeouts import describe_timeouts, disable_timeouts
@@ -213,6 +214,18 @@ class PostgresDialect(Dialect):
         if not self.settings.load_balance_hosts:
             self.address = str(self.hosts.last_success.server)
         return connection
+
+    async def find_unavailable_servers(self) -> Sequence[str]:
+        """Try each host if they share the load. A list of hosts for failover, or for finding the primary, does not."""
+        settings = self.settings
+        wants_single_primary = self._has_pages and settings.target_session_attrs in ("primary", "read-write")
+        if not settings.load_balance_hosts or len(settings.servers) == 1 or wants_single_primary:
+            return ()
+
+        async def log_in_and_out(attempt: ConnectAttempt) -> None:
+            await (await self._open_connection(attempt)).close_gracefully()
+
+        return await self.hosts.find_unavailable(log_in_and_out)
 
     def session_settings(self) -> PostgresSettings:
         """Return the settings for a new connection.
@@ -517,6 +530,10 @@ class PostgresDriver(SqlDriver):
         return ReplicationGuard(self.dialect, self._catalog)
 
     async def check_server_can_run_job(self, intent: JobToValidate) -> None:
+        if intent.is_scenario and self.dialect.has_pooler:
+            self.dialect.shares_sessions = await self._calls.run_admin_call(
+                self._admin_pool, partial(are_sessions_shared, self.dialect)
+            )
         checker = self.create_preflight_checker(intent)
         await checker.check_server_can_run_job()
         await self.replication.check_job(intent)

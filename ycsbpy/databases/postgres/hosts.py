@@ -82,6 +82,19 @@ class HostSelector:
                     return connection
         raise NoUsableHostError("; ".join(f"{server}: {reason}" for server, reason in reasons.items())) from cause
 
+    async def find_unavailable(self, log_in: Callable[[ConnectAttempt], Awaitable[None]]) -> list[str]:
+        """Call ``log_in`` for each server, and describe those for which it fails."""
+        unavailable = []
+        for server in self._settings.servers:
+            try:
+                async with asyncio.timeout(self._settings.connect_timeout_s):
+                    await self._connect_to(server, "any", log_in)
+            except TimeoutError:
+                unavailable.append(f"pg at {server}: no response within {self._settings.connect_timeout_s:.3g} s")
+            except Exception as error:  # noqa: BLE001  any failure keeps the load from this server
+                unavailable.append(f"pg at {server}: {self._explain_error(error)}")
+        return unavailable
+
     def _acceptable_roles(self) -> tuple[str, ...]:
         """Return the server roles that a new connection accepts, such as ``primary`` or ``any``, in order of
         preference.

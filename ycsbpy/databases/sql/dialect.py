@@ -177,6 +177,9 @@ class Dialect(Connector[SqlConnection]):
     worker_index_and_count = UNSHARDED
     is_benchmark_run_phase = False
     has_pooler = False
+    shares_sessions = False
+    """Whether a pooler gives one server session to several clients. It is determined only for scenarios."""
+    _servers_left_out: Sequence[str] = ()
     has_ddl_lock_timeout = True
     """Whether the server supports ``limit_lock_waits``."""
     server_is_read_only = False
@@ -230,6 +233,29 @@ class Dialect(Connector[SqlConnection]):
         """
         later = (self.address_for_connection(0, skipped) for skipped in itertools.count())
         self._next_addresses = itertools.chain(map(self.address_for_connection, numbers), later)
+
+    async def leave_out_unavailable_servers(self) -> None:
+        """If there are several servers, go on with those that accept a login."""
+        reasons = {}
+        for address in self.addresses if len(self.addresses) > 1 else ():
+            try:
+                async with asyncio.timeout(self.connect_timeout_s):
+                    connection = await self._connect_with_tls_fallback(*address)
+                    try:
+                        await connection.close_gracefully()
+                    finally:
+                        connection.abort()
+            except TimeoutError:
+                reasons[address] = f"no response within {self.connect_timeout_s:g} s"
+            except Exception as error:  # noqa: BLE001  the next server may work
+                reasons[address] = self.explain_connect_error(error)
+        if 0 < len(reasons) < len(self.addresses):
+            self.addresses = [address for address in self.addresses if address not in reasons]
+            self._servers_left_out = [f"{self.server_label_at(*address)}: {why}" for address, why in reasons.items()]
+
+    async def find_unavailable_servers(self) -> Sequence[str]:
+        """Describe each server that should take a share of the connections, but is down."""
+        return self._servers_left_out
 
     async def has_row_on_new_connection(self, query: str) -> bool:
         """Return whether a query finds a row on the server that a new connection reaches."""

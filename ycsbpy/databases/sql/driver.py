@@ -79,6 +79,7 @@ class SqlDriver(Driver):
         check_server_can_run_job=lambda driver, intent: driver.create_preflight_checker(
             intent
         ).check_server_can_run_job(),
+        find_unavailable_servers=lambda driver: driver.dialect.find_unavailable_servers(),
         validate_and_split_statements=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
         supported_query_apis=frozenset({"keys", "sql"}),
         create_table_manager=lambda driver: driver.create_table_manager(driver.catalog()),
@@ -112,6 +113,7 @@ class SqlDriver(Driver):
         self._total_clients = 1
 
     async def open(self) -> None:
+        await self.dialect.leave_out_unavailable_servers()
         self._server = await self._detect_server_version()
         await self._catalog.refresh_table_definition(self._table)
 

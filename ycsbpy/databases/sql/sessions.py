@@ -22,9 +22,12 @@ from ycsbpy.databases.sql.statements.mysql_literals import (
     require_utf8mb4_charset,
 )
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, max_cached_statements, parse
-from ycsbpy.databases.sql.statements.session_changes import modifies_session_state, restarts_transaction
+from ycsbpy.databases.sql.statements.session_changes import (
+    modifies_session_state,
+    outlasts_transaction,
+    restarts_transaction,
+)
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
-from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.sessions import (
     NO_KEY_VALUE_API_MESSAGE,
     READ_ONLY_HOOK_MESSAGE,
@@ -51,6 +54,10 @@ if TYPE_CHECKING:
 __all__ = ["OnConnectHook", "SqlSession", "SqlSessionFactory", "SqlTransaction"]
 
 _MIXED_APIS_MESSAGE = "a transaction can use either the key-value API or db.sql; write two transactions"
+_SHARED_SESSION_MESSAGE = (
+    "this statement changes a session that the pooler also gives to other applications; write SET LOCAL in each "
+    "transaction, or use the pooler's session mode"
+)
 _SHOW_WARNINGS_SQL = "SHOW WARNINGS /* of ROLLBACK */"
 _INCOMPLETE_ROLLBACK_CODE = 1196
 """MySQL's warning code for a rollback that could not undo all changes."""
@@ -158,8 +165,6 @@ class SqlSessionFactory(SessionFactory):
             self.pool.close()
 
     async def connect(self, clients: int) -> None:
-        if self.dialect.has_pooler and self._channel_connector.on_connect is not None:
-            current_connection_log().pooler_with_settings = self.dialect.server_label
         if self._channel_connector.may_have_dirty_session_state:  # only some of the clients would get them
             self._channel_connector.may_have_dirty_session_state = False
             self.pool.close()
@@ -230,6 +235,8 @@ class SqlSessionFactory(SessionFactory):
         parsed = parse(text, syntax)
         if self.only_reads and parsed.effect in (SqlStatementCategory.WRITES, SqlStatementCategory.UNKNOWN):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
+        if self.dialect.shares_sessions and outlasts_transaction(text, syntax):
+            raise UsageError(_SHARED_SESSION_MESSAGE)
         if self._inlines_parameters and parsed.parameter_order:
             reject_backslash_quotes(text)
         if len(self.known) >= max_cached_statements(text):

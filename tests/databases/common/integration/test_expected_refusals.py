@@ -6,7 +6,6 @@ import contextlib
 import pytest
 from mongodb_clusters import SetOfOne
 from mysql_family import MySQL
-from pgbouncer import PgBouncer
 from scenariokit import answer_of, load, run
 from servers import Etcd, MariaDB, PostgreSQL, Redis
 from shared_servers import on
@@ -284,20 +283,3 @@ def test_a_mistake_in_on_connect_is_named_before_the_run(server):
 
     with pytest.raises(RunError, match=r"^configure has failed: test_expected_refusals.py:\d+"):
         run(server, scenario)
-
-
-@on(PostgreSQL, PgBouncer)
-@pytest.mark.release
-def test_on_connect_gets_a_warning_behind_a_pooler(server):
-    scenario = ycsbpy.Scenario("pooled")
-
-    @scenario.on_connect
-    async def configure(db):
-        await db.sql("SELECT 1")
-
-    @scenario.operation
-    async def it(db, draw):
-        await db.sql("SELECT 1")
-
-    titles = [problem.title for problem in run(server, scenario).problems]
-    assert ("Settings not kept" in titles) == isinstance(server, PgBouncer)

@@ -2,9 +2,12 @@
 
 import json
 
-from pgbouncer import PgBouncer
+import pytest
+from pgbouncer import PgBouncer, SessionPgBouncer
 from serverkit import invoke, started
 from shared_servers import on
+
+import ycsbpy
 
 pytestmark = on(PgBouncer)
 
@@ -59,3 +62,80 @@ def test_statements_that_the_user_wants_prepared_reach_no_other_table(server, ta
     finally:
         with server.killed():  # its sessions forget the statements
             pass
+
+
+def scenario_with(statement, hook):
+    """A scenario that sends ``statement`` in a hook or, if that is ``operation``, in a transaction."""
+    scenario = ycsbpy.Scenario("pooled", recordcount=2, tables=["pooled"])
+
+    @scenario.schema
+    async def create(db):
+        await db.sql("CREATE TABLE pooled (n int)")
+
+    @scenario.load
+    async def fill(db, draw):
+        await db.sql("INSERT INTO pooled VALUES (1)")
+
+    @scenario.operation(transaction=True)
+    async def work(db, draw):
+        await db.sql(statement if hook == "operation" else "SELECT 1")
+
+    async def configure(db):
+        await db.sql(statement)
+
+    if hook != "operation":
+        getattr(scenario, hook)(configure)
+    return scenario
+
+
+def load_and_run(server, scenario):
+    arguments = {"database": "pg", "properties": server.properties}
+    try:
+        loaded = ycsbpy.load(scenario, **arguments)
+        if any(problem.exit_code for problem in loaded.problems):
+            return loaded
+        return ycsbpy.run(scenario, operationcount=4, **arguments)
+    finally:
+        ycsbpy.drop(scenario, **arguments)
+
+
+def lock_timeouts(server):
+    return {server.sql("SHOW lock_timeout") for _ in range(4)}
+
+
+def test_a_setting_of_on_connect_is_refused_before_the_first_write(server):
+    with pytest.raises(ycsbpy.YcsbpyError, match="write SET LOCAL"):
+        ycsbpy.load(scenario_with("SET lock_timeout = 77", "on_connect"), database="pg", properties=server.properties)
+    assert server.sql("SELECT count(*) FROM pg_tables WHERE tablename = 'pooled'") == "0"
+    assert lock_timeouts(server) == {"0"}
+
+
+@pytest.mark.parametrize("hook", ["before_run", "after_load", "operation"])
+@pytest.mark.parametrize("statement", ["SET lock_timeout = 77", "SELECT 1, set_config('lock_timeout', '77', false)"])
+@pytest.mark.each_value_once
+def test_no_setting_reaches_other_applications(server, hook, statement):
+    try:
+        said = str(load_and_run(server, scenario_with(statement, hook)).problems)
+    except ycsbpy.YcsbpyError as error:
+        said = str(error)
+    assert "pooler" in said
+    assert lock_timeouts(server) == {"0"}
+
+
+@pytest.mark.parametrize(
+    ("statement", "hook"),
+    [
+        ("SELECT 1", "on_connect"),
+        ("SET LOCAL lock_timeout = 77", "operation"),
+        ("SELECT pg_catalog.set_config('lock_timeout', (70 + 7)::text, true)", "operation"),
+        ("CREATE TEMPORARY TABLE scratch (a int, b int, c int, d int) ON COMMIT DROP", "operation"),
+    ],
+)
+def test_what_ends_with_its_transaction_is_allowed(server, statement, hook):
+    assert load_and_run(server, scenario_with(statement, hook)).accounting.ok == 4
+
+
+def test_a_pooler_in_session_mode_takes_settings(server):
+    with SessionPgBouncer() as other:
+        assert load_and_run(other, scenario_with("SET lock_timeout = 77", "on_connect")).accounting.ok == 4
+        assert lock_timeouts(other) == {"0"}

@@ -4,13 +4,15 @@ import asyncio
 import json
 import signal
 import socket
+from contextlib import ExitStack
 
 import pytest
 from click.testing import CliRunner
-from processes import reserved_port, until
+from processes import until
 from serverkit import arguments, driver_for, invoke, session_on, started
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
+from slow_proxy import Proxy
 
 from ycsbpy.cli.app import app
 from ycsbpy.errors import ClusterError
@@ -119,21 +121,15 @@ def test_a_trace_of_sizes_gets_text_and_room(server, table, tmp_path):
 
 @on(MariaDB)
 def test_instances_get_connections_in_turn(server, table):
-    with reserved_port() as port:
+    with ExitStack() as second:
+        port = second.enter_context(Proxy(server.port)).port
         driver = driver_for(server, **{"tidb.instances": f"{server.address}, 127.0.0.1:{port}", "mysql.port": port})
         with Session(driver) as session:
+            second.close()
             with pytest.raises(ClusterError, match=f"127.0.0.1:{port}: nothing listens there .4 clients .* 2 got one"):
                 session.finish(driver.expect_clients(4))
             reads = session.at_once([(OpKind.READ, table, b"key", None)] * 8)
     assert {read.outcome for read in reads} == {Outcome.NOT_FOUND}
-
-
-@on(MariaDB)
-def test_the_engine_names_the_instance_that_is_dead(server, table):
-    with reserved_port() as port:
-        instances = {"tidb.instances": f"{server.address},127.0.0.1:{port}", "engine": "native"}
-        said = invoke(server, "load --threads 4", 4, table=table, recordcount=8, **instances).stderr
-    assert f"cannot connect to mysql at 127.0.0.1:{port}: nothing listens there" in said
 
 
 @on(MariaDB)

@@ -12,7 +12,7 @@ from ycsbpy.databases.sql.statements.parsing import iter_tokens
 if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
-__all__ = ["modifies_session_state", "restarts_transaction"]
+__all__ = ["modifies_session_state", "outlasts_transaction", "restarts_transaction"]
 
 _MAX_SQL_TOKENS_TO_INSPECT = 12
 _CHAINED_COMMIT_PATTERN = re.compile(r"(commit|end) (work |transaction )?and chain\b")
@@ -25,6 +25,16 @@ _SESSION_CHANGE_PATTERN = re.compile(
 )
 _MYSQL_SET_LOCAL_PATTERN = re.compile(r"set (@ @ )?local\b")
 """Matches ``SET LOCAL``, which lasts for the session on MySQL, but only for the transaction on PostgreSQL."""
+_SET_CONFIG_PATTERN = re.compile(r"\bset_config \(")
+_LOCAL_SET_CONFIG_END_PATTERN = re.compile(r", (true|'t(rue)?') \)")
+
+
+def outlasts_transaction(text: str, syntax: Syntax) -> bool:
+    """Return whether a statement of PostgreSQL changes its session beyond the end of the transaction."""
+    tokens = " ".join(piece[0] for piece in iter_tokens(text, syntax)).lower()
+    if tokens.startswith(("select ", "with ")):
+        return len(_SET_CONFIG_PATTERN.findall(tokens)) > len(_LOCAL_SET_CONFIG_END_PATTERN.findall(tokens))
+    return modifies_session_state(text, syntax) and " on commit drop" not in tokens
 
 
 def restarts_transaction(text: str, syntax: Syntax) -> bool:
