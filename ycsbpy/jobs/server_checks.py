@@ -15,12 +15,15 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.drivers.connection_log import current_connection_log
+from ycsbpy.drivers.database_names import describe_other_address
+from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
 from ycsbpy.jobs.finalize import check_output_paths
 from ycsbpy.jobs.offline_checks import check_driver_supports_job, to_job_to_validate
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
+from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.runner.driver_calls import get_custom_operation_handlers
 from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.tables.actions.record_range import limit_run_to_existing_records
@@ -77,11 +80,16 @@ async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: 
         None if job.config_to_complete_from_db is None else job.config_to_complete_from_db.error_if_still_incomplete
     )
     may_start = job.settings.shard.is_unsharded and not job.needs_existing_data and deferred_error is None
+    is_judged = bool(job.slos or (job.baseline and job.baseline.fail_conditions))
     async with AsyncExitStack() as stack:
         try:
-            await stack.enter_async_context(database.find_or_start_cluster(notify, may_start=may_start))
-        except NoClusterError as error:
-            raise deferred_error or error from None
+            await stack.enter_async_context(
+                database.find_or_start_cluster(notify, may_start=may_start, is_judged=is_judged)
+            )
+        except NoClusterError:
+            if deferred_error is None or describe_other_address(job.config):
+                raise
+            raise deferred_error from None
         yield
 
 
@@ -177,6 +185,8 @@ async def validate_job_against_server(
     intent = to_job_to_validate(job, running.warn, is_new=resources.database_starts_empty)
     check_driver_supports_job(job, driver, intent)
     get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
+    if not (intent.verifies_data or intent.resumes_load):
+        await _check_all_servers_are_up(running, database, driver)
     await stack.enter_async_context(database.protect_server_during_job(running, driver, intent))
     if database.capabilities.check_server_can_run_job is not None:
         await database.capabilities.check_server_can_run_job(driver, intent)
@@ -196,6 +206,16 @@ async def validate_job_against_server(
     if table is not None and job.command == "load" and database.capabilities.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
+
+
+async def _check_all_servers_are_up(
+    running: RunningJob, database: DatabaseUnderTest, driver: Driver | SyncDriver
+) -> None:
+    """Raise ``ClusterError`` if a server is down, because the result would pass for that of the whole cluster."""
+    if servers := await database.find_unavailable_servers(driver):
+        danger = f"the cluster is degraded: {format_truncated_list(servers)}"
+        advice = "start each server that is down, or remove it"
+        running.report_problem(refuse_unless_forced(running.job.config, danger, advice, ClusterError))
 
 
 async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:
@@ -290,4 +310,12 @@ def make_heartbeat_info(job: Job) -> WriterProcessInfo:
     inserts_or_deletes = job.command == "run" and (bool(job.workload.appends_from) or has_deletes(job.workload))
     shard = job.settings.shard
     group = f"{shard.count} shards, seed {job.seed}"
-    return WriterProcessInfo(job.command, records, inserts_or_deletes, shard.index, group, is_exclusive=job.ingests)
+    return WriterProcessInfo(
+        job.command,
+        records,
+        inserts_or_deletes,
+        shard.index,
+        group,
+        is_exclusive=job.ingests,
+        is_through_link=job.config.is_through_link,
+    )

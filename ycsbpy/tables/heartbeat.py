@@ -83,6 +83,9 @@ class WriterProcessInfo:
     written_s: float = 0.0
     is_exclusive: bool = False
     """Whether nobody else may write meanwhile, as during an ingest. Heartbeats before 0.14.0 lack this field."""
+    is_through_link: bool = False
+    """Whether this process stands in for go-ycsb or YCSB, whose scripts run several clients that insert the same
+    records. Heartbeats before 0.15.0 lack this field."""
 
     def __str__(self) -> str:
         return printable(f"ycsbpy {self.command} (process {self.pid} on {self.host})", 200)
@@ -94,6 +97,8 @@ class WriterProcessInfo:
         activity = "is loading it" if other.command == "load" else "is writing to it"
         if self.command == "drop" or self.is_exclusive or other.is_exclusive:
             return activity
+        if self.shares_record_numbers(other) and not self.is_through_link:
+            return "inserts or deletes the same records (--shard or --workers divides one run)"
         if "load" in (self.command, other.command):
             for name in sorted(self.records.keys() & other.records.keys()):
                 if self.records[name] != other.records[name]:
@@ -112,7 +117,7 @@ def writers_with_heartbeat(table: BenchmarkTable) -> dict[str, WriterProcessInfo
     for name in table.metadata:
         stored = table.parse_metadata_entry(name, HEARTBEAT_FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
         if stored is not None:
-            stored.setdefault("is_exclusive", False)
+            stored = {"is_exclusive": False, "is_through_link": False, **stored}
             values = {each.name: stored.get(each.name) for each in fields(WriterProcessInfo)}
             if all(type(value) is type(getattr(usual, member)) for member, value in values.items()):
                 writers[name] = WriterProcessInfo(**values)  # type: ignore[arg-type]  # the types were just checked
@@ -225,7 +230,7 @@ class Heartbeat:
         self._writer = replace(self._writer, is_admitted=True)
         self._is_listed, self._had_manifest = self.name in table.metadata, self._table_has_expected_record_format()
         self._seen_writers, self._registered_s = writers_with_heartbeat(table), time.monotonic()
-        self._warn_if_others_write_same_records()
+        self._report_others_with_same_records()
 
     async def check_table_intact_and_renew(self) -> None:
         """Check that the table's metadata is intact, and write a fresh timestamp to show that this process is alive.
@@ -238,7 +243,7 @@ class Heartbeat:
             if self._writer.is_admitted and (is_turn or self._is_overdue()):
                 if not await self.poll_for_dropped_table(_READ_TIMEOUT_S):
                     return  # a new heartbeat would hide the loss of the old one
-                self._warn_if_others_write_same_records()
+                self._report_others_with_same_records()
                 await self._delete_stale_heartbeats()
             await self.write()
 
@@ -406,18 +411,24 @@ class Heartbeat:
             ]
             await self._table.delete_metadata(*old)
 
-    def _warn_if_others_write_same_records(self) -> None:
+    def _report_others_with_same_records(self) -> None:
+        """Report another run that inserts or deletes the same records.
+
+        Unless it was started through a link, it was admitted only because this one stalled, so this one fails.
+        """
         for name, other in writers_with_heartbeat(self._table).items():
             is_alive = (
                 self._seen_writers.setdefault(name, other) != other
                 or abs(time.time() - other.written_s) < 1.5 * HEARTBEAT_INTERVAL_S
             )
-            if name != self.name and is_alive and self._writer.shares_record_numbers(other):
+            is_allowed = self._writer.is_through_link or other.is_through_link
+            is_writing = name != self.name and is_alive and (other.is_admitted or is_allowed)
+            if is_writing and self._writer.shares_record_numbers(other):
                 text = (
                     f"{other} also inserts into or deletes from {self._table}, so both use the same records; "
                     "divide one run with --shard or --workers instead"
                 )
-                self._report_once(make_problem(ProblemKind.SHARED_TABLE, text))
+                self._report_once(make_problem(ProblemKind.SHARED_TABLE, text, 0 if is_allowed else RunError.exit_code))
 
     def _report_once(self, problem: Problem) -> None:
         if problem.kind not in self._reported_problem_kinds:

@@ -7,9 +7,12 @@ from contextlib import contextmanager
 from dataclasses import asdict
 
 import pytest
+from click.testing import CliRunner
 from processes import until
+from serverkit import flags
 
 import ycsbpy
+from ycsbpy.cli.app import app
 from ycsbpy.databases.tikv.catalog import TikvCatalog
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.build import build_job
@@ -67,14 +70,19 @@ def test_a_load_refuses_what_would_spoil_it(table):
     assert not [name for name in notes(table) if name.startswith("user-")]
 
 
-def test_two_runs_that_insert_are_told_of_shards(table):
+def test_only_one_run_inserts_unless_the_second_stands_in_for_another_tool(table):
     ycsbpy.load(properties=table, recordcount=10)
+    words = ["run", "tikv", *flags(table | INSERTS | {"operationcount": 20, "target": 10, "profile": "ycsb"})]
     with meanwhile("run", table, **INSERTS, operationcount=5000):
-        second = ycsbpy.run(properties=table, **INSERTS, operationcount=20, target=10)
+        with pytest.raises(UsageError, match=r"in use: ycsbpy run .* the same records .*--shard"):
+            ycsbpy.run(properties=table, **INSERTS, operationcount=20)
+        assert CliRunner().invoke(app, words).exit_code == 2
+        for link in ("go-ycsb", "ycsb"):
+            allowed = CliRunner().invoke(app, words, prog_name=link)
+            assert (allowed.exit_code, "Shared table" in allowed.stderr) == (0, True), allowed.output
         updates = ycsbpy.run(properties=table, readproportion=0, updateproportion=1, operationcount=5)
-    [problem] = [one for one in second.problems if one.title == "Shared table"]
-    assert "--shard" in problem.text
     assert "Shared table" not in str(updates.problems)
+    assert ycsbpy.run(properties=table, **INSERTS, operationcount=5).accounting.ok == 5
 
 
 def test_a_killed_command_blocks_nothing(table, monkeypatch):
