@@ -583,8 +583,8 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
             click.option("--kv", type=click.IntRange(1, 100), default=3, show_default=True, metavar="N",
                          help="Number of stores."),
             click.option("--backend", default="auto", metavar="NAME", shell_complete=completers.complete_backends,
-                         help="What runs the cluster: TiUP (tiup), installed programs (binaries), the embedded "
-                              "cluster (minicluster), or auto. [default: auto]"),
+                         help="What runs the cluster: real servers (binaries), the embedded cluster (minicluster), "
+                              "tiup playground (tiup), or the first two in this order (auto). [default: auto]"),
             click.option("--pd.port", "pd_port", type=PORT_TYPE,
                          help="PD's port. [default: 2379 or the next free port]"),
             click.option("--kv.port", "kv_port", type=PORT_TYPE,
