@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.layout import TableName
 from ycsbpy.databases.sql.settings import NOTES, schema_and_table
+from ycsbpy.drivers.force import is_forced, refuse_unless_forced
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.ops import Result
 
@@ -63,23 +64,21 @@ class Consumer(NamedTuple):
 
 
 class ReplicationGuard:
-    """Finds out what logical replication does with a table, and keeps a run from creating one that would stop it."""
+    """Finds out what logical replication does with a table, and keeps a job from creating one that would stop it."""
 
     def __init__(self, dialect: Dialect, catalog: SqlTableAdmin) -> None:
         self._dialect, self._catalog = dialect, catalog
 
     async def check_job(self, job: JobToValidate) -> None:
-        """Refuse a run whose new tables would stop a subscription. For a load, or other consumers, only warn."""
-        self._catalog.check_new_table = self._refuse_creation if job.command == "run" else None
+        """Refuse a job whose new tables would stop a subscription. Other consumers need no such table, so only warn."""
+        self._catalog.check_new_table = None if is_forced(job.config) else self._refuse_creation
         self._catalog.check_alteration = partial(self._check_alteration, job)
         tables = dict(self._tables_to_create(job))
         if not tables or self._dialect.server_is_read_only or not await self._fetch_consumers():
             return
         for table, advice in tables.items():
             for consumer in await self._receivers_of_new_table(table):
-                if consumer.is_subscription and job.command == "run":
-                    raise UsageError(f"{_describe_harm(table, consumer)}; {advice}")
-                job.warn(_describe_harm(table, consumer))
+                _refuse_or_warn(job, consumer, _describe_harm(table, consumer), advice)
 
     async def protect(self, table: str) -> None:
         """Raise ``UsageError`` if creating this table would stop a subscription, and check all later tables too."""
@@ -107,7 +106,7 @@ class ReplicationGuard:
                 yield name, "create the table on both servers first"
 
     async def _check_alteration(self, job: JobToValidate, table: TableName) -> None:
-        """Refuse a run that would change the columns of a subscribed table. For a load, only warn."""
+        """Refuse a job that would change the columns of a subscribed table."""
         publications = await self._fetch_names(_TABLE_QUERY, self._dialect.qualified_name(table))
         for consumer in await self._fetch_consumers():
             if consumer.may_read(publications):
@@ -115,9 +114,7 @@ class ReplicationGuard:
                     f"a new or longer column in {printable(table.name)} may stop the consumer of the replication slot "
                     f"{printable(consumer.slot)}"
                 )
-                if consumer.is_subscription and job.command == "run":
-                    raise UsageError(f"{harm}; alter the table on both servers first")
-                job.warn(harm)
+                _refuse_or_warn(job, consumer, harm, "alter the table on both servers first")
 
     async def _refuse_creation(self, table: TableName, error: type[Exception] = ClusterError) -> None:
         for consumer in await self._receivers_of_new_table(table):
@@ -150,6 +147,10 @@ class ReplicationGuard:
             "logical replication", lambda connection: connection.fetch_rows(sql, parameters)
         )
         return () if isinstance(rows, Result) else rows
+
+
+def _refuse_or_warn(job: JobToValidate, consumer: Consumer, harm: str, advice: str) -> None:
+    job.warn(refuse_unless_forced(job.config, harm, advice).text if consumer.is_subscription else harm)
 
 
 def _parse_name(table: str) -> TableName:

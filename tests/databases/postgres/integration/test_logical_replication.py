@@ -46,7 +46,7 @@ def subscribe(old, new, tables, options=""):
         pytest.param("TABLES IN SCHEMA public", "application_name=other", "root", marks=pytest.mark.release),
     ],
 )
-def test_a_run_creates_no_table_that_stops_a_subscription(pair, tables, options, user):
+def test_a_job_creates_no_table_that_stops_a_subscription(pair, tables, options, user):
     old, new = pair
     subscribe(old, new, tables, options)
     old.sql("CREATE USER app; GRANT ALL ON usertable TO app; GRANT ALL ON SCHEMA public TO app")
@@ -60,7 +60,10 @@ def test_a_run_creates_no_table_that_stops_a_subscription(pair, tables, options,
             NewColumn, database="pg", properties=old.properties, recordcount=5, operationcount=1, ignoremanifest=True
         )
     assert not old.sql("SELECT 1 FROM information_schema.columns WHERE column_name = 'coupon'")
-    assert "subscription green" in said(old, "load", table="other", recordcount=5)
+    assert "subscription green" in said(old, "load --ignore-manifest", 2, table="other", recordcount=5)
+    assert old.sql(TABLES) == "usertable"
+    invoke(old, "load --ignore-manifest", recordcount=5)  # the subscriber has this table
+    assert "subscription green" in said(old, "load --force", table="other", recordcount=5)
 
 
 @pytest.mark.release
