@@ -132,7 +132,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     if stop.reason:
         return
     if resources is not None:
-        running.job = database.adapt_job(running.job, running.warn)
+        running.job = await stop.unless_requested(database.adapt_job(running)) or running.job
         resources = resources._replace(workload=running.job.workload)
     if job.config_to_complete_from_db is not None and not is_remote:
         check_records_fit_in_memory(running.job, None)  # the table may have larger records

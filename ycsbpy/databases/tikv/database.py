@@ -16,7 +16,6 @@ from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
 from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
-from ycsbpy.databases.tikv.store_probes import find_unavailable_stores
 from ycsbpy.drivers.registry import SelectedDriver
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
@@ -26,7 +25,7 @@ from ycsbpy.wording import WarningLine
 from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
+    from collections.abc import AsyncIterator, Iterable, Iterator
 
     from ycsbpy.config import Config
     from ycsbpy.databases.tikv.ingest.checks import IngestPlan
@@ -139,16 +138,13 @@ class TikvDatabase(DatabaseUnderTest):
     def _new_safety_checker(self, notify: Notify) -> ClusterSafetyChecker:
         return ClusterSafetyChecker(self._cluster(), lambda problem: notify(WarningLine(str(problem))), notify=notify)
 
-    def adapt_job(self, job: Job, warn: Notify) -> Job:
-        if not job.ingests:
-            return job
-        from ycsbpy.databases.tikv.ingest.checks import check_job_can_be_ingested, with_batches_instead
+    async def adapt_job(self, running: RunningJob) -> Job:
+        if not running.job.ingests:
+            return running.job
+        from ycsbpy.databases.tikv.ingest.checks import check_job_can_be_ingested, choose_files_or_batches
 
-        check_job_can_be_ingested(job, self.tikv, self.choice.driver_class)  # again, with the settings of --resume
-        return with_batches_instead(job, warn) if self._cluster().is_tikv_emulator else job
-
-    async def find_unavailable_servers(self, driver: Driver | SyncDriver) -> Sequence[str]:
-        return () if self.is_fresh else await find_unavailable_stores(self.tikv)
+        check_job_can_be_ingested(running.job, self.tikv, self.choice.driver_class)  # now with the settings of --resume
+        return await choose_files_or_batches(running, self._cluster())
 
     @asynccontextmanager
     async def protect_server_during_job(

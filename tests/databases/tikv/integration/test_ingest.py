@@ -23,6 +23,7 @@ from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.problems import ProblemKind
+from ycsbpy.minicluster import MiniCluster
 from ycsbpy.report.document import read_document
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.stop import StopSignal
@@ -344,6 +345,39 @@ def test_an_old_store_is_refused_even_with_force(table, service, monkeypatch):
     with pytest.raises(UsageError, match=r"7\.1\.5"):
         table.load(ingest=True)
     assert not table.notes()
+
+
+@pytest.mark.parametrize("kind", ["raw", "txn"])
+@pytest.mark.parametrize(
+    ("version", "other_table", "force", "gets_files"),
+    [
+        ("8.5.7", "a", False, False),
+        ("8.5.7", "z", False, False),
+        ("8.5.7", "", False, True),
+        ("8.5.8", "a", False, True),
+        ("8.5.7", "a", True, True),
+    ],
+)
+def test_stores_whose_ingests_can_corrupt_other_data_get_batches(
+    monkeypatch, kind, version, other_table, force, gets_files
+):
+    def with_version(directory):
+        found = stores(directory)
+        found[0].version = version
+        return found
+
+    stores = PdDirectory.stores
+    with MiniCluster(stores=1) as cluster, import_service(monkeypatch, is_txn=kind == "txn") as service:
+        table = Table(cluster, kind)
+        if other_table:
+            ycsbpy.load("workloada", properties=table.where | {"table": other_table}, recordcount=1, fieldlength=1)
+        monkeypatch.setattr(Cluster, "is_tikv_emulator", False)
+        monkeypatch.setattr(PdDirectory, "stores", with_version)
+        service.on_ingest = table.put
+        summary = table.load(ingest=True, force=force)
+        assert (summary.records, len(table.rows())) == (RECORDS, RECORDS)
+    assert bool(service.uploads) == gets_files
+    assert (ProblemKind.CHECK_OVERRIDDEN in kinds_of(summary)) == force
 
 
 def test_regions_follow_the_size_of_the_stores_and_settings_are_named(table, service, monkeypatch):

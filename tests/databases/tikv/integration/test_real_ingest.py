@@ -24,7 +24,8 @@ from realcluster import RealCluster, needs_real_programs
 
 import ycsbpy
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.ingest import sst_client
+from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
+from ycsbpy.databases.tikv.ingest import loader, other_data, sst_client
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
@@ -308,11 +309,38 @@ def test_runs_and_drops_work_as_usual(tikv_clusters, api, kind, length):
     with tikv_clusters.shared(kind, api=api) as cluster:
         where = Table(cluster, kind).where | {"tikv.apiversion": api}
         for _ in range(2):  # the second load lies above the deletions
-            loaded = ycsbpy.load("workloada", properties=where, fieldlength=length, dataintegrity=True, ingest=True)
+            given = {"fieldlength": length, "dataintegrity": True, "force": True}  # other tests have left tables
+            loaded = ycsbpy.load("workloada", properties=where, ingest=True, **given)
             assert loaded.engine == "ingest"
             assert not ycsbpy.run("workloada", properties=where).problems
             assert ycsbpy.verify_data("workloada", properties=where).records == 1000
             assert ycsbpy.drop(properties=where).deleted == 1000
+
+
+@pytest.mark.parametrize("kind", ["raw", "txn"])
+def test_a_version_with_the_race_gets_files_only_without_other_data(tmp_path, kind, monkeypatch):
+    monkeypatch.setattr(other_data, "ingests_race_with_writes", lambda _: True)
+    with RealCluster(tmp_path, stores=1, settings=SMALL_STORES) as cluster:
+        first, second, third = (Table(cluster, kind).where for _ in range(3))
+        assert ycsbpy.load("workloada", properties=first, ingest=True).engine == "ingest"
+        assert ycsbpy.load("workloada", properties=second, ingest=True).engine != "ingest"
+        assert ycsbpy.load("workloada", properties=third, ingest=True, force=True).engine == "ingest"
+        for where in (first, second, third):
+            assert ycsbpy.verify_data("workloada", properties=where).records == 1000
+            ycsbpy.drop(properties=where)
+        assert ycsbpy.load("workloada", properties=second, ingest=True).engine == "ingest"
+
+
+def test_uploads_that_are_never_ingested_end_after_five_files(tmp_path, monkeypatch):
+    async def refuse(*_):
+        raise sst_client.IngestError(Failure("suspended", WriteOutcome.NOT_APPLIED))
+
+    monkeypatch.setattr(sst_client.SstClient, "_send_ingest", refuse)
+    monkeypatch.setattr(loader, "_DELAYS_AFTER_FAILED_UPLOADS_S", (0.5,) * 4)
+    with RealCluster(tmp_path, stores=1, settings=SMALL_STORES) as cluster:
+        summary = ycsbpy.load("workloada", properties=Table(cluster, "raw").where, ingest=True, threads=1)
+        assert 1 <= len(list(tmp_path.rglob("import/*.sst"))) <= 5
+    assert {"gave_up", "files_left"} <= {problem.kind for problem in summary.problems}
 
 
 def test_files_are_sent_with_tls(tmp_path, certificates):

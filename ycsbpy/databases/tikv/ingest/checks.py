@@ -14,9 +14,12 @@ from ycsbpy.config.origins import Origin, is_setting_from_resumed_load
 from ycsbpy.config.settings import format_setting
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.ingest.key_ranges import count_regions_by_size
+from ycsbpy.databases.tikv.ingest.other_data import describe_danger_to_other_data
 from ycsbpy.databases.tikv.ingest.sst_client import why_store_is_too_old
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.diagnosis.scraper import fetch_store_settings
+from ycsbpy.drivers.force import is_forced
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.explain import OLD_TIKV_REGION_SIZE_MIB
@@ -27,17 +30,20 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ycsbpy.config import Config, TikvSettings
+    from ycsbpy.databases.tikv.find_cluster import Cluster
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Job, Notify
+    from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.proto import metapb_pb2 as metapb
 
-__all__ = ["IngestPlan", "check_job_can_be_ingested", "plan_ingest", "with_batches_instead"]
+__all__ = ["IngestPlan", "check_job_can_be_ingested", "choose_files_or_batches", "plan_ingest"]
 
 _ADVICE = "use an ordinary load"
 _MAX_STORES_ASKED, _SETTINGS_TIMEOUT_S = 8, 2.0
 _MAX_REGIONS_IN_FLIGHT_PER_STORE = 3
 """With three replicas, a store then has about one stream for each of its 8 threads for imports."""
 _MAX_BATCH_RECORDS, _MAX_BATCH_BYTES = 100, 1 << 20
+_CLIENTS_FOR_BATCHES = 16
 _UNUSED_PROPERTIES = {
     "ingests send files, and retry them as needed": ("batch.size", "core_workload_insertion_retry_limit"),
     "ingests have no latencies": (
@@ -84,18 +90,31 @@ def _conflicting_properties(job: Job, settings: TikvSettings) -> Iterator[str]:
     return (name for name, value in is_conflict.items() if value)
 
 
-def with_batches_instead(job: Job, warn: Notify) -> Job:
-    """Turn an ingest into an ordinary load in batches, for the embedded cluster."""
+async def choose_files_or_batches(running: RunningJob, cluster: Cluster) -> Job:
+    """Return the ingest, or an ordinary load if the cluster takes no files or they would endanger its other data."""
+    job = running.job
+    if cluster.is_tikv_emulator:
+        return _with_batches_instead(job, "the embedded cluster takes no files", running.warn)
+    danger = await describe_danger_to_other_data(cluster.tikv_settings, job.workload.table)
+    if not danger:
+        return job
+    if is_forced(job.config):
+        running.report_problem(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
+        return job
+    return _with_batches_instead(job, danger, running.warn)
+
+
+def _with_batches_instead(job: Job, cause: str, warn: Notify) -> Job:
     assert isinstance(job.workload, CoreWorkload)
-    reason = "the embedded cluster takes no files, so the load writes batches"
-    warn(
-        no_effect_warning("tikv.ingest", reason, f"{format_setting(job.config, 'tikv.ingest')} has no effect: {reason}")
-    )
+    reason, setting = f"{cause}, so the load writes batches", format_setting(job.config, "tikv.ingest")
+    warn(no_effect_warning("tikv.ingest", reason, f"{setting} has no effect: {reason}"))
     config = job.config.without("tikv.ingest")
-    if not config.was_set("batch.size"):
-        size = min(_MAX_BATCH_RECORDS, max(1, _MAX_BATCH_BYTES // max(1, job.workload.settings.largest_record)))
-        config = config.with_value("batch.size", str(size), "the embedded cluster")
-    settings = replace(job.settings, batch=config.integer("batch.size"))
+    batch_size = min(_MAX_BATCH_RECORDS, max(1, _MAX_BATCH_BYTES // max(1, job.workload.settings.largest_record)))
+    for name, value in {"batch.size": batch_size, "threadcount": _CLIENTS_FOR_BATCHES}.items():
+        if not config.was_set(name):
+            config = config.with_value(name, str(value), "--ingest")
+    clients = job.settings.threadcount if job.config.was_set("threadcount") else _CLIENTS_FOR_BATCHES
+    settings = replace(job.settings, batch=config.integer("batch.size"), threadcount=clients)
     return replace(job, config=config, settings=settings, workload=make_workload(config, job.seed))
 
 
