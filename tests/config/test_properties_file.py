@@ -116,6 +116,14 @@ def test_a_property_in_another_encoding_is_refused(tmp_path, line):
     assert str(caught.value) == f"file:2: {NOT_UTF8}"
 
 
+def test_continued_lines_are_limited(tmp_path):
+    (tmp_path / "workload").write_text("a=" + "1\\\n" * 1000)
+    assert read_properties(tmp_path / "workload") == [PropertyEntry("a", "1" * 1000, 1)]
+    (tmp_path / "workload").write_text("a=" + "1\\\r\n" * 1001)
+    with pytest.raises(UsageError, match="the limit is 1,000"):
+        read_properties(tmp_path / "workload")
+
+
 def test_a_file_that_cannot_be_read(tmp_path: Path) -> None:
     with pytest.raises(UsageError) as caught:
         read_properties(tmp_path / "none", "none")

@@ -27,6 +27,8 @@ _SQL_SCRIPT_PATTERN = r"""(?isx)
 """Matches the start of an SQL or pgbench script, but not a property such as ``update 0.5``."""
 _MAX_FILE_SIZE = MIB
 _MAX_PROPERTIES = 10_000
+_MAX_CONTINUED_LINES = 1_000
+"""javaproperties needs quadratic time to join lines: seconds for 4,000, and half an hour for a full file."""
 _LINE_END_PATTERN = re.compile(r"\r\n|\r|\n")
 
 
@@ -49,6 +51,8 @@ def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
         text = read_text(path, _MAX_FILE_SIZE, display_name, decompress=not builtin_workload_name_of(display_name))
     else:
         text = _read_pipe_cached(path, display_name, pipe)
+    if text.count("\\\n") > _MAX_CONTINUED_LINES:
+        raise UsageError(f"{display_name}: too many lines end with a backslash; the limit is {_MAX_CONTINUED_LINES:,}")
     if re.match(_SQL_SCRIPT_PATTERN, text):
         raise UsageError(
             f"{display_name}: is an SQL script, not a property file; {PGBENCH_SCRIPT_ADVICE}, and for plain SQL "
