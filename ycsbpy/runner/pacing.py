@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 __all__ = [
     "CATCH_UP_POLICIES",
     "START_DELAY_TOLERANCE_NS",
-    "UNLIMITED_COUNT",
     "Schedule",
     "count_due_operations",
     "make_send_schedule",
