@@ -61,7 +61,7 @@ async def _prepare_table(
         )
         await lifecycle.create_table(table)
         if running.columns is not None:
-            await running.columns.alter_table(running)
+            await running.columns.alter_table(running.start_barrier, running.notify, running.warn)
         if job.loads_table and not (job.command == "load" and job.config_matches_workload):  # it stores no manifest
             from ycsbpy.tables.lifecycle.ownership import claim_table
 

@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ycsbpy.drivers.columns import ColumnCatalog
-    from ycsbpy.jobs.job import Job
-    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.summary import Summary
+    from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
@@ -71,15 +71,15 @@ class JobColumns:
                 f"{self._advise_declaration(existing.fields, 0)}"
             )
 
-    async def alter_table(self, running: RunningJob) -> None:
+    async def alter_table(self, start: PhaseStartBarrier | None, notify: Notify, warn: Notify) -> None:
         """Add and widen columns. The first worker goes ahead, because the others would wait in vain for its lock."""
         is_first = self._job.settings.shard.index == 0
         if is_first:
-            await self._manager.alter(running.notify, running.warn)
-        if running.start_barrier is not None:
-            await running.start_barrier.wait_for_all_workers_ready()
+            await self._manager.alter(notify, warn)
+        if start is not None:
+            await start.wait_for_all_workers_ready()
         if not is_first:
-            await self._manager.alter(running.notify, running.warn)
+            await self._manager.alter(notify, warn)
 
     async def run_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run a phase, and check the fields of each operation unless all are known."""
