@@ -63,6 +63,7 @@ class Race:
     def ours(self, binding: str, workload: str, clients: int, count: int, verb: str = "run") -> list[str]:
         command = [sys.executable, "-P", "-m", "ycsbpy", verb, f"go:{binding}", "--go-ycsb", self.checkout]
         flags = ["-p", "profile=go-ycsb", "--allow-errors", "5%"]  # Badger's transactions conflict
+        flags += ["-p", "allowmisses=100%"]  # basic returns no records
         return [*command, *flags, *self.arguments(workload, clients, count)]
 
     def theirs(self, binding: str, workload: str, clients: int, count: int) -> list[str]:

@@ -92,7 +92,7 @@ def test_a_load_that_writes_nothing_is_named(tmp_path, kind):
         f"{DRAW}    if phase == 'load': return {INSERT}\n    return Operation(number, OpKind.{kind}, 'k', values={{}})"
     )
     summary = ycsbpy.load(write(tmp_path, body), database="memory", recordcount=5)
-    assert "nothing_written" in [problem.kind for problem in summary.problems]
+    assert ("nothing_written", 1) in [(problem.kind, problem.exit_code) for problem in summary.problems]
     assert not ycsbpy.load(Counting, database="memory", recordcount=5).problems
 
 

@@ -81,7 +81,7 @@ async def _has_scenario_loaded_nothing(job: ReadOnlyJobView, table: BenchmarkTab
     calls, lifecycle = summary.calls.values(), make_data_lifecycle(job.workload)
     if not 0 < summary.accounting.ok == summary.accounting.planned or any(one.bytes_written for one in calls):
         return False
-    if not any(one.calls for one in calls):
+    if all(one.calls <= one.transactions for one in calls):  # a commit counts as a call
         if lifecycle.runs_custom_ddl:  # it only creates tables, such as a queue's
             return False
     elif any(one.statements and not one.key_calls for one in calls) and not lifecycle.tables_listed_in_script:

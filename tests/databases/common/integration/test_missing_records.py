@@ -165,4 +165,5 @@ def test_a_load_may_write_nothing_only_if_it_just_creates_tables(server, table, 
         if statement:
             await db.sql(statement.format(f"{table}_jobs"))
 
-    assert failures(load(server, scenario)) == [("nothing_written", 1)] * fails
+    summary = load(server, scenario)
+    assert failures(summary) == [("nothing_written", 1)] * fails
