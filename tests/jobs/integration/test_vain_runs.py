@@ -35,5 +35,5 @@ def test_a_run_on_an_empty_table_has_failed(cluster: MiniCluster, driver: str, w
     properties = {"tikv.pd": cluster.pd_address, "tikv.driver": driver, "insertproportion": 0}
     summary = ycsbpy.run(workload, properties=properties, table="nosuch", recordcount=100, operationcount=50)
     assert summary.accounting.not_found == 50
-    titles = [problem.title for problem in summary.problems if problem.title != "Mixed data"]  # of other tests
+    titles = [problem.title for problem in summary.problems]
     assert titles[:2] == ["Records not found", "Not a benchmark"]

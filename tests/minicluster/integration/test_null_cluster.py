@@ -239,5 +239,5 @@ def test_a_load_reads_the_settings_of_tikv_once_and_has_one_client_of_pd(
 
     monkeypatch.setattr(TikvSettings, "from_config", read)
     monkeypatch.setattr(PdClient, "__init__", created)
-    ycsbpy.load(recordcount=100, properties={"tikv.pd": cluster.endpoint})
+    ycsbpy.load(recordcount=100, properties={"tikv.pd": cluster.endpoint}, force=True)  # it makes up records
     assert calls == ["settings", "client"]

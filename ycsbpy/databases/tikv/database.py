@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import asynccontextmanager, closing, contextmanager
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -16,6 +16,7 @@ from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
 from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
+from ycsbpy.databases.tikv.store_probes import find_unavailable_stores
 from ycsbpy.drivers.registry import SelectedDriver
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
@@ -25,7 +26,7 @@ from ycsbpy.wording import WarningLine
 from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterable, Iterator
+    from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.databases.tikv.ingest.checks import IngestPlan
@@ -145,6 +146,13 @@ class TikvDatabase(DatabaseUnderTest):
 
         check_job_can_be_ingested(running.job, self.tikv, self.choice.driver_class)  # now with the settings of --resume
         return await choose_files_or_batches(running, self._cluster())
+
+    async def find_unavailable_servers(self, driver: Driver | SyncDriver) -> Sequence[str]:
+        if self.is_fresh:
+            return ()
+        guard = ClusterSafetyChecker(self._cluster(), lambda _: None, driver)
+        with closing(guard.new_pd_lookup_client()) as directory:
+            return await find_unavailable_stores(directory, self.tikv)
 
     @asynccontextmanager
     async def protect_server_during_job(

@@ -63,11 +63,10 @@ async def survey_stores(settings: TikvSettings) -> StoreSurvey:
     return StoreSurvey(len(addresses), tuple(addresses[store] for store in sorted(silent)))
 
 
-async def find_unavailable_stores(settings: TikvSettings) -> list[str]:
+async def find_unavailable_stores(directory: PdDirectory, settings: TikvSettings) -> list[str]:
     """Describe each store that should serve requests, but does not respond. Stores that are leaving do not count."""
     try:
-        with closing(PdDirectory(settings)) as directory:
-            stores = await asyncio.to_thread(directory.stores)
+        stores = await asyncio.to_thread(directory.stores)
     except ClusterError:  # the job itself reports what is wrong with PD
         return []
     addresses = {store.id: store.address for store in stores if store.state == metapb.Up}
