@@ -380,9 +380,10 @@ class Verdict:
 
     def overruled(self, reason: str) -> Verdict:
         """Return a met latency SLO as missed, for a reason that its figure does not show. Other verdicts stay."""
-        if not (self.met and self.objective.is_for_latency):
+        if self.value is None or not (self.met and self.objective.is_for_latency):
             return self
-        return replace(self, met=False, text=f"{self.text}, but {reason}")
+        figure = self.objective._format_verdict(self.value, met=True)  # noqa: SLF001  this module
+        return Verdict(self.objective, self.value, met=False, text=f"{figure}, but {reason}")
 
 
 def parse_slos(config: Config) -> tuple[Objective, ...]:
