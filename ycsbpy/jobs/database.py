@@ -25,7 +25,7 @@ from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.observe.events import record_cluster_events
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterable, Iterator
+    from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
     from contextlib import AbstractAsyncContextManager
 
     from ycsbpy.config import Config, TikvSettings
@@ -169,6 +169,11 @@ class DatabaseUnderTest:
     async def adapt_job(self, running: RunningJob) -> Job:
         """Return the job to run, without a feature that only saves time if this database cannot safely provide it."""
         return running.job
+
+    async def find_unavailable_servers(self, driver: Driver | SyncDriver) -> Sequence[str]:
+        """Describe each server that should take a share of the load, but is down."""
+        find = self.capabilities.find_unavailable_servers
+        return () if find is None else await find(driver)
 
     @asynccontextmanager
     async def protect_server_during_job(
