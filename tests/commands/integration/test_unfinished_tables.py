@@ -52,7 +52,8 @@ def test_resume_takes_the_stored_properties(table, batch):
     assert resume(table) == 0
 
 
-def test_a_scenario_is_continued(table):
+def test_a_scenario_is_continued(table, txn_cluster):
+    table |= {"tikv.pd": txn_cluster.pd_address}
     loaded = ycsbpy.load("filesystem", properties=table, recordcount=60, directories=7, target=40, duration=0.5).records
     with pytest.raises(PropertyError, match="was loaded with 7"):
         ycsbpy.load("filesystem", properties=table, directories=8, resume=True)

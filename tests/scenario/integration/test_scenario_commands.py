@@ -78,7 +78,7 @@ DAMAGE = {
 @pytest.fixture
 def model_cluster(request, tikv_clusters, model, api):
     if not tikv_clusters.are_real:
-        yield request.getfixturevalue("cluster")
+        yield request.getfixturevalue("cluster" if model == "sessions" else "txn_cluster")
         return
     with tikv_clusters.shared("raw" if model == "sessions" else "txn", api=api) as cluster:
         yield cluster
@@ -132,8 +132,8 @@ def test_a_rollback_writes_nothing_and_frees_its_locks(tikv_clusters, driver, mo
         assert once(scenario, cluster, driver).calls["twice"].expected == {"rollback": 2}
 
 
-def test_later_commands_know_the_parameters_of_the_load(cluster):
-    where = f"economy --pd {cluster.pd_address} --table described_economy"
+def test_later_commands_know_the_parameters_of_the_load(txn_cluster):
+    where = f"economy --pd {txn_cluster.pd_address} --table described_economy"
     assert "is empty; load it first" in invoke(f"run {where}", 1)
     invoke(f"load {where} -p recordcount=5 -p balance=7")
     assert "5 accounts have 35 together" in invoke(f"verify data {where}")
