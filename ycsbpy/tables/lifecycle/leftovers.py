@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, cast
 
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.errors import ClusterError, NotSupportedError
@@ -11,7 +13,7 @@ from ycsbpy.tables.lifecycle.ownership import is_claimed
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.checkpoints import checkpoint_values
-from ycsbpy.tables.records.lookup import first_existing_record, make_key_generating_workload
+from ycsbpy.tables.records.lookup import first_existing_record, make_key_generating_workload, records_exist
 from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
@@ -46,9 +48,17 @@ async def check_no_other_records_remain(
     else:
         difference = _describe_other_rows(sample, config)
         remains = bool(difference) and await _leaves_undescribed_records(job, table)
-    if remains:
+    if remains and not (old is None and await _has_every_key(table, new)):
         danger = f"{table} has records {printable(difference, 400)}, and this load would leave some among its own"
         report(refuse_unless_forced(config, danger, _advise_deletion(job, old, new)))
+
+
+async def _has_every_key(table: BenchmarkTable, new: Manifest) -> bool:
+    """Return whether the database is a stub, such as the null cluster, which makes up a row for each key."""
+    driver, keys = cast("Driver | SyncDriver", table.driver), make_key_generating_workload(new, table.name)
+    with suppress(ClusterError, NotSupportedError):
+        return all(await records_exist(driver, keys, [MAX_RECORDS_OR_OPERATIONS]))
+    return False
 
 
 def _advise_deletion(job: ReadOnlyJobView, old: Manifest | None, new: Manifest) -> str:

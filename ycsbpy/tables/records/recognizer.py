@@ -23,15 +23,15 @@ _KEY_NUMBER_PATTERN = re.compile(rb"(?P<prefix>.*?)-?(?P<number>[0-9]+)[A-Za-z]*
 
 
 class BenchmarkDataRecognizer:
-    """Recognises benchmark data by its key and field names, such as ``user123`` and ``field0``. It accepts both the
-    configured name prefixes and those that the table was loaded with."""
+    """Recognises benchmark data by its key and field names, such as ``user123`` and ``field0``. It accepts YCSB's
+    field names, the configured name prefixes, and those that the table was loaded with."""
 
     def __init__(self, configured: Manifest, stored: Manifest | None) -> None:
         self._class_fields: set[str] = set()
         loads = (stored or configured, configured)
         key_starts = [load.properties["keyprefix"].encode(errors="surrogateescape") for load in loads]
         self._numbered_key_pattern = re.compile(b"(?:%s)-?(?P<number>[0-9]+)" % b"|".join(map(re.escape, key_starts)))
-        field_starts = [load.properties["fieldnameprefix"].lower() for load in loads]
+        field_starts = ["field", *(load.properties["fieldnameprefix"].lower() for load in loads)]
         self._field_pattern = re.compile(f"(?:{'|'.join(map(re.escape, field_starts))})[0-9]+")
         self._first_fields = {f"{start}0" for start in field_starts}
         self._loaded_key_numbers = range(0)
