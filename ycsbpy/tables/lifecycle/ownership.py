@@ -94,7 +94,8 @@ async def describe_foreign_row(
     recognizer = BenchmarkDataRecognizer(Manifest.from_config(config), table.dataset_manifest)
     recognizer.accept_fields(await find_fields_of_classes(table, workload))
     if isinstance(table.catalog, ColumnCatalog):
-        is_users_table = not (await table.catalog.read_columns(table.name)).is_created_by_ycsbpy
+        columns = await table.catalog.read_columns(table.name)
+        is_users_table = not (columns.is_created_by_ycsbpy or columns.has_legacy_definition)
         reasons = (recognizer.why_sql_row_is_foreign(*pair, by_key=is_users_table) for pair in sample.rows)
     else:
         has_field_names = not table.driver.needs_tikv
