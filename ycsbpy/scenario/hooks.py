@@ -11,7 +11,7 @@ from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.sessions import READ_ONLY_HOOK_MESSAGE
-from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.errors import ClusterError, NotSupportedError, RunError, UsageError
 from ycsbpy.scenario.cancellation import fail_if_awaited_task_cancelled
 from ycsbpy.scenario.db import (
     Db,
@@ -103,7 +103,8 @@ async def call_hook_with_db(
 async def connect_clients(scenario: Scenario, config: Config, table: TableHandle, clients: int) -> None:
     """Open a session for each client of a phase, and run the ``on_connect`` hooks on it.
 
-    Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
+    Raises ``ClusterError`` if the database fails, ``NotSupportedError`` if a statement is refused, and ``RunError``
+    for a script error.
     """
     steps = tuple(scenario._connect_steps.values())  # noqa: SLF001  hidden from users
     table.backend.set_on_connect(_OnConnectHookRunner(steps, scenario, config, table) if steps else None)
@@ -113,6 +114,8 @@ async def connect_clients(scenario: Scenario, config: Config, table: TableHandle
         cause = error.__cause__
         while isinstance(cause, ClusterError):
             cause = cause.__cause__
+        if isinstance(cause, RunError) and isinstance(cause.__cause__, NotSupportedError):
+            raise NotSupportedError(str(cause)) from None
         if isinstance(cause, RunError):
             raise cause from None
         raise

@@ -105,12 +105,13 @@ def ports_of_the_third_release():
 @pytest.mark.usefixtures("ports_of_the_third_release")
 def test_the_data_of_the_third_release(tmp_path):
     with Playground(kv=1, backend="minicluster", data_dir=unpacked("b6362a7", "playground", tmp_path)) as playground:
+        assert "transactional data" in command(playground, "half", "load", "--resume", exit_code=2)
+        assert "1,400" in command(playground, "economy", "verify", "data", "economy")
+        assert "20 keys and its manifest" in command(playground, "economy", "drop", "economy", "--yes")
         assert "record 10" in command(playground, "half", "load", "--resume")
         for table in ("plain", "half"):
             assert "20 records" in command(playground, table, "verify", "data")
             assert "20 keys and its manifest" in command(playground, table, "drop", "--yes")
-        assert "1,400" in command(playground, "economy", "verify", "data", "economy")
-        assert "20 keys and its manifest" in command(playground, "economy", "drop", "economy", "--yes")
 
 
 @with_rocksdb

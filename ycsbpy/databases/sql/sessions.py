@@ -236,7 +236,7 @@ class SqlSessionFactory(SessionFactory):
         if self.only_reads and parsed.effect in (SqlStatementCategory.WRITES, SqlStatementCategory.UNKNOWN):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if self.dialect.shares_sessions and outlasts_transaction(text, syntax):
-            raise UsageError(_SHARED_SESSION_MESSAGE)
+            raise NotSupportedError(_SHARED_SESSION_MESSAGE)
         if self._inlines_parameters and parsed.parameter_order:
             reject_backslash_quotes(text)
         if len(self.known) >= max_cached_statements(text):

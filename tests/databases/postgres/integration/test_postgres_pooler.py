@@ -103,7 +103,13 @@ def lock_timeouts(server):
     return {server.sql("SHOW lock_timeout") for _ in range(4)}
 
 
-def test_a_setting_of_on_connect_is_refused_before_the_first_write(server):
+def test_a_setting_of_on_connect_is_refused_before_the_first_write(server, tmp_path):
+    (tmp_path / "pooled.py").write_text(
+        "import ycsbpy\npooled = ycsbpy.Scenario('pooled')\n"
+        "@pooled.on_connect\nasync def configure(db): await db.sql('SET lock_timeout = 77')\n"
+        "@pooled.operation\nasync def work(db, draw): await db.sql('SELECT 1')\n"
+    )
+    assert "write SET LOCAL" in invoke(server, f"run -P {tmp_path}/pooled.py", 2, operationcount=4).stderr
     with pytest.raises(ycsbpy.YcsbpyError, match="write SET LOCAL"):
         ycsbpy.load(scenario_with("SET lock_timeout = 77", "on_connect"), database="pg", properties=server.properties)
     assert server.sql("SELECT count(*) FROM pg_tables WHERE tablename = 'pooled'") == "0"
