@@ -271,7 +271,7 @@ def test_a_load_that_cannot_fit_is_refused(cluster):
     line = "load -p recordcount=1000000000000 --table huge -p maxexecutiontime=0.1"
     result = command(cluster.pd_address, line)
     assert result.exit_code == 2, result.output
-    assert "(1 replica of 9" in result.stderr
+    assert "(1 replica of 1004000 GiB)" in result.stderr
     assert is_table_empty("tikv", config_of(cluster.pd_address, table="huge"))
     assert "Check overridden: this load needs" in command(cluster.pd_address, f"{line} --force").stderr
 
