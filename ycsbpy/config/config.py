@@ -133,6 +133,8 @@ class Config:
     """Whether the program was started through a link named ``go-ycsb`` or ``ycsb``."""
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The files from which the configuration was read."""
+    unknown_options: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
+    """The names in ``unknown`` that come from the command line or the call, and not from a file."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
     _written: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False, repr=False, kw_only=True)
@@ -665,7 +667,8 @@ def _build_config(
         warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
     written = {str(item.name): str(item.text) for item in last_by_name.values()}
-    return Config(table, settings, tuple(warnings), unknown, _unused=unused, _written=written)
+    options = tuple(one.name for one in last_by_name.values() if one.name in unknown and one.precedence >= Rank.OPTION)
+    return Config(table, settings, tuple(warnings), unknown, unknown_options=options, _unused=unused, _written=written)
 
 
 def _add_foreign_properties(table: dict[str, Property], raw: Sequence[_RawSetting], warnings: list[str]) -> None:

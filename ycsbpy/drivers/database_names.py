@@ -19,7 +19,8 @@ from ycsbpy.drivers.user_drivers import name_of_class
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
-    from ycsbpy.config import Config
+    from collections.abc import Iterable
+
     from ycsbpy.drivers.base import Driver, SyncDriver
 
 __all__ = [
@@ -84,9 +85,9 @@ def unknown_database_hint(name: str) -> str:
     return hint
 
 
-def describe_other_address(config: Config) -> str:
-    """Return what to do if a command for TiKV has the address of another database; otherwise an empty string."""
-    for name in config.unknown:
+def describe_other_address(names: Iterable[str]) -> str:
+    """Return what to do if one of these properties of a command for TiKV is another database's address, or else ""."""
+    for name in names:
         if (address := _ADDRESS_PATTERN.fullmatch(name.lower())) and address["database"] != "tikv":
             database = address["database"] if address["database"] in SERVER_DRIVERS else "its name"
             return f"{printable(name)} is for another database, so write {database} after the command"

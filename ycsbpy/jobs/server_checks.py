@@ -87,7 +87,7 @@ async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: 
                 database.find_or_start_cluster(notify, may_start=may_start, is_judged=is_judged)
             )
         except NoClusterError:
-            if deferred_error is None or describe_other_address(job.config):
+            if deferred_error is None or describe_other_address(job.config.unknown):
                 raise
             raise deferred_error from None
         yield

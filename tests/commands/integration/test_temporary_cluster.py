@@ -7,6 +7,7 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
+from ycsbpy.cluster import locate
 from ycsbpy.errors import NoClusterError
 
 SMALL = "-P workloadc -p recordcount=5 -p operationcount=5"
@@ -62,6 +63,21 @@ def test_no_cluster_is_started(program, line, advice):
 def test_the_library_agrees(arguments):
     with pytest.raises(NoClusterError):
         ycsbpy.run("workloadc", **arguments)
+
+
+@pytest.mark.parametrize(
+    ("program", "line", "exit_code"),
+    [("ycsbpy", "-p pg.host=db1", 4), ("ycsbpy", "-P all.properties", 0), ("go-ycsb", "-p pg.host=db1", 0)],
+)
+def test_a_cluster_that_was_only_found_does_not_replace_a_typed_address(
+    cluster, monkeypatch, tmp_path, program, line, exit_code
+):
+    found = locate.LocatedCluster(locate.ClusterSource.PLAYGROUND, (cluster.pd_address,), "using the playground")
+    monkeypatch.setattr(locate, "running_playground", lambda: found)
+    (tmp_path / "all.properties").write_text("pg.host=db1\n")
+    words = f"load tikv {SMALL} -p table={tmp_path.name} {line}".split()
+    result = CliRunner().invoke(app, words, prog_name=program)
+    assert result.exit_code == exit_code, result.output
 
 
 @pytest.mark.parametrize(

@@ -52,11 +52,14 @@ async def find_or_start_cluster(
     info |= {name: str(fact) for name, fact in located.details_for_report.items()}
     if located.kind is not ClusterSource.EMBEDDED:
         if located.kind is not ClusterSource.USER_SPECIFIED:
+            # One file may serve several databases, and a link always names its database.
+            if not config.is_through_link and (mistake := describe_other_address(config.unknown_options)):
+                raise NoClusterError(f"no --pd given; {mistake}")
             notify(located.selection_reason)
         config = config.with_value("tikv.pd", ",".join(located.endpoints), located.kind.value)
         yield Cluster(info, config, replace(tikv, pd=located.endpoints))
         return
-    if mistake := describe_other_address(config):
+    if mistake := describe_other_address(config.unknown):
         raise NoClusterError(f"{located.selection_reason}; {mistake}")
     if config.is_through_link or is_judged:
         needer = "an SLO or a gate" if is_judged else "a script of go-ycsb or YCSB"
