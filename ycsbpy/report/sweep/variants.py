@@ -147,7 +147,8 @@ def get_run_environment(run: SweepRunResult) -> RunEnvironment:
 
 
 def _identify_ycsbpy_build(document: Document) -> tuple[str, ...]:
-    known = [entry.name for entry in PROPERTIES if not entry.ignored and entry.name in document.everything]
+    common = (entry for entry in PROPERTIES if not entry.ignored and not entry.extensible)  # a driver may replace one
+    known = [entry.name for entry in common if entry.name in document.everything]
     return (str(document.environment.get("versions", {}).get("ycsbpy")), *known)
 
 

@@ -56,8 +56,9 @@ async def check_no_other_records_remain(
 async def _has_every_key(table: BenchmarkTable, new: Manifest) -> bool:
     """Return whether the database is a stub, such as the null cluster, which makes up a row for each key."""
     driver, keys = cast("Driver | SyncDriver", table.driver), make_key_generating_workload(new, table.name)
+    unused = MAX_RECORDS_OR_OPERATIONS - 1  # a round number has the key of a small one in the other profile
     with suppress(ClusterError, NotSupportedError):
-        return all(await records_exist(driver, keys, [MAX_RECORDS_OR_OPERATIONS]))
+        return all(await records_exist(driver, keys, [unused]))
     return False
 
 
