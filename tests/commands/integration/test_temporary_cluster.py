@@ -73,7 +73,7 @@ def test_a_cluster_that_was_only_found_does_not_replace_a_typed_address(
     cluster, monkeypatch, tmp_path, program, line, exit_code
 ):
     found = locate.LocatedCluster(locate.ClusterSource.PLAYGROUND, (cluster.pd_address,), "using the playground")
-    monkeypatch.setattr(locate, "running_playground", lambda: found)
+    monkeypatch.setitem(locate.find_tikv_cluster.__kwdefaults__, "playground", lambda: found)
     (tmp_path / "all.properties").write_text("pg.host=db1\n")
     words = f"load tikv {SMALL} -p table={tmp_path.name} {line}".split()
     result = CliRunner().invoke(app, words, prog_name=program)
