@@ -127,6 +127,9 @@ def test_what_is_made_of_a_private_report_is_private(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for shard in range(2):
         ycsbpy.load(database="memory", recordcount=4, seed=1, shard=f"{shard}/2", save=f"{shard}.json")
+        report = json.loads((tmp_path / f"{shard}.json").read_text())
+        report["phases"][0]["started_wall_ns"] = 10**18  # only shards that ran together are merged
+        (tmp_path / f"{shard}.json").write_text(json.dumps(report))
     (tmp_path / "1.json").chmod(0o600)
     for line in ("report 1.json -o a", "merge 0.json 1.json -o b", "compare 0.json 1.json --report c"):
         CliRunner().invoke(app, line)
