@@ -276,8 +276,7 @@ def app(config_file: str | None) -> None:
     ycsbpy run redis -P workloadb --threads 64 --duration 1m
 
     The default database is TiKV. Without --pd, a command uses a running playground, or else a PD on 127.0.0.1:2379.
-    If it finds neither, it starts an embedded cluster, which ends with the command and keeps no records. A load,
-    run or sweep with --slo or --fail-on gets no such cluster.
+    If it finds neither, and has no SLO or gate, it starts an embedded cluster, which keeps no records.
 
     After a command, -h shows its common flags, and --help all of them.
 
