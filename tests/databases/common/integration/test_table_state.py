@@ -193,10 +193,11 @@ def test_a_queue_that_a_run_has_consumed_runs_with_a_warning(server, table):
 @on(PostgreSQL, MongoDB)
 def test_a_run_warns_if_the_schema_has_changed_since_the_load(server, table):
     create, index, ping = f"CREATE TABLE {table} (id int)", f"CREATE INDEX ON {table} (id)", "SELECT 1"
+    insert = f"INSERT INTO {table} VALUES (1)"
     if server.database == "mongodb":
-        create, ping = {"create": table}, {"ping": 1}
+        create, ping, insert = {"create": table}, {"ping": 1}, {"insert": table, "documents": [{"n": 1}]}
         index = {"createIndexes": table, "indexes": [{"key": {"n": 1}, "name": "by_n"}]}
-    edited = partial(scenario_of, tables=[table], operation=ping, record=ping, after_load=[])
+    edited = partial(scenario_of, tables=[table], operation=ping, record=insert, after_load=[])
     load(server, edited(create), table=table)
     scenarios = [edited(create, operation=lambda: None), edited(create, index), edited(create, after_load=[index])]
     assert ["schema_changed" in kinds_of(run(server, each, table=table)) for each in scenarios] == [False, True, True]
