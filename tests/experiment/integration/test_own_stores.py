@@ -70,12 +70,13 @@ def test_a_server_that_has_the_table_is_not_loaded(tmp_path):
 
 @pytest.mark.parametrize(
     ("server", "timeout_s", "named"),
-    [("echo no such flag; exit 3", 60, ("exit code 3", "no such flag")), ("sleep 600", 0.2, ("--server-timeout",))],
+    [("echo no such flag; exit 3", 60, ("exit code 3",)), ("sleep 600", 0.2, ("--server-timeout",))],
 )
 def test_a_server_that_ends_or_never_responds_fails_the_run(tmp_path, server, timeout_s, named):
     result = sweep(tmp_path, f'cd "$SWEEP_DATA"; {server}', server_timeout=timeout_s)
     assert (result.exit_code, processes_in(tmp_path)) == (4, {})
     assert all(text in str(point.failure) for point in result.points for text in named)
+    assert "no such flag" not in str(result.points[0].failure)  # only the private log has a command's output
 
 
 def test_a_stranger_on_the_port_gets_no_connection(tmp_path, monkeypatch):

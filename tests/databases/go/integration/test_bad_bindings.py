@@ -123,12 +123,13 @@ def test_ctrl_c_during_create_closes_the_store_once_it_is_open(tiny, tmp_path):
     assert (process.returncode, tiny.saved["Calls"]["Close"], tiny.saved["Records"]) == (130, 1, {})
 
 
-def test_a_script_runs_unchanged_through_the_link_and_tolerates_conflicts(loaded, tmp_path):
+def test_a_script_runs_unchanged_through_the_link_and_tolerates_conflicts(tiny, tmp_path):
     link = tmp_path / "go-ycsb"
     link.symlink_to(Path(sys.executable).with_name("ycsbpy"))
-    properties = loaded.command("", fault=("conflict", "Update", 400))[5:]
+    properties = tiny.command("", fault=("conflict", "Update", 400))[5:]
     environment = {**os.environ, "YCSBPY_GO_YCSB": str(CHECKOUT)}
-    command = [link, "run", "tiny", "-P", "workloads/workloada", *properties]
-    output = subprocess.check_output(command, env=environment, cwd=tmp_path, text=True)
+    for phase in ("load", "run"):  # the link has go-ycsb's keys
+        command = [link, phase, "tiny", "-P", "workloads/workloada", *properties]
+        output = subprocess.check_output(command, env=environment, cwd=tmp_path, text=True)
     assert "UPDATE_ERROR" in output
-    assert loaded.saved["Calls"]["Update"] > 400
+    assert tiny.saved["Calls"]["Update"] > 400
