@@ -55,11 +55,11 @@ def test_a_hook_may_give_each_of_its_values_a_build_but_only_one(loaded, tmp_pat
     assert "another --out" in a.failures[0].text
 
 
-def test_a_binding_that_returns_no_records_passes_no_gate(loaded):
+def test_a_binding_that_returns_no_records_passes_no_gate_even_if_misses_are_allowed(loaded):
     def before(values):
         if values["env.build"] == "new":
             loaded.change_records(dict.clear)
 
-    gate = {"fail_on": "rate -99%", "fail_inconclusive": True, "repeat": 1}
+    gate = {"fail_on": "rate -99%", "fail_inconclusive": True, "repeat": 1, "allowmisses": "100%"}
     result = sweep(loaded, vary={"env.build": "old,new"}, before=before, operationcount=100, **gate)
     assert (result.exit_code, result.comparisons[0].rows[0].change.speed.value) == (5, "different work")

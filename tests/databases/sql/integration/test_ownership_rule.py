@@ -263,7 +263,8 @@ def test_an_ignored_error_of_create_table_allows_no_write(app):
 def test_only_the_views_of_before_run_that_need_our_table_go_with_it(app, tmp_path):
     sources = {"recent": "item", "newest": "recent", "paid": "orders"}
     views = [f"CREATE OR REPLACE VIEW {view} AS SELECT * FROM {source}" for view, source in sources.items()]
-    sweep(app, scenario_of(ITEM, tables=["item"], before_run=views), tmp_path, {"recordcount": [1, 2]})
+    add = "INSERT INTO item (id) SELECT count(*) FROM item"
+    sweep(app, scenario_of(ITEM, tables=["item"], record=add, before_run=views), tmp_path, {"recordcount": [1, 2]})
     assert app.tables() == {"orders", "paid"}
 
 
