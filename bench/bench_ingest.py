@@ -37,13 +37,14 @@ from rounds import ratios, with_range
 
 from ycsbpy.config import TikvSettings, make_config
 from ycsbpy.databases.tikv.ingest import loader
-from ycsbpy.databases.tikv.ingest.key_ranges import count_regions_by_size, plan_passes
+from ycsbpy.databases.tikv.ingest.key_ranges import count_regions_by_size
 from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionPeers
 from ycsbpy.databases.tikv.pre_split import pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.key_ranges import plan_passes
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -100,7 +101,7 @@ def measure_load(program: str, table: Mapping[str, object], batches: tuple[int, 
         properties = {**table, "tikv.pd": cluster.pd_address}
         command, environment = [sys.executable, "-m", "ycsbpy"], dict(os.environ)
         if batches is None:
-            properties["tikv.ingest"] = "true"
+            properties["load.ingest"] = "true"
         else:
             asyncio.run(split_table(properties | {"profile": "go-ycsb" if program == "go-ycsb" else "ycsb"}))
             properties |= {"batch.size": batches[0], "threadcount": batches[1]}

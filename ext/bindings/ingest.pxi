@@ -1,6 +1,10 @@
 # Part of the module `workload`: a table's records in the order of their keys, for `load --ingest`.
 
-cdef extern from "tikv/ingest/key_positions.hpp" namespace "ycsbpy::ingest" nogil:
+from libcpp.memory cimport make_shared, shared_ptr
+from libcpp.utility cimport pair
+
+
+cdef extern from "common/ingest/key_positions.hpp" namespace "ycsbpy::ingest" nogil:
     const size_t kPositionDigits
 
     cdef cppclass KeyPositions:
@@ -18,6 +22,16 @@ cdef extern from "tikv/ingest/key_positions.hpp" namespace "ycsbpy::ingest" nogi
         const CxxOperationSource&, const vector[RangePointer]&, uint64_t, uint64_t
     ) except +
     void sort_by_key(const CxxOperationSource&, vector[uint64_t]&) except +
+
+
+cdef extern from "common/ingest/sorted_records.hpp" namespace "ycsbpy::ingest" nogil:
+    cdef cppclass CxxSortedRecords "ycsbpy::ingest::SortedRecords":
+        CxxSortedRecords(const CxxOperationSource&, vector[vector[pair[uint64_t, uint64_t]]]) except +
+        void cancel()
+        void wait_for_first_pass() except +
+        vector[uint64_t] range_sizes() except +
+
+    void load_in_order(CxxOperationSource&, shared_ptr[CxxSortedRecords]) except +
 
 
 cdef extern from "tikv/ingest/batch_encoder.hpp" namespace "ycsbpy::ingest" nogil:
@@ -81,3 +95,26 @@ cdef class RecordsInRange:
             with nogil:
                 first += dereference(encoder).encode(self._range.records.data() + first, stop - first, target_bytes)
             yield PyBytes_FromStringAndSize(dereference(encoder).data(), dereference(encoder).size()), first
+
+
+@cython.final
+cdef class SortedRecords:
+    cdef shared_ptr[CxxSortedRecords] _records
+
+    def __cinit__(self, OperationSource source not None, passes):
+        cdef vector[vector[pair[uint64_t, uint64_t]]] bounds = passes
+        self._records = make_shared[CxxSortedRecords](dereference(source.require_native()), bounds)
+        load_in_order(dereference(source.require_native()), self._records)
+
+    def wait_for_first_pass(self):
+        with nogil:
+            dereference(self._records).wait_for_first_pass()
+
+    def cancel(self):
+        dereference(self._records).cancel()
+
+    def range_sizes(self):
+        cdef vector[uint64_t] sizes
+        with nogil:
+            sizes = dereference(self._records).range_sizes()
+        return sizes

@@ -49,6 +49,7 @@ SUMS = {
     "calls": ({"pay": CallCounts(2)}, {"pay": CallCounts(3)}, {"pay": CallCounts(5)}),
     "records_by_kind": ({"item": 2}, {"item": 3, "shop": 1}, {"item": 5, "shop": 1}),
     "engine": ("native", "python", "mixed"),
+    "ingest_method": ("", "batches", "batches"),
     "why_python": ("", "a reason", "a reason"),
     "sql_scenario": ("", "oltp", "oltp"),
     "tpmc_operation": ("", "new_order", "new_order"),

@@ -670,7 +670,7 @@ class DbHandleBase:
         fails."""
 
 KEY_POSITION_DIGITS: Final[int]
-"""A key's position is this many digits of its number (``ext/tikv/ingest/key_positions.hpp``). Positions ascend with
+"""A key's position is this many digits of its number (``ext/common/ingest/key_positions.hpp``). Positions ascend with
 the keys."""
 
 def key_boundaries(source: OperationSource, parts: int) -> list[int]:
@@ -697,3 +697,20 @@ class RecordsInRange:
     def batches(self, first: int, stop: int, commit_ts: int, target_bytes: int) -> Iterator[tuple[bytes, int]]:
         """Generate the records with these indexes as messages for TiKV's ``Write``, or for ``RawWrite`` if `commit_ts`
         is 0. Yield each message with the index of the record that follows it."""
+
+@final
+class SortedRecords:
+    """Makes `source`, and its later clones, load the records of these key ranges in the order of their keys.
+
+    The ranges must ascend. They are grouped into passes, of which only the current and the next one are in memory.
+    """
+
+    def __new__(cls, source: OperationSource, passes: Sequence[Sequence[tuple[int, int]]]) -> SortedRecords: ...
+    def wait_for_first_pass(self) -> None:
+        """Block until the first records are sorted, or until ``cancel`` is called."""
+
+    def cancel(self) -> None:
+        """Stop sorting. Call it when the load has ended."""
+
+    def range_sizes(self) -> list[int]:
+        """Return the number of records in each range of the passes that the load has begun."""

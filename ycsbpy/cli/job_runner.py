@@ -66,8 +66,8 @@ def execute_load(arguments: BenchArguments, workers: str | None, *, resume: bool
 
 
 def _format_resume_position(job: Job) -> str:
-    if job.ingests:
-        return "--resume: the load ingests the key ranges that are left"
+    if job.ingests and not job.config.integer("insertstart"):
+        return "--resume: the load ingests the records that are left"
     return f"--resume: the load begins at {job.config._format_record_number(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
 
 

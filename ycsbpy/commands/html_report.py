@@ -94,7 +94,7 @@ def _collect_reports(names: Sequence[str], notify: Notify) -> SweepResult:
     reports = [name for name in names if Path(name).name != STATE_FILE] or names  # a glob may match the state file
     for number, report in enumerate(read_reports(reports), 1):
         if report.is_ingest:
-            notify(WarningLine(f"{report.name} is left out, because a load with --ingest has no latencies"))
+            notify(WarningLine(f"{report.name} is left out, because --ingest has sent files, which have no latencies"))
             continue
         points[os.path.realpath(report.name)] = SweepRunResult.from_report(report)
         if not number % _LOG_PROGRESS_EVERY_N_FILES:

@@ -43,6 +43,8 @@ class Origin(StrEnum):
     """The setting was read from tables that the user had loaded before starting ``ycsbpy sweep``."""
     SWEEP_LOAD = "the sweep"
     """A value that a sweep has chosen for its loads."""
+    INGEST = "--ingest"
+    """A batch size or a number of clients that an ingest has chosen."""
     RANGE_THROUGH_LINK = "insertstart + recordcount"
     """The total of a load through a link, which writes ``recordcount`` records from ``insertstart`` on."""
     RESUME = "--resume"

@@ -142,6 +142,16 @@ _DATASET_PROPERTIES = (
         extensible=True,  # a driver that cannot drop tables replaces this property
     ),
     Property(
+        "load.ingest",
+        Kind.BOOL,
+        "false",
+        "Whether a load fills its empty table in the quickest way, instead of measuring inserts: as SST files on TiKV, "
+        "in key order on MySQL, PostgreSQL, MongoDB and SQLite, and otherwise in batches. Only for the core workload.",
+        _RECORDS_DOC_SECTION,
+        flag="--ingest",
+        _role=Role.CLIENT,
+    ),
+    Property(
         "workload",
         Kind.TEXT,
         "core",

@@ -179,10 +179,8 @@ TIKV_PROPERTIES = (
         "tikv.ingest",
         Kind.BOOL,
         "false",
-        "Whether a load sends each Region's records as one sorted SST file, which is faster and leaves less to "
-        "compact. Only for the core workload, an empty table, and TiKV 7.5 or newer without API V2.",
+        "As load.ingest, but only on TiKV.",
         _TIKV_DOC_SECTION,
-        flag="--ingest",
         _role=Role.CLIENT,
     ),
     Property(

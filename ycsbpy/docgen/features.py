@@ -37,7 +37,7 @@ _FEATURES: dict[str, Callable[[Capabilities], object]] = {
     "Scenarios with [the key-value API](keys.md)": _has_api("keys"),
     "[Statement cancellation](outages.md#statement-cancellation)": lambda has: has.wait_for_cancellations,
     "`--pre-split` and `--pd`": lambda has: "TiDB" if has.supports_tidb else has.needs_tikv,
-    "[`load --ingest`](loads.md#ingest-sst-files)": lambda has: has.needs_tikv,
+    "[`load --ingest` as SST files](loads.md#ingest-sst-files)": lambda has: has.needs_tikv,
     "[`dataintegrity=strict` and `chaos`](consistency.md)": lambda has: has.needs_tikv,
 }
 """Each feature, and how to tell whether a database has it. A string names the only product that has it."""

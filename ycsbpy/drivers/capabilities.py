@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Capabilities",
+    "IngestBatches",
     "JobToValidate",
     "ServerStatsWatcher",
     "capabilities_of",
@@ -82,6 +83,15 @@ class JobToValidate:
     Checks then assume default server settings. Exceeding a default limit causes only a warning, because the real server
     may allow more.
     """
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IngestBatches:
+    """The batches and the clients with which ``load --ingest`` is quickest. The defaults suit any database."""
+
+    max_records: int = 100
+    max_bytes: int = 1 << 20
+    clients: int = 16
 
 
 class ServerStatsWatcher(Protocol):
@@ -187,6 +197,9 @@ class Capabilities:
     """Returns whether a cause of a failure to connect says that the user, the password or the database is wrong."""
     may_have_shards: Callable[[Any], bool] = lambda _: True
     """Returns whether a small table may lie in one of several shards of the server."""
+    get_batches_for_key_order: Callable[[Any], IngestBatches | None] = lambda _: None
+    """Returns how to load the open driver's server in key order, or ``None`` if that is not known to be quicker. The
+    table and its metadata must share one log, so that a stored checkpoint proves the records before it."""
     get_driver_for_preload: Callable[[Any], Any] = lambda driver: driver
     """Returns the driver that fills a new database with the records that a run needs."""
     create_server_watcher: Callable[[Any], ServerStatsWatcher] | None = None

@@ -13,6 +13,7 @@ from collections import Counter, defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.ingest import ingest_property
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import Role, Section
@@ -318,6 +319,6 @@ def _table_location_settings(case: SweepCase) -> list[object]:
 def _dataset_settings(config: Config) -> tuple[Any, ...]:
     """Return all settings that determine which records a load writes, beginning with the ``Manifest``."""
     own = [config.value(name) for name in workload_property_names(config)]
-    if config.boolean("tikv.ingest"):  # only then, so that the hashes of earlier releases stay
+    if config.boolean(ingest_property(config)):  # only then, so that the hashes of earlier releases stay
         own.append("ingested")
     return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM_PROPERTY), *own

@@ -166,9 +166,14 @@ class DatabaseUnderTest:
         """
         yield
 
-    async def adapt_job(self, running: RunningJob) -> Job:
-        """Return the job to run, without a feature that only saves time if this database cannot safely provide it."""
-        return running.job
+    @property
+    def may_ingest_files(self) -> bool:
+        """Whether this kind of server takes a table as files. ``can_ingest_files`` asks the server itself."""
+        return False
+
+    async def can_ingest_files(self, running: RunningJob) -> bool:
+        """Return whether the job can safely send its records as files. ``get_phase_runner`` must then do that."""
+        return False
 
     async def find_unavailable_servers(self, driver: Driver | SyncDriver) -> Sequence[str]:
         """Describe each server that should take a share of the load, but is down."""

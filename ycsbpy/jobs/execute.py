@@ -12,6 +12,7 @@ from __future__ import annotations
 import time
 from contextlib import AsyncExitStack, contextmanager, nullcontext, suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.conclusion.report import conclude
@@ -20,6 +21,7 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import DriverError
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.jobs.fresh_values import set_seed_for_field_values
+from ycsbpy.jobs.ingest.method import choose_ingest_method
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
@@ -39,6 +41,7 @@ from ycsbpy.jobs.worker_parent import (
     try_connect_to_database,
 )
 from ycsbpy.measure.facts import facts_of
+from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.document import ADDRESS_AT_END
@@ -55,6 +58,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.report.document import Document
+    from ycsbpy.runner.phase_runner import PhaseRunner
 
 __all__ = ["most_severe_error", "run_job", "run_job_async"]
 
@@ -131,8 +135,8 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     resources = await stop.unless_requested(_connect(running, database, connection, is_needed=needs_database))
     if stop.reason:
         return
-    if resources is not None:
-        running.job = await stop.unless_requested(database.adapt_job(running)) or running.job
+    if resources is not None and running.job.ingests:
+        running.job = await stop.unless_requested(choose_ingest_method(running, database)) or running.job
         resources = resources._replace(workload=running.job.workload)
     if job.config_to_complete_from_db is not None and not is_remote:
         check_records_fit_in_memory(running.job, None)  # the table may have larger records
@@ -179,10 +183,18 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
                 resources.driver,
                 resources.table,
                 files,
-                run=database.get_phase_runner(running),
+                run=_get_phase_runner(running, database),
                 is_new=resources.database_starts_empty,
             )
             _note_address_at_end(running, resources.driver)
+
+
+def _get_phase_runner(running: RunningJob, database: DatabaseUnderTest) -> PhaseRunner | None:
+    if running.job.ingest_method is not IngestMethod.KEY_ORDER:
+        return database.get_phase_runner(running)
+    from ycsbpy.jobs.ingest.key_order import run_in_key_order
+
+    return partial(run_in_key_order, running)
 
 
 def _note_address_at_end(running: RunningJob, driver: DriverBase) -> None:

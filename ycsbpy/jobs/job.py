@@ -9,16 +9,20 @@ from datetime import UTC, datetime
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.ingest import INGEST_PROPERTIES, ingest_property
 from ycsbpy.config.no_effect_warnings import NoEffectWarning
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import AUTO_CLIENTS, Role
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
+from ycsbpy.drivers.capabilities import IngestBatches
 from ycsbpy.drivers.registry import declared_capabilities
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
+from ycsbpy.jobs.ingest.batches import with_ingest_batches
 from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.measure.objectives import Objective, PeriodObjective, parse_slos, resolve_slo_operations
+from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
@@ -126,6 +130,8 @@ class Job:
     """The records that a verification skips, because their inserts were never acknowledged."""
     reads_per_batch: int = 1
     """How many reads a verification sends together; see ``PhasePlan.reads_per_batch``."""
+    ingest_method: IngestMethod | None = None
+    """How a load with ``--ingest`` writes its records. It is chosen once the database is connected."""
 
     @classmethod
     def from_config(
@@ -179,7 +185,7 @@ class Job:
         outputs = OutputSettings.from_config(config)
         workload_warnings = (*workload.warnings, *warnings_if_table_option_ignored(workload, config))
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload_warnings, *outputs.warnings))
-        return cls(
+        job = cls(
             command=command,
             database=database,
             config=config,
@@ -192,6 +198,10 @@ class Job:
             slos=slos,
             is_workload_user_supplied=is_object,
         )
+        if not job.ingests:
+            return job
+        # Until the server is known, so that the job can be checked, and its driver be opened for these clients.
+        return with_ingest_batches(job, IngestBatches(), can_batch=job.declared_capabilities.batches)
 
     def with_resolved_config(self, config: Config) -> Job:
         """Rebuild the job with a ``config`` that has been completed from the table's stored metadata.
@@ -248,8 +258,19 @@ class Job:
 
     @property
     def ingests(self) -> bool:
-        """Whether this is a load that sends its records to TiKV as SST files."""
-        return self.command == "load" and self.config.boolean("tikv.ingest") and self.declared_capabilities.needs_tikv
+        """Whether this is a load with ``--ingest``."""
+        is_named = any(map(self.config.boolean, INGEST_PROPERTIES))  # which spares other loads a look at the driver
+        return self.command == "load" and is_named and self.config.boolean(self.ingest_property)
+
+    @property
+    def ingest_property(self) -> str:
+        """The name of the property that decides whether a load is ingested."""
+        return ingest_property(self.config, is_tikv=self.declared_capabilities.needs_tikv)
+
+    @property
+    def loads_by_key_ranges(self) -> bool:
+        """Whether this is an ingest that sends files or sorts its records."""
+        return self.ingest_method in (IngestMethod.FILES, IngestMethod.KEY_ORDER)
 
     @property
     def expects_all_records_to_exist(self) -> bool:

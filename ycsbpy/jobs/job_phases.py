@@ -22,6 +22,7 @@ from ycsbpy.jobs.ordered_load import confirm_load_step, enforce_load_step_order,
 from ycsbpy.jobs.plans import phase_plans, with_load_steps
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.facts import has_observed
+from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.script_errors import ScriptError
@@ -210,7 +211,7 @@ async def _start_checkpointing(
     current_connection_log().listeners.append(checkpointer.failover_watch.record_possible_failover)
     if isinstance(checkpointer, ScenarioCheckpointer):
         await checkpointer.prepare(running.notify, partial(stop_after_lost_writes, running))
-    can_search = can_detect_lost_records(job.config, workload) and not checkpointer.is_ingest
+    can_search = can_detect_lost_records(job.config, workload) and job.ingest_method is not IngestMethod.FILES
     if can_search or checkpointer.has_batch_log or checkpointer.is_unverifiable:
         table.failover_watch = checkpointer.failover_watch
     if table.uses_metadata:

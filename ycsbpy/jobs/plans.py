@@ -44,6 +44,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         measurement_window_s=job.outputs.measurement_window_s,
         report_interval_s=settings.interval_seconds,
         batch_size=settings.batch,
+        ingest_method=job.ingest_method.value if job.ingest_method else "",
         reads_per_batch=job.reads_per_batch,
         insert_retries=InsertRetryPolicy(settings.insert_retries, settings.insert_retry_seconds),
         no_progress_timeout_s=settings.give_up_seconds,

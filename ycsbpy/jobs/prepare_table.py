@@ -92,7 +92,7 @@ async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
     if running.job.ingests:
         from ycsbpy.tables.progress.ingested_ranges import check_table_can_be_ingested
 
-        await check_table_can_be_ingested(table, running.job.config)
+        await check_table_can_be_ingested(table, running.job)
     if dropped.kept:  # workers would refuse these keys
         await claim_table(table)
 

@@ -65,7 +65,7 @@ class RunningJob:
     table_size: int = 0
     """The records that loads had left in the table when the job began, according to its manifest; 0 if unknown."""
     is_table_ingested: bool = False
-    """Whether the table's records came as SST files, according to its manifest when the job began."""
+    """Whether the table's records came as files or in key order, according to its manifest when the job began."""
     closing_ns: int = 0
     checkpointer: Checkpointer | None = None
     """Saves a load's progress for ``--resume``. ``None`` for a run, and for a load that cannot store checkpoints."""
@@ -158,6 +158,6 @@ class RunningJob:
         environment = {**document.environment, "records_left": list(left)} if left else document.environment
         if job.command == "run" and self.table_size:
             environment = {**environment, "table_size": self.table_size}
-        if job.ingests or (job.command == "run" and self.is_table_ingested):
+        if job.loads_by_key_ranges or (job.command == "run" and self.is_table_ingested):
             environment = {**environment, "ingested": True}
         return replace(document, environment=environment)

@@ -316,6 +316,6 @@ def make_heartbeat_info(job: Job) -> WriterProcessInfo:
         inserts_or_deletes,
         shard.index,
         group,
-        is_exclusive=job.ingests,
+        is_exclusive=job.loads_by_key_ranges,
         is_through_link=job.config.is_through_link,
     )

@@ -72,6 +72,11 @@ def list_watchers(running: RunningJob, database: DatabaseUnderTest, driver: Driv
             watchers.append(DuringRun(job.during, running, settling).run)
     if driver is None:
         return watchers
+    if job.command == "load":
+        from ycsbpy.jobs.ingest.hint import IngestHint, would_ingest_help
+
+        if would_ingest_help(running, database):
+            watchers.append(IngestHint(running.notify).watch)
     if not job.settings.shard.index:
         watchers += database.list_store_watchers(job)
         if (new_watcher := database.capabilities.create_server_watcher) is not None:

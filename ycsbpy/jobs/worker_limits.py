@@ -22,8 +22,8 @@ def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:  # noqa: PLR
         return NotSupportedError(f"--workers: {job.database} is opened once, and uses all cores from one process")
     if not job.settings.shard.is_unsharded:
         return _conflict(job, "shard", "both divide the work; leave one of them out")
-    if job.ingests:
-        return job.config.error("tikv.ingest", "cannot be combined with --workers; leave one of them out")
+    if job.ingests and not job.declared_capabilities.needs_isolated_worker:
+        return job.config.error(job.ingest_property, "cannot be combined with --workers; leave one of them out")
     if job.outputs.history:
         return NotSupportedError("--workers and --history: one process must record all writes; leave one of them out")
     if job.outputs.raw or job.outputs.write_log:

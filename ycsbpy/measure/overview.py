@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from enum import StrEnum
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from ycsbpy.measure.series_names import operation_name_of
@@ -16,6 +17,7 @@ __all__ = [
     "INGEST_ENGINE",
     "Glance",
     "HeadlineMetric",
+    "IngestMethod",
     "ResultColumn",
     "downsample_max",
     "format_headline_metrics",
@@ -25,7 +27,15 @@ __all__ = [
 ]
 
 INGEST_ENGINE = "ingest"
-"""``Summary.engine`` of a load with ``--ingest``. Its operations are records, and they have no latencies."""
+"""``Summary.engine`` of a load that sends files. Its operations are records, and they have no latencies."""
+
+
+class IngestMethod(StrEnum):
+    """The ways of ``load --ingest``, as in ``Summary.ingest_method``."""
+
+    FILES = "files"
+    KEY_ORDER = "key_order"
+    BATCHES = "batches"
 
 
 @dataclass(frozen=True, slots=True)

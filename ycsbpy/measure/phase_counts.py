@@ -111,6 +111,7 @@ class PhaseCounts:
     records_by_kind: Mapping[str, int] = make_summed_dict_field(work=False)
     engine: str = make_mergeable_field(_merge_engine_names, default="", work=False)
     why_python: str = make_first_nonempty_field("", work=False)
+    ingest_method: str = make_first_nonempty_field("", work=False)
     sql_scenario: str = make_first_nonempty_field("", work=False)
     tpmc_operation: str = make_first_nonempty_field("", work=False)
     # Too large for ``PhaseProgress``. A ``HistogramSink`` receives them once a second.

@@ -269,7 +269,7 @@ class Summary:
     engine: str = ""
     """Where the clients ran: ``native`` or ``python``; ``mixed`` if load generators differ. Old reports have none.
 
-    A load with ``--ingest`` has ``ingest``. It counts records, and has neither ``series`` nor ``windows``."""
+    A load that sent files has ``ingest``. It counts records, and has neither ``series`` nor ``windows``."""
     why_python: str = ""
     """The reason why the clients ran in Python, although the native engine supports the database."""
     records_by_kind: Mapping[str, int] = field(default_factory=dict)
@@ -297,6 +297,9 @@ class Summary:
     empty_reads: int = 0
     """The reads, scans and batches for which a plugin or a binding of go-ycsb returned no error, but also lacked a
     record. They count as successful, and towards ``allowmisses``."""
+    ingest_method: str = ""
+    """The way that a load with ``--ingest`` took: ``files``, ``key_order`` or ``batches``. Reports before version
+    0.15.0 have none."""
     _facts: Any = field(default=None, repr=False, compare=False, kw_only=True)
     _job_problems: tuple[Problem, ...] = field(default=(), repr=False, compare=False, kw_only=True)
     _report: Any = field(default=None, repr=False, compare=False, init=False)

@@ -167,7 +167,7 @@ def job_facts_of(document: Document) -> JobFacts:
 
 
 def is_table_ingested(document: Document) -> bool:
-    """Whether a report's table was loaded with ``--ingest``."""
+    """Whether a report's table was loaded by ``--ingest`` as files or in key order."""
     return bool(document.environment.get("ingested"))
 
 

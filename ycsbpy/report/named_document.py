@@ -100,7 +100,7 @@ class NamedReport:
 
     @property
     def is_ingest(self) -> bool:
-        """Whether this is a load with ``--ingest``, which has nothing to estimate its noise from."""
+        """Whether this is a load that sent files, which has nothing to estimate its noise from."""
         return any(run.engine == INGEST_ENGINE for run in self.document.phases)
 
     @property
@@ -115,7 +115,9 @@ class NamedReport:
         """The measured (last) phase. Raises ``UsageError`` if no operation succeeded."""
         phases = self.document.phases
         if self.is_ingest:
-            raise UsageError(f"{self.name} is a load with --ingest, which times nothing; compare runs on its table")
+            raise UsageError(
+                f"{self.name} has sent files with --ingest, which times nothing; compare runs on its table"
+            )
         if not phases or not (self.has_metrics or self.document.capacity):
             raise UsageError(f"{self.name}: no operation succeeded in this run, so there is nothing to compare")
         return phases[-1]

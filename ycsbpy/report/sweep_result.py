@@ -12,6 +12,7 @@ from itertools import starmap
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
+from ycsbpy.config.ingest import INGEST_PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
@@ -404,7 +405,7 @@ class SweepResult:
             yield make_problem(ProblemKind.BUSY_MACHINE, f"{names}: {text}")
         infos = [(row.name, get_run_environment(point)) for row in self.rows for point in row.points]
         loads = unequal_loads_warning((name, each.is_table_ingested) for name, each in infos if each.operation_count)
-        if loads and "tikv.ingest" not in self.variants[0].values:
+        if loads and not any(name in self.variants[0].values for name in INGEST_PROPERTIES):
             yield make_problem(ProblemKind.UNEQUAL_RUNS, loads)
         tls = unequal_tls_warning((name, each.tls) for name, each in infos)
         if tls and not any("ssl" in name or "tls" in name for name in self.variants[0].values):

@@ -423,6 +423,7 @@ class _BenchmarkPhaseExecutor:
             sql_scenario=state.workload._ycsbpy_sql_scenario_name,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
             engine=self._engine_name,
+            ingest_method=self._plan.ingest_method,
             why_python=self._connected.python_fallback_reason if adapter else "",
         )
 

@@ -124,6 +124,8 @@ class PhasePlan:
     has_fixed_clients: bool = False
     """Whether no phase of the job may have more clients, because the driver was opened for this number."""
     has_rate_slo: bool = False
+    ingest_method: str = ""
+    """The ``IngestMethod`` of a load with ``--ingest``, for its summary."""
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
         """Build a phase's summary from its counters and this plan."""

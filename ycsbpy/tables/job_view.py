@@ -11,6 +11,7 @@ from ycsbpy.measure.problems import Problem
 if TYPE_CHECKING:
     from ycsbpy.config import Command, Config
     from ycsbpy.config.settings import RunSettings
+    from ycsbpy.measure.overview import IngestMethod
     from ycsbpy.workload.base import Workload
 
 __all__ = ["BroadcastToWorkersFunction", "ProblemCallback", "ReadOnlyJobView"]
@@ -47,5 +48,11 @@ class ReadOnlyJobView(Protocol):
     def drops_table(self) -> bool: ...
     @property
     def ingests(self) -> bool: ...
+    @property
+    def ingest_property(self) -> str: ...
+    @property
+    def ingest_method(self) -> IngestMethod | None: ...
+    @property
+    def loads_by_key_ranges(self) -> bool: ...
     @property
     def may_write(self) -> bool: ...

@@ -11,6 +11,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -88,7 +89,7 @@ class OperationSource {
         op.number = number;
         op.values.clear();
         if (phase_kind == PhaseKind::load) {
-            const std::uint64_t record = _spec->insertstart + number;
+            const std::uint64_t record = _load_order ? _load_order(number) : _spec->insertstart + number;
             SplitMix64 rng = _load.stream(record);
             generate_insert(rng, record, op);
             return;
@@ -149,6 +150,9 @@ class OperationSource {
     /// Set a separate seed for the bytes of field values; keys are unaffected. Later copies of this object inherit the
     /// seed.
     void set_value_seed(std::uint64_t seed) noexcept { _value_offset = mix64(seed); }
+
+    /// Let insert `number` of a load write the record `order(number)`. Later copies of this object inherit the order.
+    void set_load_order(std::function<std::uint64_t(std::uint64_t)> order) noexcept { _load_order = std::move(order); }
 
     /// Exact encoded size of the operation's values as one row.
     [[nodiscard]] static std::size_t row_size(const Operation& op) noexcept {
@@ -273,6 +277,7 @@ class OperationSource {
     KeyPadder _suffixes;
     std::uint64_t _value_offset = 0;
     std::shared_ptr<const PythonWorkloadSchema> _external_info;
+    std::function<std::uint64_t(std::uint64_t)> _load_order;  ///< empty for the order of the record numbers
 };
 
 }  // namespace ycsbpy

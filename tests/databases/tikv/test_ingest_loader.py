@@ -12,7 +12,6 @@ from import_service import Abort, import_service
 
 from ycsbpy.config import TikvSettings, make_config
 from ycsbpy.databases.tikv.ingest import loader, sst_client
-from ycsbpy.databases.tikv.ingest.key_ranges import plan_passes
 from ycsbpy.databases.tikv.ingest.loader import TableLoader
 from ycsbpy.databases.tikv.ingest.other_data import ingests_race_with_writes
 from ycsbpy.databases.tikv.ingest.sst_client import IngestStoppedError, UnsafeRegionError
@@ -23,6 +22,7 @@ from ycsbpy.proto import errorpb_pb2 as errorpb
 from ycsbpy.proto import import_sstpb_pb2 as import_sstpb
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.key_ranges import plan_passes
 
 RECORDS, REGIONS = 240, 4
 WORKLOAD = CoreWorkload.from_config(make_config({"recordcount": RECORDS, "fieldcount": 3}), seed=7)

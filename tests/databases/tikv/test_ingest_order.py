@@ -7,12 +7,13 @@ import pytest
 from ycsbpy._native.workload import RecordsInRange, collect_records
 from ycsbpy.config import make_config
 from ycsbpy.databases.tikv.ingest import key_ranges
-from ycsbpy.databases.tikv.ingest.key_ranges import count_regions_by_size, find_records, first_key_of, plan_passes
+from ycsbpy.databases.tikv.ingest.key_ranges import count_regions_by_size, find_records, first_key_of
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.ops import Phase
 from ycsbpy.proto import import_sstpb_pb2 as import_sstpb
 from ycsbpy.tables.progress.ingested_ranges import IngestedRanges
 from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.key_ranges import plan_passes
 
 KEY_FORMATS = [
     {},
@@ -56,7 +57,7 @@ def pairs_by_range(workload, regions, finished=()):
 @pytest.mark.parametrize("keys", KEY_FORMATS, ids=str)
 @pytest.mark.parametrize("order", [{}, {"profile": "go-ycsb"}, {"insertorder": "ordered"}], ids=str)
 def test_ranges_have_all_records_in_order_and_lie_within_their_regions(order, keys, monkeypatch):
-    monkeypatch.setattr(key_ranges, "_MAX_RECORDS_PER_PASS", 500)
+    monkeypatch.setattr("ycsbpy.workload.key_ranges._MAX_RECORDS_PER_PASS", 500)
     monkeypatch.setattr(key_ranges, "_RECORDS_PER_CALL", 700)
     workload = workload_with(**order | keys)
     found = pairs_by_range(workload, regions=40)

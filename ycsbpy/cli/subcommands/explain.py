@@ -217,7 +217,7 @@ def _describe_job_or_error(name: str, job: Job | UsageError) -> str:
         return f"{name:<8} not possible: {job}"
     settings = job.settings
     if job.ingests:
-        return f"{name:<8} {settings.operations:,} records as SST files, one for each Region"
+        return f"{name:<8} {settings.operations:,} records, ingested in the quickest way that the server has"
     count = "operations without limit" if settings.operations is None else f"{settings.operations:,} operations"
     if steps := phase_plans(job, load_first=False)[-1].load_step_sizes:
         count = format_count(sum(step.records for step in steps), "record")

@@ -62,7 +62,7 @@ def regression_check_options(command: Callable[..., None]) -> Callable[..., None
 @add_acked_writes_log_option
 @pre_split_option
 @click.option("--ingest", flag_value="true", default=None,
-              help="On TiKV, send each Region's records as one SST file. Faster for a large, new table.")  # fmt: skip
+              help="Fill an empty table in the quickest way: as SST files, in key order, or in batches.")  # fmt: skip
 @click.option("--resume", is_flag=True, help="Continue an interrupted load with the properties that it has stored.")
 @workers_option
 @dry_run_option

@@ -33,7 +33,7 @@ from ycsbpy.databases.mongodb.scenario_tables import MongoTableManager
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.databases.mongodb.waits import create_activity_sampler
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import Capabilities
+from ycsbpy.drivers.capabilities import Capabilities, IngestBatches
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import ClusterError
@@ -66,6 +66,10 @@ _DESCRIBE_COLLECTIONS_TIMEOUT_S = 2.0
 _PAYLOAD_FIELD_BY_COMMAND = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
 
+def _may_have_shards(driver: MongoDriver) -> bool:
+    return driver.connector.client.topology_description.topology_type_name in ("Sharded", "LoadBalanced")
+
+
 class MongoDriver(Driver):
     name = "mongodb"
     properties = PROPERTIES
@@ -78,8 +82,9 @@ class MongoDriver(Driver):
         get_timeouts=lambda driver: {"mongodb.timeout": driver.config.number("mongodb.timeout")},
         get_server_address=lambda driver: driver.connector.address,
         get_config=lambda driver: driver.config,
-        may_have_shards=lambda driver: (
-            driver.connector.client.topology_description.topology_type_name in ("Sharded", "LoadBalanced")
+        may_have_shards=_may_have_shards,
+        get_batches_for_key_order=lambda driver: (
+            None if _may_have_shards(driver) else IngestBatches(max_records=1000, clients=4)
         ),
         validate_job_before_connect=lambda driver, intent: driver.check_job(intent),
         check_server_can_run_job=lambda driver, intent: driver.check_server(intent),

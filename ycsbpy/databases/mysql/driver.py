@@ -60,6 +60,7 @@ from ycsbpy.databases.tidb import errors as tidb_errors
 from ycsbpy.databases.tidb.cancel import GLOBAL_SESSION_ID_QUERY, TidbStatementToCancel
 from ycsbpy.databases.tidb.clustered_index import ClusteredIndexSetting
 from ycsbpy.databases.tidb.limits import parse_table_limits
+from ycsbpy.drivers.capabilities import IngestBatches
 from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import NotSupportedError
@@ -647,6 +648,10 @@ class MysqlAdapter(SqlNativeEngineAdapter):
         return (self._dialect.max_statement_bytes,)
 
 
+def _may_have_shards(driver: MysqlDriver) -> bool:
+    return any(mark in driver.describe()["server"] for mark in ("Vitess", "OceanBase"))
+
+
 class MysqlDriver(SqlDriver):
     _ycsbpy_capabilities = replace(
         SqlDriver._ycsbpy_capabilities,
@@ -657,7 +662,10 @@ class MysqlDriver(SqlDriver):
         skips_noop_updates=True,
         supports_tidb=True,
         may_read_stale_data=lambda driver: driver.may_read_stale_data(),
-        may_have_shards=lambda driver: any(mark in driver.describe()["server"] for mark in ("Vitess", "OceanBase")),
+        may_have_shards=_may_have_shards,
+        get_batches_for_key_order=lambda driver: (
+            None if driver.is_tidb or _may_have_shards(driver) else IngestBatches(max_records=1000, clients=2)
+        ),
         unusual_durability_marks=("ENGINE=",),
         check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
     )

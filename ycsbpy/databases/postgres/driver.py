@@ -43,6 +43,7 @@ from ycsbpy.databases.sql.layout import OWNER_COMMENT, Column, KeyIndexInfo, Tab
 from ycsbpy.databases.sql.native import SqlNativeEngineAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX
+from ycsbpy.drivers.capabilities import IngestBatches
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import ClusterError
@@ -494,6 +495,10 @@ class PostgresAdapter(SqlNativeEngineAdapter):
         return (f"ycsbpy_{secrets.token_hex(12)}_",)
 
 
+def _may_have_shards(driver: PostgresDriver) -> bool:
+    return any(mark in driver.describe()["server"] for mark in ("CockroachDB", "-YB-"))
+
+
 class PostgresDriver(SqlDriver):
     _ycsbpy_capabilities = replace(
         SqlDriver._ycsbpy_capabilities,
@@ -504,7 +509,10 @@ class PostgresDriver(SqlDriver):
         may_read_stale_data=lambda driver: driver.may_read_stale_data(),
         protect_replication=lambda driver, table: driver.replication.protect(table),
         why_not_replicated=lambda driver, table: driver.replication.why_not_replicated(table),
-        may_have_shards=lambda driver: any(mark in driver.describe()["server"] for mark in ("CockroachDB", "-YB-")),
+        may_have_shards=_may_have_shards,
+        get_batches_for_key_order=lambda driver: (
+            None if _may_have_shards(driver) else IngestBatches(max_records=1000, clients=4)
+        ),
     )
     name: ClassVar[str] = "pg"
     table_manager_class_path = "ycsbpy.databases.postgres.scenario_tables:PostgresTableManager"

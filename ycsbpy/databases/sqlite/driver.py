@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Self
 from ycsbpy.databases.sqlite.catalog import SqliteCatalog, error_name, quote
 from ycsbpy.databases.sqlite.pool import PROPERTIES, SYNCHRONOUS, ConnectionPool
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import Capabilities
+from ycsbpy.drivers.capabilities import Capabilities, IngestBatches
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.ops import Operation, Outcome, Result, Row
 
@@ -34,7 +34,9 @@ class SqliteDriver(SyncDriver):
     """Runs each operation, and each batch, as one transaction on a SQLite file."""
 
     _ycsbpy_capabilities = Capabilities(
-        skips_noop_updates=True, check_server_can_run_job=lambda driver, intent: driver.catalog().check_job(intent)
+        skips_noop_updates=True,
+        get_batches_for_key_order=lambda _: IngestBatches(max_records=1000, clients=1),
+        check_server_can_run_job=lambda driver, intent: driver.catalog().check_job(intent),
     )
     name = "sqlite"
     batches = True

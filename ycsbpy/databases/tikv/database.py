@@ -20,6 +20,7 @@ from ycsbpy.databases.tikv.store_probes import find_unavailable_stores
 from ycsbpy.drivers.registry import SelectedDriver
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
+from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.ops import Phase
 from ycsbpy.wording import WarningLine
@@ -93,11 +94,7 @@ class TikvDatabase(DatabaseUnderTest):
         return None
 
     def check_job_is_supported(self, job: Job, warn: Notify) -> None:
-        if job.ingests:
-            from ycsbpy.databases.tikv.ingest.checks import check_job_can_be_ingested
-
-            check_job_can_be_ingested(job, self.tikv, self.choice.driver_class)
-        elif job.should_pre_split_table:
+        if job.should_pre_split_table:
             from ycsbpy.databases.tikv.pre_split import check_pre_split_supported
 
             check_pre_split_supported(job.workload, self.choice.driver_class)
@@ -139,13 +136,14 @@ class TikvDatabase(DatabaseUnderTest):
     def _new_safety_checker(self, notify: Notify) -> ClusterSafetyChecker:
         return ClusterSafetyChecker(self._cluster(), lambda problem: notify(WarningLine(str(problem))), notify=notify)
 
-    async def adapt_job(self, running: RunningJob) -> Job:
-        if not running.job.ingests:
-            return running.job
-        from ycsbpy.databases.tikv.ingest.checks import check_job_can_be_ingested, choose_files_or_batches
+    @property
+    def may_ingest_files(self) -> bool:
+        return not self._cluster().is_tikv_emulator
 
-        check_job_can_be_ingested(running.job, self.tikv, self.choice.driver_class)  # now with the settings of --resume
-        return await choose_files_or_batches(running, self._cluster())
+    async def can_ingest_files(self, running: RunningJob) -> bool:
+        from ycsbpy.databases.tikv.ingest.checks import can_ingest_files
+
+        return await can_ingest_files(running, self._cluster(), self.choice.driver_class)
 
     async def find_unavailable_servers(self, driver: Driver | SyncDriver) -> Sequence[str]:
         if self.is_fresh:
@@ -161,8 +159,9 @@ class TikvDatabase(DatabaseUnderTest):
         job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
         if job.may_write:
             guard.reject_damaging_writes(intent.table)
-        await guard.check_raw_access_is_safe(intent.table, splits=job.should_pre_split_table or job.ingests)
-        if job.ingests:
+        sends_files = job.ingest_method is IngestMethod.FILES
+        await guard.check_raw_access_is_safe(intent.table, splits=job.should_pre_split_table or sends_files)
+        if sends_files:
             from ycsbpy.databases.tikv.ingest.checks import plan_ingest
 
             self._ingest_plan = await plan_ingest(job, self.tikv, running.warn)
@@ -219,7 +218,7 @@ class TikvDatabase(DatabaseUnderTest):
             yield driver, _split_table_name_at_colon(self.config)
 
     async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
-        if running.pre_splits_table and not running.job.ingests:
+        if running.pre_splits_table and self._ingest_plan is None:
             from ycsbpy.databases.tikv.pre_split import pre_split
 
             assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job_is_supported`

@@ -106,7 +106,7 @@ def unequal_loads_warning(runs: Iterable[tuple[str, bool]]) -> str:
     names = [name for name, is_ingested in listed if is_ingested]
     if not 0 < len(names) < len(listed):
         return ""
-    return f"only the table of {format_truncated_list(names)} was ingested, so its files and caches differ"
+    return f"only the table of {format_truncated_list(names)} was ingested, so its layout on disk and its caches differ"
 
 
 def unequal_tls_warning(runs: Iterable[tuple[str, str]]) -> str:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.count_types import format_client_load
-from ycsbpy.measure.overview import INGEST_ENGINE
+from ycsbpy.measure.overview import INGEST_ENGINE, IngestMethod
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
@@ -57,7 +57,7 @@ def phase_details(
     if summary.engine == INGEST_ENGINE:
         return _ingest_details(summary)
     lines = [("Operations", _format_operation_counts(summary))]
-    if summary.records_by_kind or summary.batch > 1:
+    if summary.records_by_kind or summary.batch > 1 or summary.ingest_method:
         lines.insert(0, ("Records", _format_records(summary)))
     repeats_table = below_table and len(summary.by_kind) == 1 and not compute_tps_qps_tpmc(summary)
     if not repeats_table and (overall := format_overall_metrics(summary, show)):
@@ -160,13 +160,19 @@ def describe_benchmark_setup(document: Document) -> list[tuple[str, str]]:
         ("Checks", document.unchecked),
         *describe_measured_server(document),
         *describe_tls(document),
-        ("Table", "ingested as SST files" if document.command == "run" and is_table_ingested(document) else ""),
+        ("Table", _describe_ingested_table(document)),
         ("Session", document.driver.get("session", "")),
         ("Calls", document.driver.get("remark", "")),
         ("Writes", _describe_durability_of_driver(document)),
         ("Seed", _describe_seeds(document)),
     ]
     return [(title, text) for title, text in pairs if text]
+
+
+def _describe_ingested_table(document: Document) -> str:
+    if document.command != "run" or not is_table_ingested(document):
+        return ""
+    return "ingested as SST files" if "pd" in document.cluster else "ingested in key order"
 
 
 def _describe_durability_of_driver(document: Document) -> str:
@@ -209,6 +215,10 @@ def _format_records(summary: Summary) -> str:
     """Format the number of records in batches, as in ``300 loaded: 100 by load_users, 200 by load_orders``."""
     if summary.phase != "load":
         return f"{summary.records:,} in successful batches"
+    if summary.ingest_method:
+        order = "key order" if summary.ingest_method == IngestMethod.KEY_ORDER else "YCSB's order"
+        batches = f"in batches of {summary.batch:,}" if summary.batch > 1 else "one at a time"
+        return f"{summary.records:,} ingested in {order}, {batches}"
     text = f"{summary.records:,} loaded"
     if len(summary.records_by_kind) <= 1:
         return text

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import database_may_evict_records
 from ycsbpy.drivers.capabilities import get_table_admin
+from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import CLAIM_METADATA_KEY, DELETES_METADATA_KEY, DROP_IN_PROGRESS_KEY
 from ycsbpy.tables.progress.checkpoints import Checkpointer
@@ -102,7 +103,7 @@ class DataLifecycle:
         if job.ingests:
             from ycsbpy.tables.progress.ingested_ranges import check_table_can_be_ingested
 
-            await check_table_can_be_ingested(table, job.config)
+            await check_table_can_be_ingested(table, job)
         sample = await examine_table(job, table, report)
         if job.command == "load":
             await check_no_other_records_remain(job, table, sample, report)
@@ -120,10 +121,11 @@ class DataLifecycle:
 
     def make_checkpointer(self, job: ReadOnlyJobView, table: BenchmarkTable) -> Checkpointer:
         """Create the checkpointer for a load."""
-        if job.ingests:
-            from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer
+        if job.loads_by_key_ranges:
+            from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer, KeyOrderCheckpointer
 
-            return IngestCheckpointer(table, job.config, job.workload)
+            kind = IngestCheckpointer if job.ingest_method is IngestMethod.FILES else KeyOrderCheckpointer
+            return kind(table, job.config, job.workload)
         return Checkpointer(table, job.config, job.workload)
 
     async def finish_load(

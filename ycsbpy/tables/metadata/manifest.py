@@ -186,7 +186,7 @@ class Manifest:
     """The names of the benchmark parameters that affect only the table definitions, not the rows. ``None`` if ycsbpy
     0.4.0 loaded the table."""
     is_ingested: bool = field(default=False, compare=False, repr=False)
-    """Whether the load has sent the records as SST files."""
+    """Whether the load has sent the records as SST files, or in the order of their keys."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int | None = None) -> Manifest:

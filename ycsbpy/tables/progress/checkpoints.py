@@ -144,7 +144,7 @@ class Checkpointer(NullObserver):
     is_multi_step_load = False
     """Whether the load consists of several sequential steps, such as filling two tables and then building indexes."""
     is_ingest = False
-    """Whether the load sends SST files, in the order of the keys instead of the record numbers."""
+    """Whether the load goes by the order of the keys instead of the record numbers."""
 
     def __init__(self, table: BenchmarkTable, config: Config, workload: Workload) -> None:
         self._table = table

@@ -7,22 +7,38 @@ release can resume it as an ordinary load. Meanwhile, a metadata entry lists the
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import is_setting_from_resumed_load
+from ycsbpy.errors import RunError
 from ycsbpy.formats import VersionedFormat
+from ycsbpy.tables.heartbeat import HEARTBEAT_TIMEOUT_S
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX
 from ycsbpy.tables.metadata.manifest import INGESTED_RANGES_METADATA_KEY
-from ycsbpy.tables.progress.checkpoints import Checkpointer
+from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
+from ycsbpy.tables.progress.checkpoints import Checkpointer, read_checkpoints
+from ycsbpy.tables.records.failover_watch import FailoverWatch
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from ycsbpy.config import Config
+    from ycsbpy.measure.count_types import Attempts
+    from ycsbpy.measure.progress import PhaseProgress
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.measure.windows import Window
+    from ycsbpy.tables.job_view import ReadOnlyJobView
     from ycsbpy.tables.table import BenchmarkTable
+    from ycsbpy.workload.base import Workload
 
-__all__ = ["IngestCheckpointer", "IngestedRanges", "check_table_can_be_ingested"]
+__all__ = [
+    "IngestCheckpointer",
+    "IngestedRanges",
+    "KeyOrderCheckpointer",
+    "check_table_can_be_ingested",
+    "wrong_progress_error",
+]
 
 _FORMAT = VersionedFormat("progress of an ingest", version_key="format")
 _END_OF_POSITIONS = 10**19
@@ -37,13 +53,16 @@ class IngestedRanges:
 
     ranges: tuple[tuple[int, int], ...] = ()
     records: int = 0
+    is_suspect: bool = False
+    """Whether the database may have lost some of them, so that all records must be read at the end of the load."""
 
     @classmethod
     def read(cls, table: BenchmarkTable) -> IngestedRanges:
         """Return the stored ranges; none if the entry is missing or corrupt, because repeating a range is safe."""
         stored = table.parse_metadata_entry(INGESTED_RANGES_METADATA_KEY, _FORMAT) or {}
         try:
-            found = cls(tuple((int(start), int(end)) for start, end in stored["ranges"]), int(stored["records"]))
+            ranges = tuple((int(start), int(end)) for start, end in stored["ranges"])
+            found = cls(ranges, int(stored["records"]), bool(stored.get("suspect")))
         except (KeyError, TypeError, ValueError, OverflowError):
             return cls()
         return found if all(0 <= start < end <= _END_OF_POSITIONS for start, end in found.ranges) else cls()
@@ -56,10 +75,11 @@ class IngestedRanges:
                 joined[-1] = joined[-1][0], high
             else:
                 joined.append((low, high))
-        return IngestedRanges(tuple(joined), self.records + records)
+        return replace(self, ranges=tuple(joined), records=self.records + records)
 
     def serialize(self) -> str:
-        return json.dumps({**_FORMAT.version_field, "ranges": self.ranges, "records": self.records})
+        suspect = {"suspect": True} if self.is_suspect else {}
+        return json.dumps({**_FORMAT.version_field, "ranges": self.ranges, "records": self.records, **suspect})
 
 
 class IngestCheckpointer(Checkpointer):
@@ -91,13 +111,95 @@ class IngestCheckpointer(Checkpointer):
             await table.delete_metadata(key)
 
 
-async def check_table_can_be_ingested(table: BenchmarkTable, config: Config) -> None:
-    """Raise ``PropertyError`` if the table has other records than those of the ingest that is being resumed."""
-    manifest = table.dataset_manifest
-    is_ingested = manifest is not None and manifest.is_ingested
-    if (is_ingested and is_setting_from_resumed_load(config.origin("insertstart"))) or await table.is_empty():
+class _KeyOrderWatch(FailoverWatch):
+    """Watches a load in key order. Records that it loses together have unrelated numbers, so no hole can be searched
+    for. After any sign of a failover, all records are read instead."""
+
+    is_load_complete = False
+
+    def record_possible_failover(self) -> None:
+        super().record_possible_failover()
+        self.suspect_all_records()
+
+    def on_metadata_write_lost(self) -> None:
+        super().on_metadata_write_lost()
+        self.suspect_all_records()
+
+    def on_time_window_end(self, window: Window | None) -> None:
+        super().on_time_window_end(None)  # the record numbers of a stall are unknown
+
+    def suspect_all_records(self) -> None:
+        self.possibly_lost_ranges = PossiblyLostRecords([range(self._part.first, self._part.end)])
+
+    def inserted_record_ranges(self) -> list[range]:
+        return [range(self._part.first, self._part.end)] if self.is_load_complete else []
+
+
+class KeyOrderCheckpointer(IngestCheckpointer):
+    """Finds the finished key ranges of a load that inserts their records one range after the other."""
+
+    failover_watch: _KeyOrderWatch
+
+    def __init__(self, table: BenchmarkTable, config: Config, workload: Workload) -> None:
+        super().__init__(table, config, workload)
+        self.failover_watch = _KeyOrderWatch(self.load_range, workload, HEARTBEAT_TIMEOUT_S)
+        self._ranges: Sequence[tuple[int, int]] = ()
+        self._get_range_sizes: Callable[[], Sequence[int]] = tuple
+        self._added_ranges = self._added_records = 0
+
+    def follow(self, ranges: Sequence[tuple[int, int]], get_sizes: Callable[[], Sequence[int]]) -> None:
+        """Set the ranges that the load will write. ``get_sizes`` counts the records of those that it has found."""
+        self._ranges, self._get_range_sizes = ranges, get_sizes
+
+    def progress(self, progress: PhaseProgress) -> None:
+        self._note_failures(progress.counts.attempts)
+        super().progress(progress)
+
+    async def store_final_checkpoint(self, summary: Summary) -> None:
+        self._note_failures(summary.attempts)
+        self.failover_watch.is_load_complete = summary.accounting.ok == summary.accounting.planned
+        await super().store_final_checkpoint(summary)
+
+    def _note_failures(self, attempts: Attempts | None) -> None:
+        """Behind a proxy, a request that had to be repeated can be the only sign of a restart."""
+        if self.finished.is_suspect or (attempts is not None and attempts.failed):
+            self.failover_watch.suspect_all_records()
+
+    def _advance_checkpoint_position(self) -> None:
+        """Add the ranges that the load has passed. The last one stays, so that ``--resume`` has something to write."""
+        loaded = self._workload.loaded_operations()
+        for size in self._get_range_sizes()[self._added_ranges :]:
+            if self._added_records + size >= loaded:
+                break
+            self.add_range(*self._ranges[self._added_ranges], size)
+            self._added_ranges += 1
+            self._added_records += size
+
+    async def _write_checkpoint(self) -> None:
+        if self.failover_watch.possibly_lost_ranges:
+            self.finished = replace(self.finished, is_suspect=True)
+        await super()._write_checkpoint()
+
+    async def save_lost_record_ranges(self, lost_ranges: list[range]) -> None:
+        """Let ``--resume`` ingest the whole table again if records are lost, because they may lie in any range."""
+        if lost_ranges:
+            self.finished, self.failover_watch.possibly_lost_ranges = IngestedRanges(), PossiblyLostRecords()
+            await self.rewind_to(self.load_range.first)
+        elif self.failover_watch.is_load_complete:
+            await super().save_lost_record_ranges([])
+
+
+def wrong_progress_error(found: int, expected: int) -> RunError:
+    """Return the error for key ranges that have another number of records than the stored ranges leave."""
+    counts = f"the key ranges had {found:,} records instead of {expected:,}"
+    return RunError(f"{counts}, so the stored progress is wrong; drop the table, and load it again")
+
+
+async def check_table_can_be_ingested(table: BenchmarkTable, job: ReadOnlyJobView) -> None:
+    """Raise ``PropertyError`` if the table has other records than those of the load that is being resumed."""
+    if is_setting_from_resumed_load(job.config.origin("insertstart")) or await table.is_empty():
         return
     advice = "-p dropdata=true deletes a benchmark's records first, or choose another --table"
-    if is_ingested and INGESTED_RANGES_METADATA_KEY in table.metadata:
-        advice = "--resume continues its unfinished load"
-    raise config.error("tikv.ingest", f"needs an empty table, but {table} has records; {advice}")
+    if any(part is not None and part.next < part.end for part in read_checkpoints(table, job.config).values()):
+        advice = f"--resume continues its unfinished load, {advice}"
+    raise job.config.error(job.ingest_property, f"needs an empty table, but {table} has records; {advice}")

@@ -5,7 +5,7 @@ import json
 import math
 import threading
 import uuid
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import grpc
 import pytest
@@ -189,9 +189,10 @@ def test_an_interrupted_load_resumes_with_the_ranges_that_are_left(table, servic
     assert table.command("verify", "data").exit_code == 0
 
 
-def test_an_ordinary_load_can_complete_it(table, service):
+@pytest.mark.parametrize("name", ["ingest", "tikv.ingest"])
+def test_an_ordinary_load_can_complete_it(table, service, name):
     interrupted_load(table, service)
-    assert table.resume(ingest=False, **{"batch.size": 100}).records == RECORDS
+    assert table.resume(**{name: False, "batch.size": 100}).records == RECORDS
     assert len(service.ingests) == 2
     assert "ingested" not in table.notes().keys() | json.loads(table.notes()[""]).keys()
     assert table.command("verify", "data").exit_code == 0
@@ -272,9 +273,6 @@ def test_it_stops_at_a_witness(table, service):
         "--shard 1/2 --seed 1",
         "--target 100",
         "--slo p99<1s",
-        "-p tikv.ttl=60",
-        "-p tikv.apiversion=V2",
-        "-p tikv.cf=write",
         "-p dataintegrity=strict",
         "--history {folder}/history.jsonl",
         "-p workload=closedeconomy -p updateproportion=0",
@@ -317,11 +315,16 @@ def test_a_table_with_records_is_refused(table, service):
     assert not table.notes()
 
 
-def test_an_ordinary_load_cannot_be_resumed_with_it(table, service):
+def test_it_continues_an_ordinary_load_with_batches(table, service):
+    def stop_after_progress(progress):
+        if progress.throughput:
+            stop.request()
+
     stop = StopSignal()
-    table.load(recordcount=10**6, stop=stop, on_progress=lambda progress: progress.throughput and stop.request())
-    with pytest.raises(UsageError, match="ordinary load"):
-        table.resume(ingest=True)
+    table.load(recordcount=10**6, stop=stop, on_progress=stop_after_progress)
+    stop = StopSignal()
+    rest = table.resume(ingest=True, stop=stop, on_progress=stop_after_progress)
+    assert (rest.ingest_method, rest.batch, len(service.uploads)) == ("batches", 100, 0)
 
 
 @pytest.mark.parametrize(("is_other_exclusive", "ingests"), [(False, True), (True, False)])
@@ -335,16 +338,37 @@ def test_nobody_else_may_write_meanwhile(table, service, is_other_exclusive, ing
     assert not table.notes()
 
 
-def test_an_old_store_is_refused_even_with_force(table, service, monkeypatch):
+def test_an_old_store_gets_batches_even_with_force(table, service, monkeypatch):
     def with_old_store(directory):
         return [*stores(directory), service.stores[service.add_store(version="7.1.5")].info]
 
     stores = PdDirectory.stores
     monkeypatch.setattr(PdDirectory, "stores", with_old_store)
     monkeypatch.setattr("ycsbpy.databases.tikv.database.check_free_space", None)
-    with pytest.raises(UsageError, match=r"7\.1\.5"):
-        table.load(ingest=True)
-    assert not table.notes()
+    monkeypatch.setattr("ycsbpy.databases.tikv.database.find_unavailable_stores", AsyncMock(return_value=()))
+    summary = table.load(ingest=True)
+    assert (summary.ingest_method, len(table.rows()), len(service.uploads)) == ("batches", RECORDS, 0)
+    assert "7.1.5" in " ".join(map(str, summary.problems))
+
+
+@pytest.mark.parametrize(("api", "properties"), [("V1TTL", {"tikv.ttl": 600}), ("V2", {})])
+def test_a_ttl_and_api_v2_get_batches(monkeypatch, api, properties):
+    with MiniCluster(stores=1, api_version=api) as cluster:
+        monkeypatch.setattr(Cluster, "is_tikv_emulator", False)
+        summary = Table(cluster).load(ingest=True, **{"tikv.apiversion": api}, **properties)
+    assert (summary.ingest_method, summary.records) == ("batches", RECORDS)
+
+
+@pytest.mark.parametrize(
+    ("properties", "flag", "method"),
+    [
+        ({"tikv.ingest": True}, None, "files"),
+        ({"tikv.ingest": True}, False, ""),
+        ({"tikv.ingest": False}, True, "files"),
+    ],
+)
+def test_the_property_for_tikv_asks_for_it_unless_the_flag_overrides_it(table, service, properties, flag, method):
+    assert table.load(ingest=flag, **properties).ingest_method == method
 
 
 @pytest.mark.parametrize("kind", ["raw", "txn"])
@@ -391,28 +415,26 @@ def test_regions_follow_the_size_of_the_stores_and_settings_are_named(table, ser
 def test_the_embedded_cluster_gets_batches(table):
     result = table.command("load", "--ingest")
     assert result.exit_code == 0
-    assert "--ingest has no effect" in result.stderr
+    assert "takes no files" in result.stderr
     assert "BATCH_INSERT" in result.stdout
     assert len(table.rows()) == 1000
     assert "ingested" not in json.loads(table.notes()[""])
 
 
-def test_runs_and_other_databases_ignore_it(table):
-    assert ycsbpy.load("workloada", database="memory", ingest=True, target=10**6).records == 1000
+def test_runs_ignore_it(table):
     table.load(**{"batch.size": 100})
     summary = ycsbpy.run("workloadc", properties=table.where, ingest=True, operationcount=10, force=True, target=1000)
     assert summary.accounting.ok == 10
 
 
-def test_a_sweep_loads_a_table_of_each_kind(table, service, tmp_path):
+@pytest.mark.parametrize("name", ["load.ingest", "tikv.ingest"])
+def test_a_sweep_loads_a_table_of_each_kind(table, service, tmp_path, name):
     def put(pairs):
         table.name = pairs[0][0].partition(b":")[0].decode()
         table.put(pairs)
 
     service.on_ingest = put
     properties = {"tikv.pd": table.where["tikv.pd"], "recordcount": 100, "operationcount": 100, "force": True}
-    result = ycsbpy.sweep(
-        "workloadc", vary={"tikv.ingest": [False, True]}, properties=properties, repeat=1, out=tmp_path
-    )
+    result = ycsbpy.sweep("workloadc", vary={name: [False, True]}, properties=properties, repeat=1, out=tmp_path)
     assert sum(service.ingests) == 100
     assert "no effect" not in str(result)

@@ -1,11 +1,10 @@
-"""Decides, before anything is written, whether a load can be ingested, and into how many Regions."""
+"""Decides, before anything is written, whether an ingest can send files, and into how many Regions."""
 
 from __future__ import annotations
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.cluster.server_config import size_in_bytes
@@ -24,10 +23,9 @@ from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.explain import OLD_TIKV_REGION_SIZE_MIB
 from ycsbpy.workload.region_boundaries import region_count_for_table_size
-from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
     from ycsbpy.config import Config, TikvSettings
     from ycsbpy.databases.tikv.find_cluster import Cluster
@@ -36,14 +34,11 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.proto import metapb_pb2 as metapb
 
-__all__ = ["IngestPlan", "check_job_can_be_ingested", "choose_files_or_batches", "plan_ingest"]
+__all__ = ["IngestPlan", "can_ingest_files", "plan_ingest"]
 
-_ADVICE = "use an ordinary load"
 _MAX_STORES_ASKED, _SETTINGS_TIMEOUT_S = 8, 2.0
 _MAX_REGIONS_IN_FLIGHT_PER_STORE = 3
 """With three replicas, a store then has about one stream for each of its 8 threads for imports."""
-_MAX_BATCH_RECORDS, _MAX_BATCH_BYTES = 100, 1 << 20
-_CLIENTS_FOR_BATCHES = 16
 _UNUSED_PROPERTIES = {
     "ingests send files, and retry them as needed": ("batch.size", "core_workload_insertion_retry_limit"),
     "ingests have no latencies": (
@@ -60,72 +55,46 @@ class IngestPlan(NamedTuple):
     concurrency: int
 
 
-def check_job_can_be_ingested(job: Job, settings: TikvSettings, driver: type[DriverBase]) -> None:
-    """Raise ``PropertyError`` if the job asks for something that only an ordinary load does."""
-    if type(job.workload) is not CoreWorkload or job.is_workload_user_supplied:
-        raise job.config.error("tikv.ingest", f"needs YCSB's core workload, not a class or a scenario; {_ADVICE}")
-    if not issubclass(driver, TikvDriver):
-        raise job.config.error("tikv.ingest", f"cannot write the rows of the driver {driver.name}; {_ADVICE}")
-    for name in _conflicting_properties(job, settings):
-        if is_setting_from_resumed_load(job.config.origin(name)):
-            raise job.config.error("tikv.ingest", "cannot continue an ordinary load; leave it out")
-        conflict = format_setting(job.config, name)
-        raise job.config.error("tikv.ingest", f"cannot be combined with {conflict}; leave one of them out")
-
-
-def _conflicting_properties(job: Job, settings: TikvSettings) -> Iterator[str]:
-    config = job.config
-    is_conflict = {
-        "insertstart": config.integer("insertstart"),
-        "insertcount": job.settings.operations != config.integer("recordcount"),
-        "shard": not job.settings.shard.is_unsharded,
-        "target": job.settings.target,
-        "slo": job.slos,
-        "dataintegrity": job.workload.strict_data is not None,
-        "history": job.outputs.history,
-        "tikv.ttl": settings.ttl,  # each store would compute the expiry from its own clock
-        "tikv.apiversion": settings.apiversion == "V2",  # an early update could hide beneath an ingested record
-        "tikv.cf": settings.cf != "default",
-    }
-    return (name for name, value in is_conflict.items() if value)
-
-
-async def choose_files_or_batches(running: RunningJob, cluster: Cluster) -> Job:
-    """Return the ingest, or an ordinary load if the cluster takes no files or they would endanger its other data."""
+async def can_ingest_files(running: RunningJob, cluster: Cluster, driver: type[DriverBase]) -> bool:
+    """Return whether the cluster can safely take files, and say why if it cannot. Raises ``ClusterError``."""
     job = running.job
     if cluster.is_tikv_emulator:
-        return _with_batches_instead(job, "the embedded cluster takes no files", running.warn)
-    danger = await describe_danger_to_other_data(cluster.tikv_settings, job.workload.table)
-    if not danger:
-        return job
-    if is_forced(job.config):
-        running.report_problem(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
-        return job
-    return _with_batches_instead(job, danger, running.warn)
+        running.notify("note: the embedded cluster takes no files, so the load writes batches")
+        return False
+    reason = await _why_no_files(job.config, cluster.tikv_settings, driver)
+    if not reason:
+        reason = await describe_danger_to_other_data(cluster.tikv_settings, job.workload.table)
+        if reason and is_forced(job.config):
+            running.report_problem(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{reason} (--force)"))
+            return True
+    if reason:
+        running.warn(f"{reason}, so the load writes batches instead of files")
+    return not reason
 
 
-def _with_batches_instead(job: Job, cause: str, warn: Notify) -> Job:
-    assert isinstance(job.workload, CoreWorkload)
-    reason, setting = f"{cause}, so the load writes batches", format_setting(job.config, "tikv.ingest")
-    warn(no_effect_warning("tikv.ingest", reason, f"{setting} has no effect: {reason}"))
-    config = job.config.without("tikv.ingest")
-    batch_size = min(_MAX_BATCH_RECORDS, max(1, _MAX_BATCH_BYTES // max(1, job.workload.settings.largest_record)))
-    for name, value in {"batch.size": batch_size, "threadcount": _CLIENTS_FOR_BATCHES}.items():
-        if not config.was_set(name):
-            config = config.with_value(name, str(value), "--ingest")
-    clients = job.settings.threadcount if job.config.was_set("threadcount") else _CLIENTS_FOR_BATCHES
-    settings = replace(job.settings, batch=config.integer("batch.size"), threadcount=clients)
-    return replace(job, config=config, settings=settings, workload=make_workload(config, job.seed))
+async def _why_no_files(config: Config, settings: TikvSettings, driver: type[DriverBase]) -> str:
+    """Return why files cannot be sent, even with ``--force``, or an empty string."""
+    if not issubclass(driver, TikvDriver):
+        return f"the driver {driver.name} writes rows of its own"
+    if settings.ttl:
+        return f"with {format_setting(config, 'tikv.ttl')}, each replica of a file would expire at another time"
+    if settings.apiversion == "V2":
+        return "on API V2, an early update could hide beneath an ingested record"
+    if settings.cf != "default":
+        return f"files cannot go to the column family {settings.cf}"
+    return next(filter(None, map(why_store_is_too_old, await _list_stores(settings))), "")
+
+
+async def _list_stores(settings: TikvSettings) -> Sequence[metapb.Store]:
+    with closing(PdDirectory(settings)) as directory:
+        return await asyncio.to_thread(directory.stores)
 
 
 async def plan_ingest(job: Job, settings: TikvSettings, warn: Notify) -> IngestPlan:
-    """Size an ingest for the cluster. Raises ``PropertyError`` if a store is too old, and ``ClusterError``."""
+    """Size an ingest for the cluster. Raises ``ClusterError``."""
     config, workload = job.config, job.workload
     assert isinstance(workload, CoreWorkload)
-    with closing(PdDirectory(settings)) as directory:
-        stores = await asyncio.to_thread(directory.stores)
-    for reason in filter(None, map(why_store_is_too_old, stores)):
-        raise config.error("tikv.ingest", f"is unsafe here, because {reason}; {_ADVICE}")
+    stores = await _list_stores(settings)
     _warn_of_unused_settings(config, warn)
     needed = count_regions_by_size(workload, await asyncio.to_thread(_fetch_region_bytes, stores, settings))
     wanted = job.settings.pre_split
@@ -133,7 +102,7 @@ async def plan_ingest(job: Job, settings: TikvSettings, warn: Notify) -> IngestP
         warn(f"{format_setting(config, 'presplit')} is too low for the stores' Region size, so there are {needed:,}")
     regions = max(needed, wanted if wanted > 1 else region_count_for_table_size(0, len(stores)))
     concurrency = len(stores) + 1
-    if config.was_set("threadcount") and config.origin("threadcount") is not Origin.SWEEP_LOAD:
+    if config.origin("threadcount") is not Origin.INGEST:
         concurrency = job.settings.threadcount
     if concurrency > (limit := _MAX_REGIONS_IN_FLIGHT_PER_STORE * len(stores)):
         warn(

@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.workload import RecordsInRange
     from ycsbpy.config import TikvSettings
-    from ycsbpy.databases.tikv.ingest.key_ranges import KeyRange
     from ycsbpy.workload.core import CoreWorkload
+    from ycsbpy.workload.key_ranges import KeyRange
 
 __all__ = ["MESSAGE_BYTES", "AbandonedUploads", "RangeInFlight", "TableLoader"]
 

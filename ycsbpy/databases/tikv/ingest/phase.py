@@ -1,4 +1,4 @@
-"""Runs the phase of a load with ``--ingest``: reports its progress, stops it when it stalls, and sums it up.
+"""Runs the phase of a load that sends files: reports its progress, stops it when it stalls, and sums it up.
 
 Its operations are records, and they have no latencies. So its summary has neither histograms nor a time line.
 """
@@ -13,7 +13,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.tikv.ingest.key_ranges import plan_passes
 from ycsbpy.databases.tikv.ingest.loader import TableLoader
 from ycsbpy.databases.tikv.ingest.sst_client import RETRY_DELAYS_S, IngestStoppedError
 from ycsbpy.errors import RunError
@@ -29,9 +28,10 @@ from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.runner.driver_calls import INTERRUPTED_ERROR_NAME
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.stop import NO_PROGRESS, monitored_by
-from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer
+from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer, wrong_progress_error
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.key_ranges import plan_passes
 
 if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
@@ -70,7 +70,7 @@ async def run_ingest_phase(
     if not why_stopped:
         return phase.build_summary()
     stop.request(NO_PROGRESS)
-    text = f"{why_stopped}; load --resume tries again, and with -p tikv.ingest=false it sends no files"
+    text = f"{why_stopped}; load --resume tries again, and with -p load.ingest=false it sends no files"
     return with_observed(phase.build_summary(), make_problem(ProblemKind.GAVE_UP, text, RunError.exit_code))
 
 
@@ -159,6 +159,7 @@ class _IngestPhase:
             attempts=Attempts(loader.files + loader.retries.total(), dict(loader.retries)),
             records_by_kind={_INSERT: ingested},
             engine=INGEST_ENGINE,
+            ingest_method=self._plan.ingest_method,
         )
 
     def _list_errors(self) -> list[ErrorCount]:
@@ -180,8 +181,7 @@ class _IngestPhase:
         ended = replace(counts.accounting, unknown=unknown, failed=sum(error.count for error in errors) - unknown)
         stopped_by = self._request.stop.reason
         if ended.done > self._records or (ended.ok < self._records and not stopped_by):
-            found = f"the key ranges had {ended.done:,} records instead of {self._records:,}"
-            raise RunError(f"{found}, so the stored progress is wrong; drop the table, and load it again")
+            raise wrong_progress_error(ended.done, self._records)
         counts = replace(
             counts,
             accounting=replace(ended, planned=self._records, not_started=self._records - ended.done),

@@ -1,0 +1,58 @@
+"""Names ``--ingest`` once, during an ordinary load that will take long."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.config.origins import Origin, is_setting_from_resumed_load
+from ycsbpy.jobs.ingest.method import why_job_cannot_be_ingested
+from ycsbpy.measure.progress import NullObserver
+
+if TYPE_CHECKING:
+    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.jobs.job import Notify
+    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.progress import PhaseProgress
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
+
+__all__ = ["IngestHint", "would_ingest_help"]
+
+_LONG_LOAD_S = 60
+_MIN_SECONDS_TO_ESTIMATE = 3
+
+
+def would_ingest_help(running: RunningJob, database: DatabaseUnderTest) -> bool:
+    """Return whether the user could add ``--ingest`` to this ordinary load, and would get a quicker method."""
+    job, config, capabilities = running.job, running.job.config, database.capabilities
+    is_users_own = not (
+        running.is_worker or config.is_through_link or config.origin("threadcount") is Origin.SWEEP_LOAD
+    )
+    if not is_users_own or job.ingests or why_job_cannot_be_ingested(job):
+        return False
+    if is_setting_from_resumed_load(config.origin("insertstart")) or (running.table_size and not job.drops_table):
+        return False
+    if capabilities.batches and job.settings.batch == 1:
+        return True
+    return database.may_ingest_files or capabilities.get_batches_for_key_order(database.driver()) is not None
+
+
+class IngestHint(NullObserver):
+    """Watches a load, and shows the hint as soon as its pace says that it will take over a minute."""
+
+    def __init__(self, notify: Notify) -> None:
+        self._notify = notify
+        self._is_shown = False
+
+    async def watch(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        return await run(request.with_observer(self))
+
+    def progress(self, progress: PhaseProgress) -> None:
+        elapsed_s, succeeded = progress.elapsed_ns / NS_PER_SECOND, progress.counts.accounting.ok
+        if self._is_shown or elapsed_s < _MIN_SECONDS_TO_ESTIMATE or not succeeded or not progress.planned:
+            return
+        expected_s = elapsed_s * progress.planned / succeeded
+        if min(expected_s, progress.seconds or expected_s) > _LONG_LOAD_S:
+            self._is_shown = True
+            self._notify("note: this load will take over a minute; unless you measure inserts, --ingest is quicker")

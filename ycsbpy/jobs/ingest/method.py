@@ -1,0 +1,76 @@
+"""Decides, before anything is written, whether a load can be ingested, and in which way."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.origins import is_setting_from_resumed_load
+from ycsbpy.config.settings import format_setting
+from ycsbpy.drivers.capabilities import IngestBatches
+from ycsbpy.jobs.ingest.batches import with_ingest_batches
+from ycsbpy.measure.overview import IngestMethod
+from ycsbpy.workload.core import CoreWorkload
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.jobs.job import Job
+    from ycsbpy.jobs.running_job import RunningJob
+
+__all__ = ["check_job_can_be_ingested", "choose_ingest_method", "why_job_cannot_be_ingested"]
+
+_FOR_FILES = IngestBatches(max_records=1, clients=1)
+"""The defaults of the two properties. The stores decide how many files are in flight."""
+
+
+def check_job_can_be_ingested(job: Job) -> None:
+    """Raise ``PropertyError`` if an ingest asks for something that only an ordinary load does."""
+    if job.ingests and (reason := why_job_cannot_be_ingested(job)):
+        raise job.config.error(job.ingest_property, reason)
+
+
+def why_job_cannot_be_ingested(job: Job) -> str:
+    """Return what the job asks for that only an ordinary load does, or an empty string."""
+    if type(job.workload) is not CoreWorkload or job.is_workload_user_supplied:
+        return "needs YCSB's core workload, not a class or a scenario; use an ordinary load"
+    for name in _conflicting_properties(job):
+        if not is_setting_from_resumed_load(job.config.origin(name)):
+            return f"cannot be combined with {format_setting(job.config, name)}; leave one of them out"
+    return ""
+
+
+def _conflicting_properties(job: Job) -> Iterator[str]:
+    config = job.config
+    is_conflict = {
+        "insertstart": config.integer("insertstart"),
+        "insertcount": job.settings.operations != config.integer("recordcount"),
+        "shard": not job.settings.shard.is_unsharded,
+        "target": job.settings.target,
+        "slo": job.slos,
+        "dataintegrity": job.workload.strict_data is not None,
+        "history": job.outputs.history,
+    }
+    return (name for name, value in is_conflict.items() if value)
+
+
+async def choose_ingest_method(running: RunningJob, database: DatabaseUnderTest) -> Job:
+    """Return the job with the quickest safe method for the connected database, and with its batches and clients."""
+    job, capabilities = running.job, database.capabilities
+    check_job_can_be_ingested(job)  # now with the settings of --resume
+    method, batches = IngestMethod.BATCHES, IngestBatches()
+    if not _continues_by_record_number(running):
+        if await database.can_ingest_files(running):
+            method, batches = IngestMethod.FILES, _FOR_FILES
+        elif sorted_batches := capabilities.get_batches_for_key_order(database.driver()):
+            method, batches = IngestMethod.KEY_ORDER, sorted_batches
+    return replace(with_ingest_batches(job, batches, can_batch=capabilities.batches), ingest_method=method)
+
+
+def _continues_by_record_number(running: RunningJob) -> bool:
+    """Return whether the job resumes a load whose progress is a record number, and not a list of key ranges."""
+    job = running.job
+    if not is_setting_from_resumed_load(job.config.origin("insertstart")):
+        return False
+    return not running.is_table_ingested or any(_conflicting_properties(job))
