@@ -40,6 +40,7 @@ def legacy_settings_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
     """Return the checksums that older ycsbpy releases computed for these benchmark settings, the latest release
     first."""
     return [
+        _settings_checksum_v0_14(plan, case),
         _settings_checksum_v0_11(plan, case),
         _settings_checksum_v0_6(plan, case),
         _settings_checksum_v0_5(plan, case),
@@ -64,6 +65,15 @@ def may_be_same_build(saved: str, now: str) -> bool:
     """Compare the names of two builds of a binding. Version 0.11 has written ``saved``, and knew only the commit."""
     commit = re.sub(r"(?<= with changes) \w+$", "", saved.partition(", ")[2])
     return now.endswith(f" of {commit}")
+
+
+def _settings_checksum_v0_14(plan: SweepPlan, case: SweepCase) -> str:
+    """Hash a run's settings as ycsbpy 0.14 did, in which ``ingest=True`` set ``tikv.ingest``."""
+    config = case.config
+    if case.database != "tikv" or not config.boolean("load.ingest"):
+        return plan.hash_case_settings(case)
+    old = config.without("load.ingest").with_value("tikv.ingest", "true", "version 0.14.0")
+    return plan.hash_settings_and_script(case, old.non_default(), None)
 
 
 def _settings_checksum_v0_11(plan: SweepPlan, case: SweepCase) -> str:

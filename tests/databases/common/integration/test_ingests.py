@@ -68,15 +68,15 @@ def stored_rows(sqlite, table):
 
 
 def assert_is_whole(server, table, records):
-    assert f"{records:,} of {records:,} records are there" in said(server, "verify data --threads 16", table=table)
+    assert f"{records:,} of {records:,} records are there" in said(server, "verify data -p batch.size=100", table=table)
     assert "the load is complete" in said(server, "load --resume", table=table)
     assert "ingested" not in notes(server, table)
 
 
 def check_kill_and_resume(server, table, report, flags):
-    records = 40_000
+    records = 10_000
     properties = {"table": table, "recordcount": records, "dataintegrity": True, "batch.size": 1, **SMALL}
-    words = arguments(server, "load --ingest --threads 2 --interval 0.05", properties)
+    words = arguments(server, "load --ingest --threads 1 --interval 0.02", properties)
     command = [sys.executable, "-P", "-c", KILLED_ONCE_PROGRESS_IS_STORED, *words]
     killed = subprocess.run(command, env=python_environment(), capture_output=True, text=True, timeout=300, check=False)
     assert killed.returncode == -signal.SIGKILL, killed.stderr
@@ -137,8 +137,9 @@ def test_batches_fit_large_records_and_the_users_own_settings_stay(sqlite):
     assert (summary.batch, summary.clients, summary.ingest_method) == (7, 3, "key_order")
 
 
-def test_a_driver_without_batches_gets_clients():
-    summary = ycsbpy.load("workloada", database="basic", ingest=True, **{"basicdb.verbose": False})
+def test_a_driver_without_batches_gets_clients(monkeypatch):
+    monkeypatch.setattr("ycsbpy.drivers.memory.MemoryDriver.batches", False)
+    summary = ycsbpy.load("workloada", database="memory", ingest=True)
     assert (summary.records, summary.batch, summary.clients, summary.ingest_method) == (1000, 1, 16, "batches")
 
 

@@ -14,7 +14,7 @@ from import_service import Abort, import_service
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.config import Property, make_config
+from ycsbpy.config import Property, TikvSettings, make_config
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.tikv.find_cluster import Cluster
 from ycsbpy.databases.tikv.ingest import checks, loader
@@ -351,12 +351,13 @@ def test_an_old_store_gets_batches_even_with_force(table, service, monkeypatch):
     assert "7.1.5" in " ".join(map(str, summary.problems))
 
 
-@pytest.mark.parametrize(("api", "properties"), [("V1TTL", {"tikv.ttl": 600}), ("V2", {})])
-def test_a_ttl_and_api_v2_get_batches(monkeypatch, api, properties):
-    with MiniCluster(stores=1, api_version=api) as cluster:
-        monkeypatch.setattr(Cluster, "is_tikv_emulator", False)
-        summary = Table(cluster).load(ingest=True, **{"tikv.apiversion": api}, **properties)
-    assert (summary.ingest_method, summary.records) == ("batches", RECORDS)
+@pytest.mark.parametrize("properties", [{"tikv.ttl": 600}, {"tikv.apiversion": "V2"}, {"tikv.cf": "lock"}], ids=str)
+def test_settings_that_files_cannot_follow_get_batches_even_with_force(properties):
+    config = make_config({"tikv.pd": "127.0.0.1:1", "force": True, **properties})
+    running = Mock(job=Mock(config=config))
+    cluster = Mock(is_tikv_emulator=False, tikv_settings=TikvSettings.from_config(config))
+    assert not asyncio.run(checks.can_ingest_files(running, cluster, TikvPythonDriver))
+    running.warn.assert_called_once()
 
 
 @pytest.mark.parametrize(
