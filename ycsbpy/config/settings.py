@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
 __all__ = [
+    "INGEST_PROPERTIES",
     "PROPORTION_PROPERTIES",
     "Command",
     "RunSettings",
@@ -37,6 +38,7 @@ __all__ = [
     "conflicting_properties_error",
     "database_may_evict_records",
     "format_setting",
+    "ingest_property",
 ]
 
 Command = Literal["load", "run"]
@@ -611,6 +613,17 @@ def _reject_batched_scans(config: Config) -> None:
 def allowed_misses(config: Config) -> AllowedErrors:
     """Return how many operations may find no record, unless every record is known to have been loaded."""
     return AllowedErrors(percent=1) if config.value("allowmisses") is None else config.allowed_errors("allowmisses")
+
+
+INGEST_PROPERTIES = ("load.ingest", "tikv.ingest")
+"""Both ask for ``load --ingest``, the second only on TiKV."""
+
+
+def ingest_property(config: Config, *, is_tikv: bool = True) -> str:
+    """Return which of ``INGEST_PROPERTIES`` decides: the one with the higher rank, or else the one that is true."""
+    if not is_tikv:
+        return "load.ingest"
+    return max(INGEST_PROPERTIES, key=lambda name: (config.rank(name), config.boolean(name)))
 
 
 def database_may_evict_records(config: Config) -> bool:

@@ -13,10 +13,10 @@ from collections import Counter, defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.ingest import ingest_property
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import Role, Section
+from ycsbpy.config.settings import ingest_property
 from ycsbpy.config.values import Kind
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.experiment.existing_data import PreloadedTableInfo, check_table_names_unused, find_existing_data

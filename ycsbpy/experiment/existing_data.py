@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.ingest import ingest_property
+from ycsbpy.config.settings import ingest_property
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.table_queries import fetch_dataset_manifest, fetch_table_config, is_table_empty, query_table

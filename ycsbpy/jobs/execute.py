@@ -21,7 +21,6 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import DriverError
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.jobs.fresh_values import set_seed_for_field_values
-from ycsbpy.jobs.ingest.method import choose_ingest_method
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
@@ -136,6 +135,8 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     if stop.reason:
         return
     if resources is not None and running.job.ingests:
+        from ycsbpy.jobs.ingest.method import choose_ingest_method
+
         running.job = await stop.unless_requested(choose_ingest_method(running, database)) or running.job
         resources = resources._replace(workload=running.job.workload)
     if job.config_to_complete_from_db is not None and not is_remote:

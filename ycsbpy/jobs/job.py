@@ -9,17 +9,15 @@ from datetime import UTC, datetime
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.ingest import INGEST_PROPERTIES, ingest_property
 from ycsbpy.config.no_effect_warnings import NoEffectWarning
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import AUTO_CLIENTS, Role
-from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
+from ycsbpy.config.settings import INGEST_PROPERTIES, Command, RunSettings, WorkloadSettings, ingest_property
 from ycsbpy.drivers.capabilities import IngestBatches
 from ycsbpy.drivers.registry import declared_capabilities
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
-from ycsbpy.jobs.ingest.batches import with_ingest_batches
 from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.measure.objectives import Objective, PeriodObjective, parse_slos, resolve_slo_operations
 from ycsbpy.measure.overview import IngestMethod
@@ -200,6 +198,8 @@ class Job:
         )
         if not job.ingests:
             return job
+        from ycsbpy.jobs.ingest.batches import with_ingest_batches
+
         # Until the server is known, so that the job can be checked, and its driver be opened for these clients.
         return with_ingest_batches(job, IngestBatches(), can_batch=job.declared_capabilities.batches)
 

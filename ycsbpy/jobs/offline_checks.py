@@ -14,7 +14,6 @@ from ycsbpy.drivers.capabilities import JobToValidate, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.database import make_database
-from ycsbpy.jobs.ingest.method import check_job_can_be_ingested
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.workload_checks import ensure_consistency_checks_can_run, ensure_writes_can_be_checked
@@ -59,7 +58,7 @@ def validate_job_without_connecting(
     """
     if job.during is None and (of_period := [slo for slo in job.slos if slo not in job.whole_phase_slos]):
         raise job.config.error("slo", f"{of_period[0]}: names a period, so it needs a run with --during COMMAND")
-    check_job_can_be_ingested(job)
+    _check_ingest(job)
     database = make_database(job.database, job.database_config, job.driver)
     capabilities, settings = database.capabilities, job.settings
     is_new = job.driver is None and not capabilities.keeps_data
@@ -148,6 +147,13 @@ def to_job_to_validate(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate
         database=job.database,
     )
     return make_data_lifecycle(job.workload).add_workload_info_to_job_plan(intent)
+
+
+def _check_ingest(job: Job) -> None:
+    if job.ingests:
+        from ycsbpy.jobs.ingest.method import check_job_can_be_ingested
+
+        check_job_can_be_ingested(job)
 
 
 def _check_auto_clients(job: Job, database: DatabaseUnderTest) -> None:

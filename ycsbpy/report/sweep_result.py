@@ -12,7 +12,7 @@ from itertools import starmap
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
-from ycsbpy.config.ingest import INGEST_PROPERTIES
+from ycsbpy.config.settings import INGEST_PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook

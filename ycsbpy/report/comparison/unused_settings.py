@@ -5,7 +5,7 @@ from __future__ import annotations
 from fnmatch import filter as matching
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.ingest import INGEST_PROPERTIES
+from ycsbpy.config.settings import INGEST_PROPERTIES
 from ycsbpy.report.document import is_table_ingested
 from ycsbpy.report.legacy import unused_settings_in_legacy_report
 from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES

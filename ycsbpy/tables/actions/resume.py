@@ -8,9 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.ingest import ingest_property
 from ycsbpy.config.origins import Origin
-from ycsbpy.config.settings import RunSettings
+from ycsbpy.config.settings import RunSettings, ingest_property
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
