@@ -100,7 +100,7 @@ class JavaPrinter(ResultPrinter):
         self._progress = progress
 
     def interval(self, interval: Interval) -> None:
-        batch = self._job.settings.batch
+        batch = interval.batch
         short_batch = self._progress.counts.short_batch if self._progress else 0
         self._reported = Counted.of(with_inner(interval.total, interval.total_inner), batch, short_batch)
         window = Counted.of(with_inner(interval.window, interval.window_inner), batch, short_batch)

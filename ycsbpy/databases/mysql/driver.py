@@ -664,7 +664,9 @@ class MysqlDriver(SqlDriver):
         may_read_stale_data=lambda driver: driver.may_read_stale_data(),
         may_have_shards=_may_have_shards,
         get_batches_for_key_order=lambda driver: (
-            None if driver.is_tidb or _may_have_shards(driver) else IngestBatches(max_records=1000, clients=2)
+            None
+            if driver.is_tidb or _may_have_shards(driver)
+            else IngestBatches(max_records=1000, max_bytes=2 << 20, clients=2)
         ),
         unusual_durability_marks=("ENGINE=",),
         check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),

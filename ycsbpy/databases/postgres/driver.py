@@ -511,7 +511,7 @@ class PostgresDriver(SqlDriver):
         why_not_replicated=lambda driver, table: driver.replication.why_not_replicated(table),
         may_have_shards=_may_have_shards,
         get_batches_for_key_order=lambda driver: (
-            None if _may_have_shards(driver) else IngestBatches(max_records=1000, clients=4)
+            None if _may_have_shards(driver) else IngestBatches(max_records=1000, max_bytes=2 << 20, clients=4)
         ),
     )
     name: ClassVar[str] = "pg"

@@ -35,7 +35,7 @@ class SqliteDriver(SyncDriver):
 
     _ycsbpy_capabilities = Capabilities(
         skips_noop_updates=True,
-        get_batches_for_key_order=lambda _: IngestBatches(max_records=1000, clients=1),
+        get_batches_for_key_order=lambda _: IngestBatches(max_records=1000, max_bytes=2 << 20, clients=1),
         check_server_can_run_job=lambda driver, intent: driver.catalog().check_job(intent),
     )
     name = "sqlite"

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 __all__ = ["with_ingest_batches"]
 
 _FIELD_OVERHEAD_BYTES = 32
-"""About what a field's name and framing take. It also keeps a batch below SQL's 65,535 parameters."""
+"""About what a field's name and framing take."""
 
 
 def with_ingest_batches(job: Job, batches: IngestBatches, *, can_batch: bool) -> Job:

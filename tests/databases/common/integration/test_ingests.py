@@ -10,12 +10,14 @@ from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
+from click.testing import CliRunner
 from serverkit import arguments, ask, invoke, lose, notes, said
 from servers import MariaDB, MongoDB, PostgreSQL, Redis
 from shared_servers import FIVE_DATABASES, on
 from tidb_cluster import TiDB
 
 import ycsbpy
+from ycsbpy.cli.app import app
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.processes.child import python_environment
@@ -254,7 +256,12 @@ def test_a_long_ordinary_load_names_it_once(sqlite, flags, is_named, monkeypatch
     assert long_load_output(sqlite, f"load {flags}", monkeypatch).count("--ingest is quicker") == is_named
 
 
-def long_load_output(server, command, monkeypatch, **properties):
+@pytest.mark.parametrize("link", ["go-ycsb", "ycsb"])
+def test_a_link_does_not_name_it(sqlite, link, monkeypatch):
+    assert "--ingest" not in long_load_output(sqlite, "load", monkeypatch, program=link)
+
+
+def long_load_output(server, command, monkeypatch, program="ycsbpy", **properties):
     """The output of a huge load that is stopped at its third report of progress."""
 
     def progress(checkpointer, progress):
@@ -266,7 +273,10 @@ def long_load_output(server, command, monkeypatch, **properties):
     monkeypatch.setattr("ycsbpy.jobs.ingest.hint._MIN_SECONDS_TO_ESTIMATE", 0)
     monkeypatch.setattr("ycsbpy.jobs.ingest.hint._LONG_LOAD_S", 10)
     monkeypatch.setattr(Checkpointer, "progress", progress)
-    return said(server, f"{command} --interval 0.05", 130, recordcount=5_000_000, **properties)
+    properties |= {"recordcount": 20_000_000, "timeseries.granularity": 100}
+    output = CliRunner().invoke(app, arguments(server, command, properties), prog_name=program).output
+    assert len(reports) >= 3, output
+    return output
 
 
 @on(Redis)

@@ -48,6 +48,12 @@ def test_each_kind_of_operation_makes_its_calls_and_no_others(loaded, engine):
     assert len(loaded.saved["Records"]) == 100 + done["INSERT"]
 
 
+def test_an_ingest_opens_the_binding_for_its_clients_and_sends_batches(tiny):
+    summary = tiny.load(ingest=True, recordcount=2000)
+    assert (summary.ingest_method, summary.batch, len(tiny.saved["Records"])) == ("batches", 100, 2000)
+    assert tiny.saved["Calls"]["InitThread"] == 16
+
+
 def test_deletes_remove_records(loaded):
     loaded.run(operationcount=30, readproportion=0, updateproportion=0, deleteproportion=1)
     assert len(loaded.saved["Records"]) == 70
