@@ -24,6 +24,7 @@ from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload, settings_of, workload_property_names
 from ycsbpy.workload.table_override import warnings_if_table_option_ignored
@@ -196,12 +197,21 @@ class Job:
             slos=slos,
             is_workload_user_supplied=is_object,
         )
-        if not job.ingests:
-            return job
-        from ycsbpy.jobs.ingest.batches import with_ingest_batches
+        if (
+            job.ingests
+        ):  # until the server is known, so that the job is checked, and its driver opened, for such clients
+            return job.with_ingest_batches(IngestBatches(), can_batch=job.declared_capabilities.batches)
+        return job
 
-        # Until the server is known, so that the job can be checked, and its driver be opened for these clients.
-        return with_ingest_batches(job, IngestBatches(), can_batch=job.declared_capabilities.batches)
+    def with_ingest_batches(self, batches: IngestBatches, *, can_batch: bool) -> Job:
+        """Return the ingest with these batches and clients, unless the user has chosen others."""
+        from ycsbpy.jobs.ingest_batches import config_with_batches
+
+        if type(self.workload) is not CoreWorkload or self.is_workload_user_supplied:
+            return self  # it will be refused
+        config = config_with_batches(self.config, self.workload.settings, batches, can_batch=can_batch)
+        settings = replace(self.settings, batch=config.integer("batch.size"), threadcount=config.integer("threadcount"))
+        return replace(self, config=config, settings=settings, workload=make_workload(config, self.seed))
 
     def with_resolved_config(self, config: Config) -> Job:
         """Rebuild the job with a ``config`` that has been completed from the table's stored metadata.

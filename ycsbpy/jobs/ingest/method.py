@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.settings import format_setting
 from ycsbpy.drivers.capabilities import IngestBatches
-from ycsbpy.jobs.ingest.batches import with_ingest_batches
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.workload.core import CoreWorkload
 
@@ -65,7 +64,7 @@ async def choose_ingest_method(running: RunningJob, database: DatabaseUnderTest)
             method, batches = IngestMethod.FILES, _FOR_FILES
         elif sorted_batches := capabilities.get_batches_for_key_order(database.driver()):
             method, batches = IngestMethod.KEY_ORDER, sorted_batches
-    return replace(with_ingest_batches(job, batches, can_batch=capabilities.batches), ingest_method=method)
+    return replace(job.with_ingest_batches(batches, can_batch=capabilities.batches), ingest_method=method)
 
 
 def _continues_by_record_number(running: RunningJob) -> bool:
