@@ -53,6 +53,7 @@ INSTEAD = {
     "operationcount=10000)": "operationcount=1000)",
     "--region-split-size 4MB": "--region-split-size 256KB",
     "--region-split-size 16MB": "--region-split-size 256KB",
+    "--ingest": "--ingest -p dropdata=true",  # the tests' cluster has records
     "verify balance": "verify balance --stable 1",
     "pip install ./examples/plugin": "{pip} {plugin}",
     "--store 4 ": """--store "$(ycsbpy playground display --json | {last_store})" """,
