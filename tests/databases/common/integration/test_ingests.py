@@ -226,6 +226,32 @@ def test_all_records_are_read_after_a_lost_connection(server, table, hole, monke
     assert_is_whole(server, table, 2000)
 
 
+class LossyPostgreSQL(PostgreSQL):
+    def commands(self):
+        return [[*words, "--synchronous_commit=off", "--wal_writer_delay=10s"] for words in super().commands()]
+
+
+@pytest.mark.long
+def test_what_a_crashed_server_has_lost_is_found_and_written_again(table, monkeypatch):
+    def completed(workload, phase, operation, result):
+        acknowledge(workload, phase, operation, result)
+        if operation.number == 500:
+            server.sql("CHECKPOINT")
+        elif operation.number == 900:
+            server.kill()
+            server.start()
+
+    acknowledge = ycsbpy.CoreWorkload.completed
+    with LossyPostgreSQL() as server:
+        with monkeypatch.context() as patched:
+            patched.setattr(ycsbpy.CoreWorkload, "completed", completed)
+            shape = {"recordcount": 2000, "batch.size": 50, **SMALL}
+            summary = load(server, table, ingest=True, engine="python", threads=1, **shape)
+        assert summary.problems[0].kind == "records_lost"
+        assert load(server, table, resume=True).ingest_method == "key_order"
+        assert_is_whole(server, table, 2000)
+
+
 def test_a_suspicion_outlasts_the_command(sqlite, table, monkeypatch):
     async def end_after_lost_connection(checkpointer, summary):
         checkpointer.failover_watch.record_possible_failover()
