@@ -1,6 +1,6 @@
 """Compares ``tpcb`` with pgbench and ``oltp_read_write`` with sysbench, and shows where the cores' time goes.
 
-    python bench/bench_transactions.py                               # about 40 minutes
+    python bench/bench_transactions.py                               # about an hour
     python bench/bench_transactions.py --only tpcb-4 --cores shared --against ../other-checkout
 
 Both tools run on the tables that the original has loaded, with prepared statements. Client and server either share all
@@ -44,7 +44,8 @@ if TYPE_CHECKING:
 
 WARM_UP_TRANSACTIONS = 300
 TURN_S = 0.25
-MAX_OTHER_CPU = 1.3
+MIN_THROUGHPUT, MAX_CLIENT_CPU, MAX_OTHER_CPU = 1.0, 0.9 * 1.2, 1.3
+"""Multiples of the original's figures. The target for the client's CPU time is 0.9, with an allowance of 20 %."""
 MAX_RUN_S = 3600
 HEAD = """\
 | Case | Cores | Program | TPS | ÷ original's | Client CPU, µs | ÷ original's | Other CPU, µs | ÷ original's | Idle |
@@ -52,20 +53,19 @@ HEAD = """\
 
 
 class Case(NamedTuple):
-    """A comparison. The limits are multiples of the original's figures."""
-
     test: str
     server: str
     clients: int
-    min_throughput: float
-    max_client_cpu: float
 
 
 CASES = {
-    "tpcb-4": Case("tpcb", "postgresql", 4, min_throughput=0.55, max_client_cpu=1.9),
-    "tpcb-32": Case("tpcb", "postgresql", 32, min_throughput=0.6, max_client_cpu=1.9),
-    "oltp-mariadb": Case("oltp_read_write", "mariadb", 32, min_throughput=0.7, max_client_cpu=1.5),
-    "oltp-postgresql": Case("oltp_read_write", "postgresql", 32, min_throughput=0.8, max_client_cpu=1.4),
+    f"{name}-{clients}": Case(test, server, clients)
+    for name, test, server in (
+        ("tpcb", "tpcb", "postgresql"),
+        ("oltp-mariadb", "oltp_read_write", "mariadb"),
+        ("oltp-postgresql", "oltp_read_write", "postgresql"),
+    )
+    for clients in (4, 32)
 }
 
 
@@ -207,7 +207,7 @@ def compare(name: str, placement: str, options: argparse.Namespace) -> bool:
         idle = median(one.idle_s / (one.idle_s + one.busy_s) for one in rounds)
         print(f"| {' | '.join(cells)} | {idle:.0%} |", flush=True)
     throughput, client_cpu, other_cpu = map(median, map(ratios, figures(results["ycsbpy"]), original))
-    return throughput >= case.min_throughput and client_cpu <= case.max_client_cpu and other_cpu <= MAX_OTHER_CPU
+    return throughput >= MIN_THROUGHPUT and client_cpu <= MAX_CLIENT_CPU and other_cpu <= MAX_OTHER_CPU
 
 
 def main() -> int:

@@ -365,31 +365,37 @@ def when_sysbench_test_is(name: str) -> Callable[[str], bool]:
     return lambda test: test == name
 
 
-@oltp.operation(weight=when_sysbench_test_is("read_write"), transaction=lambda skip_trx: not skip_trx)
+@oltp.operation(
+    weight=when_sysbench_test_is("read_write"), transaction=lambda skip_trx: not skip_trx, reads_values=False
+)
 async def read_write(db: Db, draw: Draw, reads: SelectStatements, writes: WriteStatements, dialect: str) -> None:
     await reads.execute(db, draw)
     await writes.execute(db, draw, dialect)
 
 
-@oltp.operation(weight=when_sysbench_test_is("point_select"))
+@oltp.operation(weight=when_sysbench_test_is("point_select"), reads_values=False)
 async def point_select(db: Db, draw: Draw, names: list[str], keys: KeyGenerator) -> None:
     if not await db.sql(f"SELECT c FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw)):
         db.count(MISSING_ROWS_COUNTER)
 
 
-@oltp.operation(weight=when_sysbench_test_is("read_only"), transaction=lambda skip_trx: not skip_trx)
+@oltp.operation(
+    weight=when_sysbench_test_is("read_only"), transaction=lambda skip_trx: not skip_trx, reads_values=False
+)
 async def read_only(db: Db, draw: Draw, reads: SelectStatements) -> None:
     """Run one transaction of sysbench's oltp_read_only test."""
     await reads.execute(db, draw)
 
 
-@oltp.operation(weight=when_sysbench_test_is("write_only"), transaction=lambda skip_trx: not skip_trx)
+@oltp.operation(
+    weight=when_sysbench_test_is("write_only"), transaction=lambda skip_trx: not skip_trx, reads_values=False
+)
 async def write_only(db: Db, draw: Draw, writes: WriteStatements, dialect: str) -> None:
     """Run one transaction of sysbench's oltp_write_only test."""
     await writes.execute(db, draw, dialect)
 
 
-@oltp.operation(weight=when_sysbench_test_is("update_index"))
+@oltp.operation(weight=when_sysbench_test_is("update_index"), reads_values=False)
 async def update_index(db: Db, draw: Draw, names: list[str], keys: KeyGenerator, index_updates: int) -> None:
     """Increment the indexed column k in random rows."""
     table = draw.choice(names)
@@ -399,7 +405,7 @@ async def update_index(db: Db, draw: Draw, names: list[str], keys: KeyGenerator,
             db.count(MISSING_ROWS_COUNTER)
 
 
-@oltp.operation(weight=when_sysbench_test_is("update_non_index"))
+@oltp.operation(weight=when_sysbench_test_is("update_non_index"), reads_values=False)
 async def update_non_index(
     db: Db, draw: Draw, names: list[str], keys: KeyGenerator, non_index_updates: int, to_digits: bytes
 ) -> None:
@@ -411,7 +417,7 @@ async def update_non_index(
             db.count(MISSING_ROWS_COUNTER)
 
 
-@oltp.operation(weight=when_sysbench_test_is("insert"), expect=["duplicate_key"])
+@oltp.operation(weight=when_sysbench_test_is("insert"), expect=["duplicate_key"], reads_values=False)
 async def insert(db: Db, draw: Draw, names: list[str], keys: KeyGenerator, dialect: str, *, auto_inc: bool) -> None:
     table, values = draw.choice(names), random_row_values(draw, keys)
     if not auto_inc:
@@ -427,7 +433,7 @@ async def insert(db: Db, draw: Draw, names: list[str], keys: KeyGenerator, diale
         raise UsageError(f"the server chose no new id for {table}; try auto_inc=false") from error
 
 
-@oltp.operation(weight=when_sysbench_test_is("delete"))
+@oltp.operation(weight=when_sysbench_test_is("delete"), reads_values=False)
 async def delete(db: Db, draw: Draw, names: list[str], keys: KeyGenerator) -> None:
     deleted = await db.sql(f"DELETE FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw))
     if not deleted.changed:
@@ -440,7 +446,7 @@ def random_points_query(table: str, points: int) -> str:
     return f"SELECT id, k, c, pad FROM {table} WHERE k IN ({placeholders})"
 
 
-@oltp.operation(weight=when_sysbench_test_is("select_random_points"))
+@oltp.operation(weight=when_sysbench_test_is("select_random_points"), reads_values=False)
 async def select_random_points(
     db: Db, draw: Draw, names: list[str], keys: KeyGenerator, random_points: int, threadcount: int
 ) -> None:
@@ -454,7 +460,7 @@ def random_ranges_query(table: str, ranges: int) -> str:
     return f"SELECT count(k) FROM {table} WHERE {conditions}"
 
 
-@oltp.operation(weight=when_sysbench_test_is("select_random_ranges"))
+@oltp.operation(weight=when_sysbench_test_is("select_random_ranges"), reads_values=False)
 async def select_random_ranges(
     db: Db, draw: Draw, names: list[str], keys: KeyGenerator, number_of_ranges: int, delta: int, threadcount: int
 ) -> None:

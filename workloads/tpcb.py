@@ -84,7 +84,7 @@ async def add_primary_key(db: Db, table: str) -> None:
         await db.sql(f"ALTER TABLE {table} ADD PRIMARY KEY (aid)")
 
 
-@tpcb.operation(weight=lambda test: test == "tpcb_like", transaction=True)
+@tpcb.operation(weight=lambda test: test == "tpcb_like", transaction=True, reads_values=False)
 async def pay(db: Db, draw: Draw, prefix: str, recordcount: int) -> None:
     branches = math.ceil(recordcount / ACCOUNTS_PER_BRANCH)
     account, branch = draw.between(1, recordcount), draw.between(1, branches)
@@ -100,13 +100,13 @@ async def pay(db: Db, draw: Draw, prefix: str, recordcount: int) -> None:
     )
 
 
-@tpcb.operation(weight=lambda test: test == "select_only")
+@tpcb.operation(weight=lambda test: test == "select_only", reads_values=False)
 async def select_only(db: Db, draw: Draw, prefix: str, recordcount: int) -> None:
     balance = await db.sql(f"SELECT abalance FROM {prefix}accounts WHERE aid = $1", draw.between(1, recordcount))
     assert balance, "an account is missing"
 
 
-@tpcb.operation(weight=lambda test: test == "simple_update", transaction=True)
+@tpcb.operation(weight=lambda test: test == "simple_update", transaction=True, reads_values=False)
 async def simple_update(db: Db, draw: Draw, prefix: str, recordcount: int) -> None:
     """A payment that updates no teller and no branch. Its history row names no teller, so the check can tell."""
     branch = draw.between(1, math.ceil(recordcount / ACCOUNTS_PER_BRANCH))

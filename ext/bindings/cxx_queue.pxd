@@ -28,6 +28,7 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         int64_t due_ns
         int64_t gap_ns
         size_t rows
+        uint8_t scenario_kind
 
     cdef cppclass OperationBlock:
         void add_row_with_key(OpKind, string_view, uint64_t, uint64_t) except +

@@ -59,6 +59,7 @@ from cxx_servers cimport (
 HAS_TLS = <bint> has_tls()
 
 include "operation_queue.pxi"
+include "sql_plan.pxi"
 include "turn_gate.pxi"
 include "phase_engine.pxi"
 include "server_engine.pxi"

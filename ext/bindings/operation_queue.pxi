@@ -4,8 +4,6 @@
 
 from cpython.unicode cimport PyUnicode_AsUTF8AndSize
 
-from cxx_servers cimport ParameterType
-
 from collections.abc import Mapping as _Mapping
 
 from ycsbpy._native.workload import Operation as _Operation
@@ -46,7 +44,7 @@ cdef class OperationQueue:
     cdef object _due_ns
     cdef int64_t _last_due_ns
     cdef size_t _record_bytes
-    cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls, _are_statements
+    cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls, _are_sql_plans
     cdef readonly uint64_t added_operation_count
     cdef readonly str last_rejection_reason
     cdef readonly object last_rejected_operation
@@ -70,7 +68,7 @@ cdef class OperationQueue:
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
         self._record_bytes = limits.record_bytes or 1 << 30
         self._has_ttls, self._due_ns = has_ttls, due_ns
-        self._are_statements = record_constraints.operations_are_raw_sql
+        self._are_sql_plans = record_constraints.operations_are_raw_sql
         self.last_rejection_reason = ""
 
     def _cpp_pointer_capsule(self):
@@ -82,11 +80,11 @@ cdef class OperationQueue:
         cdef int64_t until_ns = now_ns() + MAX_BLOCK_FILL_NS
         for number in numbers:
             drawn = draw(phase, number)
-            if self._are_statements:
-                self.add_sql_statement(drawn)
-            elif (
-                unsupported_reason := self.try_add_batch(drawn) if are_batches else self.try_add_operation(drawn, None)
-            ) is not None:
+            if self._are_sql_plans:
+                unsupported_reason = self.try_add_sql_plan(drawn, &head)
+            else:
+                unsupported_reason = self.try_add_batch(drawn) if are_batches else self.try_add_operation(drawn, None)
+            if unsupported_reason is not None:
                 self.last_rejection_reason, self.last_rejected_operation = unsupported_reason, drawn
                 return
             head.number = number
@@ -99,20 +97,16 @@ cdef class OperationQueue:
             if self._block.size() >= MAX_BLOCK_BYTES or now_ns() >= until_ns:
                 return
 
-    cdef add_sql_statement(self, tuple call):
-        """Buffer an SQL statement for the native engine. `call` is (text, *parameters).
-
-        `ext/servers/sql/single_statements.hpp` decodes it.
-        """
-        cdef int64_t integer
-        cdef Py_ssize_t position
-        self._block.add_row_with_key(OpKind.update, as_utf8_view(call[0]), 0, 0)
-        for position in range(1, len(call)):
-            if type(call[position]) is int:
-                integer = call[position]
-                self._block.add_value(<uint32_t> ParameterType.integer, string_view(<char*> &integer, sizeof(integer)))
-            else:
-                self._block.add_value(<uint32_t> ParameterType.text, as_utf8_view(call[position]))
+    cdef str try_add_sql_plan(self, planned, QueuedOperationInfo* head):
+        """Buffer a result of `SqlPlanner.plan` for `ext/servers/sql/planned_operations.hpp`."""
+        if type(planned) is str:
+            return planned
+        kind, plan, alternative = <tuple?> planned
+        head.scenario_kind = kind
+        self._block.add_row_with_key(OpKind.update, as_string_view(<bytes?> plan), 0, 0)
+        if alternative is not None:
+            self._block.add_value(0, as_string_view(<bytes?> alternative))
+        return None
 
     cdef str try_add_batch(self, list rows):
         kind = rows[0].kind

@@ -1,6 +1,6 @@
 # The engine for database servers (`ext/servers/worker`). `engine.pyx` includes this.
 
-from cxx_servers cimport SqlStatementMetrics
+from cxx_servers cimport ScenarioCounts
 
 
 cdef extern from *:
@@ -142,11 +142,11 @@ cdef class NonTikvLoadGenerator(LoadGeneratorBase):
     def broadcast_cluster_change(self, update):
         self.require_native().broadcast_cluster_change(encode_items_as_bytes(update))
 
-    def statement_counts(self):
+    def scenario_counts(self):
         cdef CxxNonTikvLoadGenerator* engine = self.require_native()
-        cdef vector[SqlStatementMetrics] counts
+        cdef vector[ScenarioCounts] counts
         with nogil:
-            counts = engine.statement_counts()
+            counts = engine.scenario_counts()
         return counts
 
     def disconnect(self):

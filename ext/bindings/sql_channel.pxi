@@ -65,13 +65,13 @@ cdef object decode_cell(Reply* reply, Cell* cell):
     return int(Decimal(text)) if "." not in text and text.lstrip("-").isdigit() else Decimal(text)
 
 
-cdef Rows decode_result_rows(Reply* reply, bint skips_row_decoding=False):
+cdef Rows decode_result_rows(Reply* reply, unread_row=None):
     cdef Rows rows = Rows.__new__(Rows)
     cdef size_t number, column
     cdef tuple row
     for number in range(reply.rows):
-        if skips_row_decoding:
-            (<list> rows).append(())
+        if unread_row is not None:
+            (<list> rows).append(unread_row)
             continue
         row = PyTuple_New(reply.columns)
         for column in range(reply.columns):
@@ -326,7 +326,7 @@ cdef class NativeSqlConnection(NativeDbConnection):
         return None
 
     cdef Rows build_result(self, SqlRequest request, Reply* reply):
-        cdef Rows rows = decode_result_rows(reply, request.origin.skips_row_decoding)
+        cdef Rows rows = decode_result_rows(reply, request.origin.unread_row)
         cdef int effect = request.statement.effect
         if request.statement.returns_modified_rows and reply.rows != 0:  # MariaDB does not count them with RETURNING
             rows.changed = reply.rows

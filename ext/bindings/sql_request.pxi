@@ -64,7 +64,7 @@ cdef class SqlStatement:
     cdef readonly object sql_text_rewriter
     cdef bint is_uncached
     cdef public bint restarts_transaction
-    cdef public bint skips_row_decoding
+    cdef public object unread_row
     cdef object loop  # cached, because asyncio makes a system call to find it
 
     def __cinit__(

@@ -24,8 +24,9 @@ from ycsbpy.scenario.db import Db, TableHandle
 from ycsbpy.scenario.fake_session import FakeSqlSession
 from ycsbpy.scenario.hooks import _ReadOnlyKeyValueProxy
 from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle, make_idempotent_db
+from ycsbpy.scenario.plan_recorder import _NoSession, _PlanningDb
 from ycsbpy.scenario.simulation import _CallRecordingProxy
-from ycsbpy.scenario.single_statements import _EmptyResultSession, _StatementCapturingDb
+from ycsbpy.scenario.sql_plans import _Trial
 from ycsbpy.scenario.statement_discovery import _RecordingSession, find_statements
 
 STORED = {b"a": b"1", b"b": b"2", b"c": b"3"}
@@ -228,8 +229,6 @@ SOURCE = OperationRngFactory(0, Phase.RUN)
 SIMULATIONS = {
     _CallRecordingProxy: simulated_server,
     _RecordingSession: lambda: _RecordingSession(SOURCE.rng_for_operation(0)).make_db(Db),
-    _EmptyResultSession: lambda: _EmptyResultSession().make_db(Db),
-    _StatementCapturingDb: lambda: _EmptyResultSession().make_db(_StatementCapturingDb),
 }
 
 
@@ -300,7 +299,8 @@ def classes_of_the_package():
 def test_no_stand_in_is_forgotten():
     imitators = {each for each in classes_of_the_package() if {"sql", "command", "__getattr__"} & {*vars(each)}}
     sessions = {type(idempotent(handle(None))._session), _ReadOnlyKeyValueProxy, FakeSqlSession, *SIMULATIONS}
-    assert imitators | {*Db.__subclasses__()} == {Db, _DbForBeforeDropHooks, *sessions}
+    planning = {_NoSession, _PlanningDb, _Trial}  # they leave the rest to Python; see test_planned_operations.py
+    assert imitators | {*Db.__subclasses__()} == {Db, _DbForBeforeDropHooks, *sessions, *planning}
 
 
 def test_a_subclass_has_the_parameters_of_db():

@@ -92,8 +92,8 @@ class SqlStatement:
 
     The server's reply cannot reveal such a commit, because its status is still "in a transaction".
     """
-    skips_row_decoding: bool
-    """Whether result rows are returned as empty tuples, because the caller only counts them."""
+    unread_row: object
+    """If it is not ``None``, it stands for each row of a result, and no value is decoded."""
 
     @property
     def parameter_types(self) -> Any: ...

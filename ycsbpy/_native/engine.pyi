@@ -16,6 +16,47 @@ from ycsbpy.drivers.engine_adapter import RecordEncodingLimits
 HAS_TLS: bool
 """Whether this build supports TLS."""
 
+class NeedsPython(BaseException):
+    """A scenario's operation does something that no plan can express. The text follows the operation's name.
+
+    It is no ``Exception``, so that the operation does not catch it.
+    """
+
+class SqlPlanRecorder:
+    """Records the calls of a scenario's operation as a plan. It assumes that each statement finds and changes rows.
+
+    A subclass defines ``on_first_call()``, and ``on_new_statement(text)``, which returns an entry for ``known``.
+    """
+
+    def __init__(self, known: dict[str, tuple[int, int]], some_rows: object) -> None:
+        """``known`` has the index and the number of values of each text. ``some_rows`` is a nonzero ``changed``."""
+
+    @property
+    def call_count(self) -> int: ...
+    @property
+    def assumption_count(self) -> int:
+        """How many facts about results the plan assumes."""
+
+    @property
+    def last_assumed_call(self) -> int: ...
+    @property
+    def last_assumed_bit(self) -> int: ...
+    @property
+    def has_used_found_result(self) -> bool:
+        """Whether the operation has looked at a bit of ``results`` that is set."""
+
+    def start(self, number: int, kind: int, rollback: int, results: bytes) -> None:
+        """Begin a plan. With the ``results`` of its first calls, a byte for each, only the later steps are recorded."""
+
+    def sql(self, text: str, /, *values: object) -> Any:
+        """Record a call of ``db.sql``."""
+
+    def add_statement(self, index: int, values: tuple[object, ...] = ()) -> None: ...
+    def add_event(self, name: str, amount: int) -> None: ...
+    def add_failure(self, name: str, detail: str) -> None: ...
+    def steps(self) -> bytes:
+        """Return what was recorded."""
+
 @final
 class OperationQueue:
     """A queue that passes operations generated in Python to a native engine. Only one thread may call its methods."""
@@ -432,11 +473,8 @@ class NonTikvLoadGenerator(LoadGeneratorBase):
     def broadcast_cluster_change(self, update: Sequence[bytes | str | int]) -> None:
         """Pass a database-specific update, such as a change of the cluster's topology, to every engine thread."""
 
-    def statement_counts(self) -> list[dict[str, Any]]:
-        """Return the execution counts and latencies of a scenario's SQL, with one dict per thread and statement.
-
-        ``ext/servers/worker/statement_counts.hpp`` defines the keys.
-        """
+    def scenario_counts(self) -> list[dict[str, Any]]:
+        """Return each thread's counts of a scenario's calls, as in ``ext/servers/worker/scenario_counts.hpp``."""
 
     def disconnect(self) -> None:
         """Close all connections. No thread may be running."""

@@ -9,29 +9,28 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.errors import NotSupportedError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from ycsbpy._native.engine import LoadGeneratorBase, OperationQueue
     from ycsbpy._native.workload import OperationSource
+    from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.measure.call_counts import CallCounts
-    from ycsbpy.ops import Operation, Phase, Result
-
-    SqlCall = tuple[str | int, ...]
-    """The arguments of ``db.sql``: a statement, and then its parameters in the order of their placeholders."""
+    from ycsbpy.ops import Operation, Phase
 
 __all__ = [
     "NativeEngineAdapter",
     "NativeLoadGenerator",
+    "PlannedStatement",
     "RecordEncodingLimits",
     "RequiredWorkloadFeatures",
-    "SingleStatementOperation",
+    "SqlPlanner",
     "UnsupportedByNativeEngineError",
 ]
 
 
 class UnsupportedByNativeEngineError(NotSupportedError):
-    """Raised if the native engine cannot connect, but the Python driver can. ``remedy`` tells the user what to change
-    so that the native engine works."""
+    """Raised if the native engine cannot connect or run a scenario, but Python can. ``remedy`` tells the user what to
+    change so that the native engine works."""
 
     def __init__(self, text: str, remedy: str = "") -> None:
         super().__init__(text)
@@ -69,28 +68,45 @@ class RecordEncodingLimits:
     """Returns why the C++ engine cannot send a batch of operations, or an empty string if it can. The caller prefixes
     the text with "operation N"."""
     operations_are_raw_sql: bool = False
-    """Whether the operations passed to the native engine are SQL statements (``SqlCall``) instead of YCSB ``Operation``
-    objects."""
+    """Whether the queue holds a ``SqlPlanner``'s plans instead of YCSB ``Operation`` objects."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SingleStatementOperation:
-    """A scripted benchmark operation that consists of one SQL statement.
+@dataclass(frozen=True, slots=True)
+class PlannedStatement:
+    """An SQL text that one of a scenario's operations sends, with its ``name`` in reports and its source lines."""
 
-    If this is a run's only operation, the run can use the faster C++ engine rather than Python.
-    """
-
+    text: str
+    kind: int
+    is_in_transaction: bool
     name: str
-    operation_type_id: int
-    generate_sql_call: Callable[[Phase, int], SqlCall]
-    source_location: str
-    """The source location of the statement, such as ``oltp.py:12``."""
-    events_to_count_on_empty_result: Mapping[str, int]
-    """The script's custom counters to increase whenever the statement finds no row. Maps each counter's name to the
-    amount to add."""
-    failure_if_no_rows: Result | None
+    places: tuple[str, ...]
+
+
+class SqlPlanner(ABC):
+    """Turns a scenario's operations into plans, which the native engine runs (``ext/servers/sql/plan.hpp``)."""
+
+    file_name: str
+    operation_names: Mapping[int, str]
+    """The names of the phase's operations, by kind."""
+    statements: Sequence[PlannedStatement]
+    """The statements so far. A plan refers to one by its index."""
+    examples: Sequence[ExampleStatement]
+    """The statements that were found before the phase, once for each combination of their values' types."""
+    steps_to_prepare: bytes
+    """A step for each example that an operation sends if it finds its rows."""
+    prepared_text_count: int
+    failure_names: Collection[str]
+    """The errors with which plans have ended so far. All are script errors."""
     max_retries: int
-    """The maximum number of retries after conflicts."""
+
+    @abstractmethod
+    def plan(self, phase: Phase, number: int) -> tuple[int, bytes, bytes | None] | str:
+        """Return an operation's kind and plan, or why it needs Python. The third item, if any, has the steps that
+        follow if the plan's only assumption is wrong."""
+
+    @abstractmethod
+    def replan(self, kind: int, number: int, results: bytes) -> bytes:
+        """Return the steps that follow the calls whose ``results`` the engine has got. Any thread may call this."""
 
 
 class NativeLoadGenerator(ABC):
@@ -150,10 +166,13 @@ class NativeEngineAdapter(ABC):
         generator takes the arguments ``strict`` and ``retries_inserts``, so other adapters must remove them.
         """
 
-    def create_adapter_for_custom_sql(self, work: SingleStatementOperation) -> NativeEngineAdapter:
-        """Return an adapter that makes the native engine run the custom SQL statement in ``work``, rather than the
-        standard YCSB operations. Only SQL databases support this."""
+    def create_adapter_for_custom_sql(self, planner: SqlPlanner) -> NativeEngineAdapter:
+        """Return an adapter that makes the native engine run a scenario's plans, rather than the standard YCSB
+        operations. Only SQL databases support this."""
         raise NotImplementedError
+
+    async def inspect_statements(self) -> None:  # noqa: B027  only for custom SQL
+        """Ask the server what the engine must know about a scenario's statements, before the engine is created."""
 
     def sql_call_counts_by_operation(self) -> Mapping[str, CallCounts]:
         """Return the calls, rows and bytes counted so far for custom SQL statements, by operation name. The result is

@@ -20,7 +20,7 @@ from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable, Mapping
+    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.drivers.access import Pair, Transaction
     from ycsbpy.errors import NotSupportedError
@@ -80,6 +80,10 @@ class StatementCountersByText(dict[str, PerStatementStats]):
         self._groups: set[str] = set()
 
     def counter_for_statement(self, text: str) -> PerStatementStats:
+        return self[self.add_statement(text)]
+
+    def add_statement(self, text: str) -> str:
+        """Note that the calling line of the scenario sends a statement, and return the statement's key."""
         name = make_record_text_printable(statement_name(text))
         if name not in self:
             if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
@@ -89,7 +93,7 @@ class StatementCountersByText(dict[str, PerStatementStats]):
         counts = self.setdefault(name, PerStatementStats())
         if counts.count < MAX_CALL_SITE_SAMPLES:
             record_call_site(self.call_sites.setdefault(name, set()))
-        return counts
+        return name
 
 
 class Session(KeyValueApi):
@@ -173,9 +177,8 @@ class SessionFactory(ABC):
     On an SQL server, this disables key-value calls such as ``db.get``. Those calls need an extra table, which ycsbpy's
     metadata cannot track alongside the declared tables.
     """
-    skips_row_decoding = False
-    """Whether to return result rows as empty tuples. This saves decoding them if the scenario script never reads their
-    values."""
+    unread_row: object = None
+    """If set, it stands for each row of a result, which saves decoding values that the scenario never reads."""
     txn_survives_expected_errors = False
     """Whether a transaction can continue after one of its statements fails.
 
@@ -218,6 +221,14 @@ class SessionFactory(ABC):
         A connection stops preparing at its first error. The error is not raised until the benchmark executes that
         statement.
         """
+
+    def statements_to_begin(self, isolation: str) -> Sequence[str]:
+        """Return the SQL that begins a transaction. ``isolation`` is a level, or empty for the server's default."""
+        raise NotImplementedError
+
+    def value_count_for_engine(self, text: str) -> int | None:
+        """Return how many values a statement takes, or ``None`` if the native engine cannot send it."""
+        return None
 
     @abstractmethod
     async def connect(self, clients: int) -> None:

@@ -119,16 +119,19 @@ async def _try_connect_native_engine(
     string."""
     from ycsbpy.runner.engine import connect_native_engine
 
-    plan, workload, ahead = clients.plan, clients.workload, None
-    if statements := workload._ycsbpy_get_single_statement_op(clients.driver, plan.phase):  # noqa: SLF001  ours
+    plan, workload, ahead, planner = clients.plan, clients.workload, None, None
+    if workload._ycsbpy_reads_no_sql_values(clients.driver, plan.phase):  # noqa: SLF001  ours
         await clients.stop_signal.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
-        adapter = clients.engine_adapter = adapter.create_adapter_for_custom_sql(statements)
+        try:
+            planner = workload._ycsbpy_create_sql_planner(clients.driver, plan.phase)  # noqa: SLF001
+        except UnsupportedByNativeEngineError as error:
+            return str(error)
+        adapter = clients.engine_adapter = adapter.create_adapter_for_custom_sql(planner)
+        await clients.stop_signal.unless_requested(adapter.inspect_statements())
     if workload.native_source is None:
         from ycsbpy.runner.look_ahead import OperationPregenerator
 
-        ahead = clients.operation_pregenerator = OperationPregenerator(
-            plan, workload, clients.driver, adapter, statements
-        )
+        ahead = clients.operation_pregenerator = OperationPregenerator(plan, workload, clients.driver, adapter, planner)
         if prefill and (unsupported_reason := ahead.why_native_engine_cannot_start()):
             return unsupported_reason
     queue = None if ahead is None else ahead.queue
@@ -137,7 +140,7 @@ async def _try_connect_native_engine(
             connect_native_engine(plan, workload, adapter, clients.stop_signal, sinks, queue)
         )
     except UnsupportedByNativeEngineError as error:
-        if statements:  # no fallback: a scenario in Python uses the same login
+        if planner is not None:  # no fallback: a scenario in Python uses the same login
             raise
         return str(error)
     if prefill and ahead is not None:

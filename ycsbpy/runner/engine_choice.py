@@ -25,8 +25,8 @@ def why_native_engine_cannot_run(driver: DriverBase, workload: Workload, plan: P
     """Return why the native engine cannot run a phase, or an empty string if it can. The driver need not be open."""
     if plan.engine == "python":
         return "engine=python is set"
-    statements = workload._ycsbpy_get_single_statement_op(driver, plan.phase)  # noqa: SLF001  ours
-    is_generated_in_python = workload.native_source is None and statements is None
+    is_planned = workload._ycsbpy_reads_no_sql_values(driver, plan.phase)  # noqa: SLF001  ours
+    is_generated_in_python = workload.native_source is None and not is_planned
     if is_generated_in_python and (
         reason := _why_workload_needs_db_results(workload) or _why_cannot_pregenerate_ops(workload, plan)
     ):

@@ -1,7 +1,7 @@
 """Generates operations in Python ahead of time, and queues them for the C++ engine to send.
 
-This serves custom ``Workload`` classes and trace replays. Operations are generated in order, once each, on the event
-loop's thread. Slow generation can delay the start of an operation, but not its response.
+This serves custom ``Workload`` classes, trace replays and scenarios that read no values. Operations are generated in
+order, on the event loop's thread. Slow generation can delay the start of an operation, but not its response.
 
 In two cases, the engine drains the queue, and the Python driver sends the remaining operations:
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.engine_adapter import NativeEngineAdapter, SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import NativeEngineAdapter, SqlPlanner
     from ycsbpy.ops import Phase, Result
     from ycsbpy.runner.engine import EngineResult
     from ycsbpy.runner.phase_state import PhaseState
@@ -65,11 +65,11 @@ class OperationPregenerator:
         workload: Workload,
         driver: DriverBase,
         adapter: NativeEngineAdapter,
-        statements: SingleStatementOperation | None = None,
+        planner: SqlPlanner | None = None,
     ) -> None:
-        """Create the queue that passes operations to the C++ engine. If ``statements`` is given, the queued operations
-        are SQL statements rather than YCSB reads and writes."""
-        self._plan, self._workload = plan, workload
+        """Create the queue that passes operations to the C++ engine. With a ``planner``, the queued operations are
+        a scenario's plans rather than YCSB reads and writes."""
+        self._plan, self._workload, self._planner = plan, workload, planner
         self._times = plan.trace_schedule or make_send_schedule(plan)
         self.queue = OperationQueue(
             adapter.get_record_encoding_limits(),
@@ -77,7 +77,7 @@ class OperationPregenerator:
             max_bytes=MAX_QUEUE_BYTES,
             blind_updates=bool(workload.blind_updates),
             keeps_key_order=workload.key_order is not None and plan.batch_size == 1,
-            has_ttls=statements is None and bool(workload.own_calls(driver, plan.phase)),  # only in a trace replay
+            has_ttls=planner is None and bool(workload.own_calls(driver, plan.phase)),  # only in a trace replay
             due_ns=None if plan.trace_schedule is None else plan.trace_schedule.due_ns,
         )
         self._count = count_due_operations(plan, spare=1)  # or the engine would run out of work, and end early
@@ -86,8 +86,8 @@ class OperationPregenerator:
         )
         self._generate: Callable[[Phase, int], Any] = self._generate_once
         is_trace = workload.key_order is not None  # a trace is read only once, and its keys are given
-        if statements is not None:
-            self._generate = statements.generate_sql_call
+        if planner is not None:
+            self._generate = planner.plan
         elif plan.time_limit_s is not None and plan.engine != "native" and not is_trace:
             self._generate = self._generate_op_and_check_determinism
         self._order_dependent_inserts: list[Any] = []
@@ -232,6 +232,8 @@ class OperationPregenerator:
     def workload_for_rest_of_phase(self) -> Workload:
         """Return the remaining operations as a workload, so that the Python driver can finish a run that the C++ engine
         cannot. Operations that were already generated but not sent come first."""
+        if self._planner is not None:  # its operations depend only on their numbers
+            return self._workload
         generated = self._unsent_operations
         if not generated and self.queue.last_rejection_reason:
             generated = [self.queue.last_rejected_operation]

@@ -26,6 +26,7 @@ from ycsbpy.measure.progress import NullObserver, PhaseProgress, ProgressObserve
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import Accounting, Attempts
 from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
+from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import TooFewClientsDetector, client_limit_problem
 from ycsbpy.runner.connected_clients import open_client_connections
@@ -418,7 +419,7 @@ class _BenchmarkPhaseExecutor:
             if state.retries is None
             else state.retries.count_requests_and_retries(ended.done, attempts),
             times={kind: dict(sums) for kind, sums in self._latency_breakdown.items()},
-            calls={**state.call_counts(), **self._calls_in_engine},
+            calls=added((self._calls_in_engine, state.call_counts())),
             records_by_kind=self._record_counts_by_load_function(),
             sql_scenario=state.workload._ycsbpy_sql_scenario_name,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours

@@ -59,6 +59,7 @@ class RegisteredFunction:
     - ``transaction``: whether the function runs in a transaction, or the locking mode or isolation level to use.
     - ``weight``: an operation's relative frequency with the default settings.
     - ``expected``: the names of the database errors that do not count as failures.
+    - ``reads_values``: whether an operation may read the values in the rows of ``db.sql``.
     """
 
     name: str
@@ -67,6 +68,7 @@ class RegisteredFunction:
     transaction: TransactionMode = False
     weight: float = 1
     expected: frozenset[str] = frozenset()
+    reads_values: bool = True
     count: int | RegisteredFunction | None = None
     """A load step's record count, or a function that returns it; ``None`` means ``recordcount``."""
     writes: bool = False
@@ -304,6 +306,7 @@ class Scenario:
         transaction: TransactionMode | Callable[..., TransactionMode] = False,
         name: str = "",
         expect: Sequence[str] = (),
+        reads_values: bool = True,
     ) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def operation(
         self,
@@ -314,6 +317,7 @@ class Scenario:
         transaction: TransactionMode | Callable[..., TransactionMode] = False,
         name: str = "",
         expect: Sequence[str] = (),
+        reads_values: bool = True,
     ) -> Callable[..., Any]:
         """Register a function as a benchmark operation. Decorate ``async def NAME(db, draw)``, where ``db`` is the
         database handle and ``draw`` generates random values.
@@ -331,13 +335,17 @@ class Scenario:
 
         ``expect`` names server errors that are counted but do not fail the operation, such as ``"duplicate_key"``. If
         the function does not catch such an error, the operation ends and its transaction is rolled back.
+
+        ``reads_values=False`` declares that the function reads no values from the rows of ``db.sql``, although it may
+        test whether there are any. Rows are then not decoded, and the native engine can run the operation if the
+        scenario is ``stateless``.
         """
 
         def add(function: AsyncUserFunction) -> AsyncUserFunction:
             step = _inspect_user_function(function, ("db", "draw"), name, transaction=False)
             _check_name(step.name, "an operation")
             step = self._with_transaction_mode(self._with_weight(step, weight), transaction)
-            step = replace(step, expected=validate_expected_errors(expect, step.name))
+            step = replace(step, expected=validate_expected_errors(expect, step.name), reads_values=reads_values)
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all operations together; choose another")
             _add_step(self.operations, step)

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.channels import Rows
 from ycsbpy._native.workload import OperationRngFactory
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS
 from ycsbpy.scenario.db import Db
 from ycsbpy.scenario.expected import Rollback
 from ycsbpy.scenario.fake_session import FakeSqlSession
@@ -26,10 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.scenario.definition import AsyncUserFunction
 
-__all__ = ["SCENARIOS_SKIPPING_ROW_DECODING", "find_statements"]
-
-SCENARIOS_SKIPPING_ROW_DECODING = (BUILTIN_SCENARIO_VERSIONS["oltp"], BUILTIN_SCENARIO_VERSIONS["tpcb"])
-"""The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
+__all__ = ["find_statements"]
 
 _SIMULATED_CALLS_PER_STATEMENT = 40
 """Determines how long a script runs against a fake database to discover its SQL statements.

@@ -13,16 +13,15 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES, Phase, error_name_for_exception
-from ycsbpy.scenario.builtin_identity import builtin_scenario_version
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.database_advice import suggest_compatible_databases
 from ycsbpy.scenario.dry_run_output import dry_run_lines
 from ycsbpy.scenario.hooks import call_hook, connect_clients
 from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRunSimulator
-from ycsbpy.scenario.single_statements import make_single_statement_operation
-from ycsbpy.scenario.statement_discovery import SCENARIOS_SKIPPING_ROW_DECODING, find_statements
+from ycsbpy.scenario.statement_discovery import find_statements
 from ycsbpy.scenario.step_executor import ScriptedOperationExecutor, bind_parameters, make_table_handle, table_names
+from ycsbpy.scenario.unread_rows import UNREAD_ROW
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -30,7 +29,7 @@ if TYPE_CHECKING:
     from typing import Self
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.engine_adapter import SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import SqlPlanner
     from ycsbpy.drivers.sessions import SessionFactory
     from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario
@@ -62,7 +61,6 @@ class ScenarioWorkload(OperationChooser, Workload):
     def __init__(self, scenario: Scenario, config: DataLoadingConfig, seed: int) -> None:
         self.scenario, self.config, self.seed = scenario, config, seed
         self.script = config.source if isinstance(config.source, ScenarioSourceFile) else None
-        self._identity = builtin_scenario_version(config.source)
         self.table = config.text("table")
         self.tables = table_names(scenario, config)
         self.weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
@@ -97,8 +95,8 @@ class ScenarioWorkload(OperationChooser, Workload):
         calls = {}
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND):
             counted = replace(table, backend=table.backend.counted_as(kind))
-            if table.has_session_per_client:
-                counted.backend.skips_row_decoding = self._identity in SCENARIOS_SKIPPING_ROW_DECODING
+            if table.has_session_per_client and not step.reads_values:
+                counted.backend.unread_row = UNREAD_ROW
             function = bind_parameters(step, self.scenario, self.config, self._before_run_results)
             calls[kind] = ScriptedOperationExecutor(step, function, counted, self.seed, phase).execute
         return calls
@@ -110,14 +108,22 @@ class ScenarioWorkload(OperationChooser, Workload):
             notify(f"creating the schema: {name} …")
             await call_hook(step, self.scenario, self.config, driver, only_reads=False)
 
-    def _ycsbpy_get_single_statement_op(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
-        names = self.operation_names(phase)
-        if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).supported_query_apis:
-            return None
-        step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_CUSTOM_OPERATION_KIND)
-        return make_single_statement_operation(
-            self.scenario, self.config, step, kind, OperationRngFactory(self.seed, phase)
-        )
+    def _ycsbpy_reads_no_sql_values(self, driver: DriverBase, phase: Phase) -> bool:
+        if phase == Phase.LOAD or "sql" not in capabilities_of(driver).supported_query_apis:
+            return False
+        steps = [self.scenario.operations[name] for name in self.operation_names(phase)]
+        return bool(steps) and not any(step.reads_values for step in steps)
+
+    def _ycsbpy_create_sql_planner(self, driver: DriverBase, phase: Phase) -> SqlPlanner:
+        from ycsbpy.scenario.sql_plans import ScenarioPlanner
+
+        functions = {
+            kind: (step, bind_parameters(step, self.scenario, self.config, self._before_run_results))
+            for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND)
+            if self.weights[step.name]
+        }
+        table = make_table_handle(self.scenario, self.config, driver)
+        return ScenarioPlanner(self.scenario, functions, self, table, OperationRngFactory(self.seed, phase))
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
         if phase == Phase.LOAD:

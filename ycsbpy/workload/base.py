@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import IntegrityChecker, OperationSource
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.engine_adapter import SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import SqlPlanner
     from ycsbpy.measure.load_steps import DataLoadStepPlan
     from ycsbpy.ops import Operation, OpKind, Phase, Result
     from ycsbpy.workload.explain import WorkloadEstimates
@@ -239,10 +239,15 @@ class Workload(ABC):
         """Set the random seed for the bytes of written values, so that each job writes different data. Keys and
         operation types are unaffected. The initial seed is 0."""
 
-    def _ycsbpy_get_single_statement_op(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
-        """If the phase's only operation is a single SQL statement, return it in a form that the native engine can run;
-        otherwise ``None``. The driver need not be open."""
-        return None
+    def _ycsbpy_reads_no_sql_values(self, driver: DriverBase, phase: Phase) -> bool:
+        """Whether all of the phase's operations declare that they read no values, on a database with SQL. The driver
+        need not be open."""
+        return False
+
+    def _ycsbpy_create_sql_planner(self, driver: DriverBase, phase: Phase) -> SqlPlanner:
+        """Return the planner for such a phase. Raises ``UnsupportedByNativeEngineError`` if an operation needs Python
+        for another reason."""
+        raise NotImplementedError
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:  # noqa: B027  optional
         """Called before a phase's clients connect, so that the workload can fetch data that its operations need."""

@@ -257,6 +257,10 @@ class ClientLoop : public LoopThread {
     /// Whether each row of a batch is an operation of its own; see `PhasePlan::reads_per_batch`.
     [[nodiscard]] bool batches_reads() const noexcept { return _plan.reads_per_batch != 1; }
 
+    [[nodiscard]] std::uint8_t recorded_kind(const Client& client) const noexcept {
+        return client.scenario_kind != 0 ? client.scenario_kind : _plan.latency_histogram_index(client.op);
+    }
+
     [[nodiscard]] std::shared_ptr<Batch> new_batch_if_needed() const {
         return _plan.batch_size > 1 || batches_reads() ? std::make_shared<Batch>() : nullptr;
     }
@@ -520,7 +524,7 @@ class ClientLoop : public LoopThread {
 
     void drop_late_operation(const Client& client, std::int64_t now) {
         acknowledge_inserts(client, Outcome::failed);
-        _recorder.record_unsent_operation(_plan.latency_histogram_index(client.op), client.intended_ns, now);
+        _recorder.record_unsent_operation(recorded_kind(client), client.intended_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
             _inner.record_unsent_operation(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
             _inner.record_unsent_operation(static_cast<std::size_t>(OpKind::update), client.intended_ns, now);
@@ -608,7 +612,7 @@ class ClientLoop : public LoopThread {
         if (batches_reads()) [[unlikely]] {
             return record_each_read(client, outcome, error, detail, now);
         }
-        const std::uint8_t kind = _plan.latency_histogram_index(client.op);
+        const std::uint8_t kind = recorded_kind(client);
         _recorder.record(kind, static_cast<std::size_t>(outcome), client.intended_ns, client.start_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
             record_read_and_update_latencies(client, static_cast<std::size_t>(outcome), now);

@@ -20,6 +20,7 @@ struct QueuedOperationInfo {
     std::int64_t due_ns = 0;  ///< traces only: the due time since the start of the phase
     std::int64_t gap_ns = 0;  ///< traces only: the time since the previous operation was due
     std::size_t rows = 0;
+    std::uint8_t scenario_kind = 0;  ///< the kind under which a scenario's operation is recorded; otherwise 0
 };
 
 class OperationBlock {

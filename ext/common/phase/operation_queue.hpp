@@ -271,6 +271,7 @@ class OperationQueue {
     [[nodiscard]] QueuedOperationInfo read_next_operation(ClientStateBase& client) {
         OperationBlock& block = _blocks.front();
         const QueuedOperationInfo head = block.next_header();
+        client.scenario_kind = head.scenario_kind;
         if (client.batch == nullptr) {
             block.next_row(client.op);
         } else {

@@ -40,6 +40,7 @@ struct ClientStateBase {
     std::uint64_t turn = 0;             ///< increases with each wait, so that timers of earlier waits can be ignored
     std::uint32_t older = kNoClient;    ///< the previous client in `RunningOperations`
     std::uint32_t younger = kNoClient;  ///< the next client in `RunningOperations`
+    std::uint8_t scenario_kind = 0;     ///< see `QueuedOperationInfo`
     std::shared_ptr<Batch> batch;       ///< only if the client sends batches
     std::shared_ptr<FailedAttempts> failed_attempts;
 };

@@ -1,4 +1,4 @@
-// The interface that each database protocol implements. A codec does no I/O and reads no clock.
+// The interface that each database protocol implements. A codec does no I/O.
 //
 // Python connects and logs in (`ycsbpy/databases/common/server_adapter.py`). Then a `Session` encodes calls as
 // requests, and decodes replies into outcomes.
@@ -16,7 +16,7 @@
 #include "servers/worker/call.hpp"
 #include "servers/worker/connection_lost.hpp"
 #include "servers/worker/context.hpp"
-#include "servers/worker/statement_counts.hpp"
+#include "servers/worker/scenario_counts.hpp"
 
 namespace ycsbpy::servers {
 
@@ -29,6 +29,11 @@ class Session {
     struct Ended {
         DatabaseRequest* call;
         std::uint32_t retry_pool;
+    };
+
+    struct Progress {
+        DatabaseRequest* call = nullptr;
+        std::int64_t at_ns = 0;
     };
 
     virtual ~Session() = default;
@@ -60,8 +65,12 @@ class Session {
 
     SendBuffer out;
     std::vector<Ended> ended;  ///< finished calls, which the worker collects after each method above
+    Progress progress;         ///< see `restart_timeout`; the worker collects it likewise
 
   protected:
+    /// Give a call's next request the full timeout.
+    void restart_timeout(DatabaseRequest& call, std::int64_t now_ns) noexcept { progress = {&call, now_ns}; }
+
     /// Report that a database operation has finished. The caller must already have set an outcome, such as success or
     /// failure, for every key that the operation accessed.
     void end_call(DatabaseRequest& call) { ended.push_back({&call, kNoPool}); }
@@ -88,17 +97,15 @@ class Codec {
     /// connection are then routed again with `pool_index_for`.
     virtual void on_routing_update(const CodecArgs&) {}
 
-    // ---- for a codec that counts a scenario's statements
+    // ---- for a codec that runs a scenario's operations
 
-    /// A hook for recording how long one attempt of a database operation took. It is called even if no reply arrived.
-    virtual void on_call_ended(const DatabaseRequest&, std::int64_t /*elapsed_ns*/) {}
-    /// Return the delay in nanoseconds before a failed call is retried, or nothing to give up. `total_ns` is the time
-    /// spent on all attempts so far.
-    [[nodiscard]] virtual std::optional<std::int64_t> plan_retry(const DatabaseRequest&, std::size_t /*retries*/,
-                                                                 std::int64_t /*total_ns*/) {
+    /// Count an attempt that has ended, even without a reply or a connection. Returns the delay in nanoseconds before
+    /// the next attempt, or nothing if the call's outcome is final.
+    [[nodiscard]] virtual std::optional<std::int64_t> end_attempt(DatabaseRequest&, std::int64_t /*now_ns*/,
+                                                                  bool /*may_retry*/) {
         return std::nullopt;
     }
-    virtual void add_statement_counts(std::vector<SqlStatementMetrics>&) const {}
+    [[nodiscard]] virtual ScenarioCounts scenario_counts() const { return {}; }
 };
 
 /// Create the codec with this name, as listed in `codecs.cpp`. Throws std::invalid_argument for an unknown name.

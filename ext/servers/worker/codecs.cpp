@@ -10,7 +10,7 @@
 #include "servers/postgres/scenario_statements.hpp"
 #include "servers/postgres/session.hpp"
 #include "servers/redis/codec.hpp"
-#include "servers/sql/single_statements.hpp"
+#include "servers/sql/planned_operations.hpp"
 #include "servers/worker/codec.hpp"
 
 namespace ycsbpy::servers {
@@ -23,12 +23,13 @@ std::unique_ptr<Codec> make_codec(std::string_view name, WorkloadAndDriverAccess
         return std::make_unique<sql::SqlCodec<postgres::Session>>(context);
     }
     if (name == "mysql statements") {
-        return std::make_unique<sql::SingleStatementCodec>(context, [](const CodecArgs&, std::size_t max_prepared) {
-            return std::make_unique<mysql::ScenarioStatementCodec>(max_prepared);
-        });
+        return std::make_unique<sql::PlannedOperationCodec>(
+            context, [](const CodecArgs& login, std::size_t max_prepared) {
+                return std::make_unique<mysql::ScenarioStatementCodec>(max_prepared, parse_uint(login.at(0)));
+            });
     }
     if (name == "postgres statements") {
-        return std::make_unique<sql::SingleStatementCodec>(
+        return std::make_unique<sql::PlannedOperationCodec>(
             context, [](const CodecArgs& login, std::size_t max_prepared) {
                 return std::make_unique<postgres::ScenarioStatementCodec>(login.at(0), max_prepared);
             });

@@ -22,6 +22,8 @@ namespace ycsbpy::servers {
     return result == 0 ? "the server closed the connection" : socket.error_message("the connection was reset");
 }
 
+class Client;
+
 class Connection {
   public:
     Connection(loop::TcpOrTlsSocket socket, std::unique_ptr<Session> session, std::uint64_t max_message_bytes)
@@ -96,6 +98,7 @@ class Connection {
     bool is_blocked = false;   ///< waiting for the socket to become writable
     bool is_outdated = false;  ///< will be replaced once its calls have finished
     bool is_closed = false;
+    Client* reserved_for = nullptr;  ///< the client that will retry its call here
 
   private:
     void parse_received_bytes(std::span<const std::byte> bytes, std::int64_t now) {

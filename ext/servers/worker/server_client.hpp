@@ -21,8 +21,7 @@ class Client : public engine::ClientStateBase {
     Wait wait = Wait::nothing;
     DatabaseRequest call;
     std::uint32_t pool = 0;            ///< the pool in which the call waits for a connection
-    Connection* connection = nullptr;  ///< the connection on which the call is in flight
-    std::size_t retries = 0;           ///< retries of the current operation
+    Connection* connection = nullptr;  ///< the connection on which the call is in flight, or will be retried
 
     void start_operation(WorkloadAndDriverAccess& context) {
         static constexpr Verb kFirst[kOpKinds] = {Verb::read, Verb::update, Verb::insert,

@@ -129,10 +129,10 @@ void NonTikvLoadGenerator::broadcast_cluster_change(const CodecArgs& update) {
     }
 }
 
-std::vector<SqlStatementMetrics> NonTikvLoadGenerator::statement_counts() {
-    std::vector<SqlStatementMetrics> all;
+std::vector<ScenarioCounts> NonTikvLoadGenerator::scenario_counts() {
+    std::vector<ScenarioCounts> all;
     for (const auto& worker : _impl->workers) {
-        worker->with_stats_locked([&] { worker->codec().add_statement_counts(all); });
+        worker->with_stats_locked([&] { all.push_back(worker->codec().scenario_counts()); });
     }
     return all;
 }

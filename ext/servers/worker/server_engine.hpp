@@ -16,7 +16,7 @@
 #include "network/loop/tls_files.hpp"
 #include "servers/worker/byte_stream.hpp"
 #include "servers/worker/codec_args.hpp"
-#include "servers/worker/statement_counts.hpp"
+#include "servers/worker/scenario_counts.hpp"
 
 namespace ycsbpy::loop {
 class TcpOrTlsSocket;
@@ -101,7 +101,7 @@ class NonTikvLoadGenerator final : public engine::LoadGeneratorBase {
     void broadcast_cluster_change(const CodecArgs& update);
 
     /// Return each thread's counters for each scenario statement, since the start of the phase.
-    [[nodiscard]] std::vector<SqlStatementMetrics> statement_counts();
+    [[nodiscard]] std::vector<ScenarioCounts> scenario_counts();
 
     /// Close all connections. No thread may be running.
     void disconnect();

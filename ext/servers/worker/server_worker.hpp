@@ -1,6 +1,6 @@
 // One engine thread for a database server. It owns connection pools, and assigns waiting calls to free connections.
 //
-// Outcomes follow `ycsbpy/databases/common/calls.py`. The worker retries only a scenario's statement, after a conflict.
+// Outcomes follow `ycsbpy/databases/common/calls.py`. The worker retries only a scenario's operation, after a conflict.
 // Aborting a call closes its connection, whose protocol state is then unknown. Free connections are used round-robin,
 // so that several servers get even load at any rate.
 #pragma once
@@ -226,6 +226,9 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         _received_ns = 0;
         try {
             work();
+            if (const auto [call, at_ns] = std::exchange(connection.session().progress, {}); call != nullptr) {
+                restart_operation_timeout(_clients[call->client], call->client, at_ns);
+            }
             send_or_defer(connection);
             collect_ended_calls(connection);
             update_free_connections(connection);
@@ -289,8 +292,8 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     }
 
     void update_free_connections(Connection& connection) {
-        const bool is_free =
-            !connection.is_closed && !connection.is_outdated && connection.session().can_start_operation();
+        const bool is_free = !connection.is_closed && !connection.is_outdated && connection.reserved_for == nullptr &&
+                             connection.session().can_start_operation();
         if (std::exchange(connection.is_free, is_free) == is_free) {
             return;
         }
@@ -311,6 +314,9 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
         const bool was_busy = std::exchange(_is_busy, true);
         _reactor.remove(connection.fd());
         _closed.push_back(connection.id);
+        if (connection.reserved_for != nullptr) {
+            connection.reserved_for->connection = nullptr;
+        }
         cancel_requests_in_flight(connection);
         if (!_is_force_stopping) {
             _shared.lost.put({connection.slot_id, has_timed_out});
@@ -410,12 +416,16 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
             pool.waiting.pop_front();
             pool.free.pop_front();
             connection.is_free = false;
-            ++connection.calls;
-            ++_requests;
-            client.wait = Wait::response;
-            client.connection = &connection;
-            with_connection(connection, [&] { connection.session().begin_call(client.call); });
+            begin_call(client, connection);
         }
+    }
+
+    void begin_call(Client& client, Connection& connection) {
+        ++connection.calls;
+        ++_requests;
+        client.wait = Wait::response;
+        client.connection = &connection;
+        with_connection(connection, [&] { connection.session().begin_call(client.call); });
     }
 
     // ---- operations
@@ -425,15 +435,29 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
             client.key = _source.key_of(client.op, _key_buffer.data());
         }
         client.call.client = index;
-        client.retries = 0;
         begin_attempt(client, index);
+    }
+
+    /// Wait before a retry. The client keeps its connection, because a statement may rely on what earlier ones have
+    /// left in the session, as with LAST_INSERT_ID().
+    void back_off(Client& client, std::uint32_t index, std::int64_t until) {
+        if (client.wait == Wait::response && !client.connection->is_closed) {
+            client.connection->reserved_for = &client;
+        } else {
+            client.connection = nullptr;
+        }
+        set_timer(client, index, until, Wait::backoff);
     }
 
     /// Retry an operation whose backoff has expired.
     void on_timer(Client& client, std::uint32_t index, std::int64_t now) {
-        ++client.retries;
         restart_operation_timeout(client, index, now);
-        begin_attempt(client, index);
+        if (client.connection == nullptr) {
+            return begin_attempt(client, index);
+        }
+        client.connection->reserved_for = nullptr;
+        client.start_operation(_context);
+        begin_call(client, *client.connection);
     }
 
     void begin_attempt(Client& client, std::uint32_t index) {
@@ -445,11 +469,8 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
     void on_call_ended(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
         client.call.fail_rows_without_response("bad_reply", "the reply says nothing about a record");
-        _codec->on_call_ended(client.call, now - (client.deadline_ns - _plan.timeout_ns));
-        const bool may_retry = client.call.rows.front().outcome == Outcome::failed && !_is_force_stopping;
-        if (const auto backoff_ns =
-                may_retry ? _codec->plan_retry(client.call, client.retries, now - client.start_ns) : std::nullopt) {
-            set_timer(client, index, now + *backoff_ns, Wait::backoff);
+        if (const auto backoff_ns = _codec->end_attempt(client.call, now, !_is_force_stopping)) {
+            back_off(client, index, now + *backoff_ns);
         } else if (!client.begin_update_after_read(_context, now)) {
             end_operation(client, index, client.outcome(), client.call.error(), client.call.error_message(), now);
         } else if (_is_force_stopping) {
@@ -463,7 +484,7 @@ class DatabaseClientThread final : public engine::ClientLoop<DatabaseClientThrea
 
     void on_operation_timeout(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
-        if (client.has_batch_progressed()) {
+        if (client.wait == Wait::backoff || client.has_batch_progressed()) {
             restart_operation_timeout(client, index, now);
         } else if (client.wait == Wait::response) {
             close(*client.connection, "connection_lost", "it was closed, because another call got no response",

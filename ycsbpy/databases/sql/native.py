@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.sql.driver import SqlDriver
-    from ycsbpy.drivers.engine_adapter import SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import SqlPlanner
     from ycsbpy.ops import Result
 
 __all__ = ["SqlNativeEngineAdapter"]
@@ -50,12 +50,10 @@ class SqlNativeEngineAdapter(NativeEngineServerAdapter):
     async def prepare_to_connect(self) -> None:
         await self._driver.release_connections()
 
-    def create_adapter_for_custom_sql(self, work: SingleStatementOperation) -> NativeEngineServerAdapter:
+    def create_adapter_for_custom_sql(self, planner: SqlPlanner) -> NativeEngineServerAdapter:
         from ycsbpy.databases.sql.native_statements import CustomSqlAdapter
 
-        pool = self._driver.access("").pool
-        pool.close()  # the engine makes its own connections
-        return CustomSqlAdapter(work, self, pool.connector, self._dialect.syntax)
+        return CustomSqlAdapter(planner, self, self._driver.access(""))
 
     def classify_error(self, code: str, message: str) -> Result | None:
         if code == "fewer_rows":  # from ``ext/servers/sql/sql_session.hpp``

@@ -1,63 +1,54 @@
-"""Runs a scenario script in the C++ load generator, if the script's only operation is a single SQL statement.
+"""Lets the native engine run a scenario's plans (``ycsbpy/scenario/sql_plans.py``).
 
-Errors and counts have the same meaning as when the script runs in Python. The C++ side is
-``ext/servers/sql/single_statements.hpp``.
+Errors and counts have the same meaning as when the scenario runs in Python. The C++ side is
+``ext/servers/sql/planned_operations.hpp``.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
-from ycsbpy.databases.sql.statements.parsing import parse
+from ycsbpy.databases.sql.statements.parsing import TRANSACTION_STATEMENT_IDS, parse
+from ycsbpy.databases.sql.statements.values import ValueKind
 from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.engine_adapter import RecordEncodingLimits
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
-from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.measure.windows import added
-from ycsbpy.ops import Outcome, Phase, Result
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.sql.channels import SqlChannelConnector
-    from ycsbpy.databases.sql.statements.parsing import Syntax
-    from ycsbpy.drivers.engine_adapter import NativeLoadGenerator, SingleStatementOperation
+    from ycsbpy.databases.sql.sessions import SqlSessionFactory
+    from ycsbpy.drivers.engine_adapter import NativeLoadGenerator, SqlPlanner
+    from ycsbpy.drivers.sessions import ExampleStatement
+    from ycsbpy.ops import Result
 
 __all__ = ["CustomSqlAdapter"]
 
-_SAMPLES_PER_DISTINCT_STATEMENT = 20
-"""Controls how many random statements to generate before a run, to find out which SQL texts to prepare.
-
-For example, if a workload picks one of 8 tables at random, sampling stops after about 8 * 20 statements. A text that is
-missed is prepared at its first use.
-"""
+_PLANNED_VALUE_KINDS = (ValueKind.NULL, ValueKind.INTEGER, ValueKind.LARGE_INTEGER, ValueKind.TEXT)
+"""In the order of ``Placeholder::oids``."""
+_DEFAULT_OID = 0xFFFFFFFF
 
 
 class CustomSqlAdapter(NativeEngineServerAdapter):
-    """Lets the C++ load generator run a custom SQL statement instead of the standard YCSB operations."""
+    """Lets the C++ load generator run a scenario's plans instead of the standard YCSB operations."""
 
     connection_setup_timeout_s = 60.0
 
     def __init__(
-        self,
-        operation: SingleStatementOperation,
-        record_adapter: NativeEngineServerAdapter,
-        channels: SqlChannelConnector,
-        syntax: Syntax,
+        self, planner: SqlPlanner, record_adapter: NativeEngineServerAdapter, sessions: SqlSessionFactory
     ) -> None:
-        self._operation, self._record_adapter, self._channels, self._syntax = (
-            operation,
-            record_adapter,
-            channels,
-            syntax,
-        )
+        self._planner, self._record_adapter, self._sessions = planner, record_adapter, sessions
+        self._channels, self._syntax = cast("SqlChannelConnector", sessions.pool.connector), sessions.dialect.syntax
         self.codec_name = f"{record_adapter.codec_name} statements"
         self.product_name = record_adapter.product_name
         self.server_label, self.call_timeout_s = record_adapter.server_label, record_adapter.call_timeout_s
@@ -66,21 +57,34 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
             record_adapter.reconnect_tracker,
         )
         self.max_client_threads_per_core = record_adapter.max_client_threads_per_core
-        self._names = {text: statement_name(text) for text in _sample_distinct_statements(operation)}
-        self._effect = parse(next(iter(self._names)), syntax).effect
         self._connected: set[int] = set()
-        self._failure_without_rows = operation.failure_if_no_rows or Result(Outcome.OK)
-        self._script_errors = {self._failure_without_rows.error}
+        self._script_errors = {"result_too_large", "transaction_ended"}
         self._logged_evictions = 0
 
     def get_record_encoding_limits(self) -> RecordEncodingLimits:
         return RecordEncodingLimits(configured_field_names=("unused",), operations_are_raw_sql=True)
 
+    async def inspect_statements(self) -> None:
+        """Ask what Python's clients ask first: the types of PostgreSQL's parameters, or whether MySQL can take values
+        as literals. The engine then makes its own connections."""
+
+        async def examples() -> list[ExampleStatement]:
+            return list(self._planner.examples)
+
+        sessions = self._sessions
+        sessions.pool.close()
+        try:
+            if not self._syntax.is_mysql or sessions.inlines_parameters:
+                await sessions.connect(1)
+                await sessions.prepare_statements(examples)
+        finally:
+            sessions.pool.close()
+
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return self._record_adapter.pool_sizes(clients, threads)
 
     async def prepare_to_connect(self) -> None:
-        self._channels.warn_if_statement_cache_too_small(len(self._names))
+        self._channels.warn_if_statement_cache_too_small(self._planner.prepared_text_count)
         await self._record_adapter.prepare_to_connect()
 
     async def log_in(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:
@@ -97,83 +101,78 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
     def create_load_generator(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeLoadGenerator:
-        plan["recorded_as"] = [self._operation.operation_type_id for _ in plan["recorded_as"]]
+        # Each plan has its own kind. This only makes the engine's recorders large enough.
+        plan["recorded_as"] = [max(self._planner.operation_names) for _ in plan["recorded_as"]]
+        plan["backoff_ns"] = []  # only conflicts are retried
         return super().create_load_generator(source, table, threads, **plan)
 
     def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
-        if topic == "settings":
-            failure = self._failure_without_rows
-            retry_limits = self._operation.max_retries, round(self.call_timeout_s * NS_PER_SECOND)
-            return self._channels.statement_cache_size(), MAX_RESULT_BYTES, failure.error, failure.detail, *retry_limits
-        if topic == "conflicts":
-            return list(CONFLICT_ERRORS)
-        if topic == "max_backoffs_ns":
-            return [ms * 1_000_000 for ms in MAX_BACKOFFS_MS]
-        if topic == "to_prepare":
-            return list(self._names)
-        return (parse(args[0].decode(), self._syntax).text,)
+        match topic:
+            case "replan":
+                return (self._planner.replan(int(args[0]), int(args[1]), args[2]),)
+            case "settings":
+                retry_limits = self._planner.max_retries, round(self.call_timeout_s * NS_PER_SECOND)
+                return (
+                    self._channels.statement_cache_size(),
+                    MAX_RESULT_BYTES,
+                    *retry_limits,
+                    len(self._planner.statements),
+                )
+            case "conflicts":
+                return list(CONFLICT_ERRORS)
+            case "max_backoffs_ns":
+                return [ms * 1_000_000 for ms in MAX_BACKOFFS_MS]
+            case "to_prepare":
+                return (self._planner.steps_to_prepare,)
+        return list(self._describe_statement(self._planner.statements[int(args[0])].text))
+
+    def _describe_statement(self, text: str) -> Iterator[bytes | int]:
+        """Yield the arguments of the engine's ``Statement``."""
+        parsed, types = parse(text, self._syntax), self._sessions.parameter_types.get(text)
+        if self._sessions.prepares_begin_and_commit and text in TRANSACTION_STATEMENT_IDS:
+            parsed = parsed._replace(id=TRANSACTION_STATEMENT_IDS[text])
+        yield from (parsed.text, parsed.id, parsed.effect, parsed.returns_modified_rows)
+        for index in parsed.parameter_order:
+            yield index
+            for kind in _PLANNED_VALUE_KINDS:
+                oid = -1 if types is None else types.chosen[index * len(ValueKind) + kind]
+                yield _DEFAULT_OID if oid < 0 else oid
 
     def classify_error(self, code: str, message: str) -> Result | None:
-        error = self._channels.to_statement_error(code, message, self._effect, is_reversible=False)
+        index, _, code = code.partition(" ")
+        statement = self._planner.statements[int(index)]
+        effect = None if statement.is_in_transaction else parse(statement.text, self._syntax).effect
+        error = self._channels.to_statement_error(code, message, effect, is_reversible=False)
         if error is None:
             return None
         if not error.is_script_error:
             return error.result
         self._script_errors.add(error.result.error)
-        return error.result._replace(detail=f"{self._operation.source_location}: {error.result.detail}")
+        place = statement.places[0] if statement.places else self._planner.file_name
+        return error.result._replace(detail=f"{place.removeprefix('./')}: {error.result.detail}")
 
     def is_bug_in_user_script(self, error: str) -> bool:
-        return error in self._script_errors
+        return error in self._script_errors or error in self._planner.failure_names
 
     def sql_call_counts_by_operation(self) -> Mapping[str, CallCounts]:
-        counted = self.connections.engine.statement_counts()
-
-        def total(name: str) -> int:
-            return sum(counts[name] for counts in counted)
-
-        if new_evictions := total("evictions") - self._logged_evictions:
+        threads = self.connections.engine.scenario_counts()
+        if new_evictions := sum(thread["evictions"] for thread in threads) - self._logged_evictions:
             self._channels.on_statements_evicted(self.server_label, new_evictions)
             self._logged_evictions += new_evictions
-        if not total("calls"):
-            return {}
-        without_rows = total("empty_queries") + total("empty_writes")
-        calls = CallCounts(
-            calls=total("calls"),
-            keys_found=total("rows"),
-            keys_absent=total("empty_queries"),
-            bytes_read=total("bytes_read"),
-            bytes_written=total("bytes_written"),
-            rows_changed=total("succeeded") - without_rows if total("bytes_written") else 0,  # one row each
-            repeated_transactions=total("retries"),
-            paused_ns=total("backoff_ns"),
-            events={
-                name: each * without_rows
-                for name, each in self._operation.events_to_count_on_empty_result.items()
-                if without_rows
-            },
-            statements=added([self._to_stats_by_statement(counts) for counts in counted if counts["sent"]]),
-        )
-        return {self._operation.name: calls}
+        return added([self._call_counts_of(thread) for thread in threads])
 
-    def _to_stats_by_statement(self, counts: Mapping[str, Any]) -> dict[str, StatementCounts]:
-        text, failed = counts["text"].decode(), counts["sent"] - counts["succeeded"]
-        name = self._names.get(text) or statement_name(text)
+    def _call_counts_of(self, thread: Mapping[str, Any]) -> dict[str, CallCounts]:
+        statements: dict[int, dict[str, StatementCounts]] = defaultdict(dict)
+        for sent in thread["statements"]:
+            statement = self._planner.statements[sent["index"]]
+            counts = StatementCounts(sent["count"], sent["failed"], sent["sum_ns"], sent["max_ns"], statement.places)
+            by_name = statements[statement.kind]
+            by_name[statement.name] = by_name[statement.name] + counts if statement.name in by_name else counts
         return {
-            name: StatementCounts(
-                counts["sent"], failed, counts["sum_ns"], counts["max_ns"], (self._operation.source_location,)
+            self._planner.operation_names[kind]: CallCounts(
+                **counts["sums"],
+                events={name.decode(): amount for name, amount in counts["events"].items()},
+                statements=statements[kind],
             )
+            for kind, counts in thread["by_kind"].items()
         }
-
-
-def _sample_distinct_statements(operation: SingleStatementOperation) -> list[str]:
-    """Return the distinct SQL texts that an operation sends, so that they can be prepared before the run.
-
-    The text can vary, for example with a random table name. So this function generates statements, without sending
-    them, until further texts are unlikely to appear.
-    """
-    texts: dict[str, None] = {}
-    number = 0
-    while number <= _SAMPLES_PER_DISTINCT_STATEMENT * len(texts):
-        texts[str(operation.generate_sql_call(Phase.RUN, number)[0])] = None
-        number += 1
-    return list(texts)

@@ -170,20 +170,32 @@ class SqlSessionFactory(SessionFactory):
             self.pool.close()
         await self.pool.fill(self.dialect.connection_count_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
-        if self._inlines_parameters:
+        if self.inlines_parameters:
             with self.counted_as(0)._borrow_idle_sessions() as sessions, suppress(StatementError):
                 for session in sessions[:1]:
                     require_utf8mb4_charset(*(await session.sql(CHARACTER_SETS_QUERY))[0])
 
     @property
-    def _inlines_parameters(self) -> bool:
+    def inlines_parameters(self) -> bool:
         return self.dialect.syntax.is_mysql and not self.dialect.prepares_statements
 
     @property
-    def _prepares_begin_and_commit(self) -> bool:
+    def prepares_begin_and_commit(self) -> bool:
         """Whether to spare PostgreSQL the parsing of each ``BEGIN`` and ``COMMIT``, as pgbench and sysbench do. MySQL
         would need a round trip to prepare each, and a script may discard prepared statements between transactions."""
         return self.dialect.prepares_statements and not self.dialect.syntax.is_mysql and not self.takes_scripts
+
+    def statements_to_begin(self, isolation: str) -> Sequence[str]:
+        return self.dialect.sql_to_begin_transaction(isolation.upper()) if isolation else ("BEGIN",)
+
+    def value_count_for_engine(self, text: str) -> int | None:
+        syntax = self.dialect.syntax
+        parsed = parse(text, syntax)
+        if parsed.effect > SqlStatementCategory.WRITES or not parsed.id or outlasts_transaction(text, syntax):
+            return None
+        if self.inlines_parameters and parsed.parameter_order:
+            reject_backslash_quotes(text)
+        return len(set(parsed.parameter_order))
 
     async def prepare_statements(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:
         with self._borrow_idle_sessions() as sessions:
@@ -237,7 +249,7 @@ class SqlSessionFactory(SessionFactory):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if self.dialect.shares_sessions and outlasts_transaction(text, syntax):
             raise NotSupportedError(_SHARED_SESSION_MESSAGE)
-        if self._inlines_parameters and parsed.parameter_order:
+        if self.inlines_parameters and parsed.parameter_order:
             reject_backslash_quotes(text)
         if len(self.known) >= max_cached_statements(text):
             self.known.clear()
@@ -249,10 +261,10 @@ class SqlSessionFactory(SessionFactory):
             if not self.first_session_change and modifies_session_state(text, syntax):
                 self.first_session_change = text
             builder = StatementBuilder(
-                syntax, counts, self.parameter_types, prepares_begin_and_commit=self._prepares_begin_and_commit
+                syntax, counts, self.parameter_types, prepares_begin_and_commit=self.prepares_begin_and_commit
             )
             self.known[text] = builder.build_from_sql(text)
-            self.known[text].skips_row_decoding = self.skips_row_decoding
+            self.known[text].unread_row = self.unread_row
             self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]
         if parsed.effect is SqlStatementCategory.READS:
@@ -370,7 +382,7 @@ class SqlTransaction(SqlTransactionBase, SqlSession):
                 f'transaction="{self.isolation}" is for the key-value API; with db.sql, write True or a level such as '
                 '"repeatable read"'
             )
-        return self.session_factory.dialect.sql_to_begin_transaction(self.isolation.upper())
+        return self.session_factory.statements_to_begin(self.isolation)
 
     async def _commit_empty_or_key_value_txn(self) -> None:
         if self.has_ended:

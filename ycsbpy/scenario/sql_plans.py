@@ -1,0 +1,195 @@
+"""Plans a scenario's operations ahead of time, so that the native engine can run them without Python in between.
+
+A plan has the statements that an operation sends if each finds its rows. If one does not, and the function has asked
+about that, the engine has the function called again with the results so far. So an operation does exactly what it does
+in a coroutine. ``test_planned_operations.py`` compares the two.
+"""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from ycsbpy._native.engine import NeedsPython
+from ycsbpy.drivers.engine_adapter import SqlPlanner, UnsupportedByNativeEngineError
+from ycsbpy.drivers.sessions import StatementError
+from ycsbpy.ops import Outcome, error_name_for_exception
+from ycsbpy.scenario.missing_awaits import detect_missing_awaits
+from ycsbpy.scenario.plan_recorder import FOUND_AND_CHANGED, PlannedOperation, PlanRecorder, StatementTable
+from ycsbpy.scenario.script import source_file_of, source_location_of
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy._native.workload import OperationChooser, OperationRngFactory
+    from ycsbpy.drivers.sessions import ExampleStatement
+    from ycsbpy.ops import Phase
+    from ycsbpy.scenario.db import TableHandle
+    from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
+
+__all__ = ["ScenarioPlanner"]
+
+_CALLS_PER_KNOWN_STATEMENT, _MAX_CALLS_WITHOUT_NEWS = 40, 100_000
+"""The search for an operation's statements ends after so many calls without a new one. Any that it misses are prepared
+at their first use."""
+_RARE_REPLANS = 0.01
+"""Above this share of the operations, it is cheaper to plan both outcomes ahead than to have the engine ask."""
+
+
+class ScenarioPlanner(SqlPlanner):
+    def __init__(
+        self,
+        scenario: Scenario,
+        functions: Mapping[int, tuple[RegisteredFunction, AsyncUserFunction]],
+        chooser: OperationChooser,
+        table: TableHandle,
+        source: OperationRngFactory,
+    ) -> None:
+        """Try out the phase's operations, which ``functions`` has by kind, with their parameters bound. Raises
+        ``UnsupportedByNativeEngineError`` if one needs Python."""
+        if not scenario._traits.uses_no_global_state:  # noqa: SLF001  ours
+            raise UnsupportedByNativeEngineError("the scenario does not declare traits(stateless=True)")
+        if scenario._connect_steps:  # noqa: SLF001  ours
+            raise UnsupportedByNativeEngineError("the scenario has on_connect")
+        statements = StatementTable(table.backend)
+        self.statements, self.failure_names = statements.statements, statements.failure_names
+        self.max_retries = table.max_retries
+        self.file_name = Path(source_file_of(next(iter(functions.values()))[0].function)).name
+        self.operation_names = {kind: step.name for kind, (step, _) in functions.items()}
+        self._operations = {
+            kind: PlannedOperation(kind, step, function, source.rng_for_operation, statements)
+            for kind, (step, function) in functions.items()
+        }
+        with ThreadPoolExecutor(1) as thread:  # which has no event loop, so a function cannot start a task
+            trials = list(thread.map(_Trial, self._operations.values()))
+        self.examples = [example for trial in trials for example in trial.examples.values()]
+        self.steps_to_prepare = b"".join(trial.steps_to_prepare for trial in trials)
+        self.prepared_text_count = len({text for trial in trials for text in trial.prepared_texts})
+        self._recorders = {kind: PlanRecorder(operation) for kind, operation in self._operations.items()}
+        self._spare_recorders: dict[int, list[PlanRecorder]] = {kind: [] for kind in functions}
+        self._only_kind = next(iter(functions)) if len(functions) == 1 else 0
+        self._choose = chooser.draw
+        self._plans = self._replans = 0
+        self._are_replans_common = False
+
+    def plan(self, phase: Phase, number: int) -> tuple[int, bytes, bytes | None] | str:
+        kind = self._only_kind or self._choose(phase, number).kind
+        recorder = self._recorders[kind]
+        self._plans += 1
+        try:
+            plan = recorder.record(number)
+            is_worth_both = self._are_replans_common and recorder.assumption_count == 1
+            return kind, plan, self._plan_alternative(recorder, number) if is_worth_both else None
+        except NeedsPython as reason:
+            return f"({self.operation_names[kind]}) {reason}"
+
+    def _plan_alternative(self, recorder: PlanRecorder, number: int) -> bytes | None:
+        """Return the steps that follow if the only assumption is wrong, unless they depend on more than that."""
+        results = bytes([FOUND_AND_CHANGED] * recorder.last_assumed_call)
+        steps = recorder.record(number, results + bytes([FOUND_AND_CHANGED ^ recorder.last_assumed_bit]))
+        return None if recorder.has_used_found_result else steps
+
+    def replan(self, kind: int, number: int, results: bytes) -> bytes:
+        self._replans += 1
+        self._are_replans_common |= self._replans > _RARE_REPLANS * self._plans
+        operation, spare = self._operations[kind], self._spare_recorders[kind]
+        try:
+            recorder = spare.pop()
+        except IndexError:
+            recorder = PlanRecorder(operation)
+        try:
+            return recorder.record(number, results)
+        except NeedsPython as reason:  # too late, because the operation has begun in the engine
+            step = operation.step
+            detail = f"{source_location_of(step.function)}: after an empty result, {step.name} {reason}"
+            return recorder.record_failure(error_name_for_exception("UsageError"), f"{detail}; add -p engine=python")
+        finally:
+            spare.append(recorder)
+
+
+class _Trial(PlanRecorder):
+    """Calls an operation before the phase, to find its statements and anything that needs Python."""
+
+    def __init__(self, operation: PlannedOperation) -> None:
+        super().__init__(operation)
+        self.examples: dict[object, ExampleStatement] = {}
+        self._calls: list[ExampleStatement] = []
+        self._tried_calls: set[object] = set()
+        self._failing_call: int | None = None
+        self._has_failed = False
+        try:
+            if operation.step.expected:
+                raise NeedsPython("has expect=")
+            with detect_missing_awaits() as client:
+                client.db = self.db
+                usual = self._find_statements()
+            if self.db._pending_script_error is not None:  # noqa: SLF001  hidden from users
+                raise NeedsPython("does not await a call")
+        except NeedsPython as reason:
+            raise UnsupportedByNativeEngineError(f"{operation.step.name} {reason}") from None
+        self.prepared_texts = {text for text, _ in usual}
+        self.steps_to_prepare = self.record_statements(usual)
+
+    def _find_statements(self) -> list[ExampleStatement]:
+        """Fill ``examples``, and return those that the operation sends if it finds its rows."""
+        usual: dict[object, ExampleStatement] = {}
+        number = calls_without_news = 0
+        while calls_without_news <= min(_CALLS_PER_KNOWN_STATEMENT * len(usual), _MAX_CALLS_WITHOUT_NEWS):
+            plan = self.record(number)
+            calls, known = self._calls, len(usual)
+            usual.update((_shape(call), call) for call in calls)
+            calls_without_news += len(calls)
+            if len(usual) > known:
+                calls_without_news = 0
+                if self.record(number) != plan:
+                    raise NeedsPython("depends on more than its arguments")
+                for position, (text, _) in enumerate(calls):
+                    self._try_other_outcomes(number, position, text)
+            number += 1
+        return list(usual.values())
+
+    def _try_other_outcomes(self, number: int, position: int, text: str) -> None:
+        """Let a call find nothing, and then let it fail. This is done once for each line and position."""
+        index, _ = self.operation.known[text]
+        if (call := (self.operation.table.statements[index].places, position)) in self._tried_calls:
+            return
+        self._tried_calls.add(call)
+        self.record(number, bytes([FOUND_AND_CHANGED] * position + [0]))
+        self._failing_call = position
+        with suppress(Exception):
+            self.start(number, 0, 0, b"")
+            next(self.operation.function(self.db, self.operation.draw_of(number)).__await__(), None)
+        self._failing_call, self._has_failed = None, False
+
+    def record(self, number: int, results: bytes = b"") -> bytes:
+        self._calls = []
+        return super().record(number, results)
+
+    def sql(self, text: str, /, *values: object) -> Any:
+        self._require_no_failure()
+        if self.call_count == self._failing_call:
+            return self._fail_call()
+        result = super().sql(text, *values)
+        self.examples.setdefault(_shape((text, values)), (text, values))
+        if self._failing_call is None:
+            self._calls.append((text, values))
+        return result
+
+    def on_event(self, event: str, amount: int) -> None:
+        self._require_no_failure()
+        super().on_event(event, amount)
+
+    async def _fail_call(self) -> NoReturn:
+        self._has_failed = True
+        raise StatementError(Outcome.FAILED, "trial")
+
+    def _require_no_failure(self) -> None:
+        if self._has_failed:  # in the engine, an error ends the attempt
+            raise NeedsPython("goes on after a failed statement")
+
+
+def _shape(call: ExampleStatement) -> object:
+    text, values = call
+    return text, *map(type, values)
