@@ -67,7 +67,8 @@ def without_times(summary):
     for name, calls in summary.calls.items():
         statements = {text: replace(counts, sum_ns=0, max_ns=0) for text, counts in calls.statements.items()}
         assert all(0 < counts.max_ns <= counts.sum_ns for counts in calls.statements.values())
-        assert sum(counts.sum_ns for counts in calls.statements.values()) <= summary.series[name].service.sum_ns
+        if not summary.errors:  # which have no service time
+            assert sum(counts.sum_ns for counts in calls.statements.values()) <= summary.series[name].service.sum_ns
         assert bool(calls.paused_ns) == bool(calls.repeated_transactions)
         all_calls[name] = replace(calls, own_ns=0, own_in_transactions_ns=0, paused_ns=0, statements=statements)
     verdicts = [problem.text for problem in summary.problems if problem.exit_code or problem.kind == "rows_not_found"]
