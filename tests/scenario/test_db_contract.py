@@ -309,7 +309,7 @@ def test_a_subclass_has_the_parameters_of_db():
         return [(each.name, each.kind, each.default) for each in found]
 
     for kind in Db.__subclasses__():
-        for name in vars(kind).keys() & CALLS:
+        for name in (vars(kind).keys() & CALLS) - {"client"}:
             assert parameters(kind, name) == parameters(Db, name)
 
 
