@@ -74,7 +74,7 @@ def recording_scenario(path, calls):
 
         step.function.__globals__["time"] = SimpleNamespace(time=lambda: 10**9, time_ns=lambda: 10**18)
         step.function.__globals__["datetime"] = SimpleNamespace(now=lambda: NOON)
-        return replace(step, function=function)
+        return replace(step, function=function, reads_values=True)  # the digest includes the rows
 
     scenario.operations = {name: recording(step) for name, step in scenario.operations.items()}
     return scenario

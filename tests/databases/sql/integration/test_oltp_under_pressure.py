@@ -91,7 +91,7 @@ def test_a_read_only_server_causes_no_reconnects(server, monkeypatch):
         )
     assert summary.accounting.ok == 30
     assert not texts_of(summary, "connections_renewed")
-    assert front.connections <= 5
+    assert front.connections <= 6  # one of them looks up the types of the parameters
 
 
 @on(MariaDB)

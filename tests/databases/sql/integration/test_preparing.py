@@ -74,9 +74,11 @@ def test_a_built_in_scenario_prepares_before_its_first_operation(server, scenari
 @on(PostgreSQL)
 @pytest.mark.usefixtures("loaded")
 @pytest.mark.parametrize("scenario", ["tpcb"])
-def test_without_prepared_statements_only_the_types_are_looked_up(server, scenario):
-    before, measured = run_and_count(server, scenario, operationcount=6, **{"pg.prepare": "never"})
-    assert sum(before, Counter()).keys() == {"lookup"}
+@pytest.mark.parametrize(("engine", "expected"), [("python", {"lookup"}), ("native", set())])
+def test_without_prepared_statements_only_the_types_are_looked_up(server, scenario, engine, expected):
+    """For the engine, they are looked up on another connection."""
+    before, measured = run_and_count(server, scenario, engine=engine, operationcount=6, **{"pg.prepare": "never"})
+    assert sum(before, Counter()).keys() == expected
     assert measured.keys() == {"begin", "execute"}
 
 
