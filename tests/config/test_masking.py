@@ -331,7 +331,7 @@ def test_variants_can_differ_only_in_a_secret(scenario):
     assert [variant.values for variant in result.variants] == [{"api_token": "*** (1)"}, {"api_token": "*** (2)"}]
     assert "hunt" not in "".join(file.name + file.read_text() for file in (scenario / "out").iterdir())
     with pytest.raises(UsageError, match="other settings"):
-        sweep(vary={"api_token": ["hunter4", "hunter3"]})
+        sweep(vary={"api_token": ["hunter4", "hunter3"]}, resume=True)
 
 
 @pytest.mark.parametrize(("name", "reload"), [("api_token", "always"), ("tokens", "changed")])

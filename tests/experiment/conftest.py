@@ -66,7 +66,7 @@ class PlantedPairs:
 
     def sweep(self, **more):
         given = {"database": "redis://127.0.0.1:${SWEEP_PORT}", "server": "false", "repeat": 5, "out": self.folder}
-        given |= {"vary": {"env.build": "old,new"}, "interleave": True, "quiet": True}
+        given |= {"vary": {"env.build": "old,new"}, "interleave": True, "resume": True, "quiet": True}
         return ycsbpy.sweep("workloadc", **given | more)
 
     @property

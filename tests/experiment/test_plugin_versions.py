@@ -281,7 +281,7 @@ def test_an_edited_plugin_needs_a_new_folder(tmp_path, write_versions, file, arg
     write_versions()
     ycsbpy.sweep("workloadc", out="out", **arguments, **SMALL)
     (tmp_path / file).touch()
-    assert ycsbpy.sweep("workloadc", out="out", **arguments, **SMALL).exit_code == 0
+    assert ycsbpy.sweep("workloadc", out="out", resume=True, **arguments, **SMALL).exit_code == 0
     (tmp_path / file).write_text((tmp_path / file).read_text() + "\nEDITED = True")
     with pytest.raises(UsageError, match=f"{file} has changed.*another --out"):
-        ycsbpy.sweep("workloadc", out="out", **arguments, **SMALL)
+        ycsbpy.sweep("workloadc", out="out", resume=True, **arguments, **SMALL)

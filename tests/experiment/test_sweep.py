@@ -33,10 +33,10 @@ def test_variants_take_turns_and_only_missing_runs_are_repeated(tmp_path) -> Non
     assert seen == ["1", "2", "2", "1"]
     assert str(first).startswith("✗ threadcount=2: Failed: before raised ValueError: no such version")
     assert (first.exit_code, first.table()[2][-1]) == (1, "1 failed")
-    second = sweep("workloadc", **arguments)
+    second = sweep("workloadc", resume=True, **arguments)
     assert (seen[4:], second.exit_code, len(second.points)) == (["2"], 0, 4)
     with pytest.raises(UsageError, match=r"other settings \(readproportion was 1 and is 0.5 now; updateprop"):
-        sweep("workloada", **arguments)
+        sweep("workloada", resume=True, **arguments)
     with lock_folder(tmp_path), pytest.raises(UsageError, match="another sweep"):
         sweep("workloadc", **arguments)
 
@@ -58,7 +58,8 @@ def test_versions_of_a_server_are_not_mixed_in_silence(tmp_path, vary, versions,
         report = json.loads(file.read_text())
         report["driver"]["server"] = f"Store {version}"
         file.write_text(json.dumps(report))
-    warnings = [one.text for one in sweep("workloadc", **arguments).problems if one.kind == "unequal_runs"]
+    problems = sweep("workloadc", resume=True, **arguments).problems
+    warnings = [one.text for one in problems if one.kind == "unequal_runs"]
     assert [text.endswith("Store 1; Store 2") for text in warnings] == [True] * is_mixed
 
 
@@ -77,7 +78,7 @@ def test_a_folder_of_other_settings_is_refused_with_their_names(tmp_path, change
     arguments = {"vary": {"threads": [1]}, "fieldlength": 50, "out": tmp_path, **SMALL}
     sweep("workloadc", **arguments)
     with pytest.raises(UsageError, match=re.escape(f"is a result of other settings ({named}); ")):
-        sweep("workloadc", **arguments | change)
+        sweep("workloadc", resume=True, **arguments | change)
 
 
 def test_the_page_says_what_was_measured_and_has_a_chart_before_the_table(tmp_path) -> None:

@@ -174,7 +174,7 @@ def test_a_sweep_is_continued_and_its_trace_replayed(tmp_path):
     first = (folder / "threadcount=1.1.json").read_bytes()
     (folder / "threadcount=2.1.json").unlink()
     sizes = ("-P", "workloada", "-p", "recordcount=20", "-p", "operationcount=50")
-    assert "1 of 2 runs" in command("sweep", "memory", *sizes, "--vary", "threadcount=1,2", "--out", folder)
+    assert "1 of 2 runs" in command("sweep", "memory", *sizes, "--vary", "threadcount=1,2", "--resume", "--out", folder)
     assert (folder / "threadcount=1.1.json").read_bytes() == first
     assert read_document(str(folder / "threadcount=2.1.json")).phases[0].accounting.ok == 50
     assert "Operations: 10 " in command("replay", RELEASED / "b6362a7" / "trace.jsonl", "memory")
@@ -183,7 +183,7 @@ def test_a_sweep_is_continued_and_its_trace_replayed(tmp_path):
 def test_a_sweep_of_the_last_version_is_continued_and_names_the_versions(tmp_path):
     folder = unpacked("5c4d0ef7", "sweep", tmp_path) / "sweep"
     sizes = ("-P", "workloada", "-p", "recordcount=20", "-p", "operationcount=50")
-    sweep = ("sweep", "memory", *sizes, "--vary", "threadcount=1,2", "--out", folder)
+    sweep = ("sweep", "memory", *sizes, "--vary", "threadcount=1,2", "--resume", "--out", folder)
     assert "several versions" not in command(*sweep)
     (folder / "threadcount=2.1.json").unlink()
     assert "several versions" in command(*sweep)

@@ -107,7 +107,8 @@ def test_a_small_change_after_one_load_names_the_remedy(loads):
 def test_variants_with_the_same_work_run_back_to_back_until_a_resume(tmp_path):
     def blocks():
         vary = {"threads": [1, 2], "fieldcount": [1, 2]}
-        result = ycsbpy.sweep("workloadc", vary=vary, database="memory", recordcount=5, operationcount=5, out=tmp_path)
+        small = {"database": "memory", "recordcount": 5, "operationcount": 5}
+        result = ycsbpy.sweep("workloadc", vary=vary, out=tmp_path, resume=True, **small)
         ids = [get_run_environment(point).block for point in result.points]
         return list(map(ids.index, ids))
 

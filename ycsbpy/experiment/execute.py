@@ -6,6 +6,7 @@ from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.html_report import read_sweep, write_functions_csv, write_sweep_reports
+from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted
 from ycsbpy.experiment.builds import SweepBuilds
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
@@ -15,7 +16,7 @@ from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.export.junit import sweep_junit
 from ycsbpy.report.files import check_writable, write_file
 from ycsbpy.report.sweep.state import CSV_FILE, FUNCTIONS_FILE, HTML_REPORT_FILE
-from ycsbpy.wording import WarningLine
+from ycsbpy.wording import WarningLine, format_command
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -42,8 +43,8 @@ async def run_sweep(
     """Benchmark every combination of settings in ``plan``, and write an HTML report and a CSV file to the folder
     ``path``.
 
-    Runs that already have a report in the folder are skipped, so a second call resumes the work. Execution ends early
-    if bugs in the scenario script leave nothing to measure.
+    With the option ``resume``, runs that already have a report in the folder are skipped. Execution ends early if bugs
+    in the scenario script leave nothing to measure.
 
     ``is_temporary`` means that the work will never be resumed, so its tables are dropped even after an interruption.
 
@@ -57,12 +58,14 @@ async def run_sweep(
         builds = SweepBuilds(folder, notify)
         async with AsyncExitStack() as stack:
             stack.push_async_callback(builds.close)
-            if folder.state.earlier_reports:
+            if folder.saved_runs:
                 await stop.unless_requested(builds.check_saved_runs())
                 if stop.reason:
                     raise Interrupted("interrupted before the build of the saved runs was checked")
             for line in plan.describe(folder.remaining_runs):
                 notify(line)
+            if not is_temporary:
+                notify(f"the results go to the folder {printable(str(path))}")
             for warning in dict.fromkeys(warning for run in folder.remaining_runs for warning in run.case.job.warnings):
                 notify(WarningLine(warning))
             if folder.remaining_runs or folder.state.tables:
@@ -72,7 +75,11 @@ async def run_sweep(
                 await runner.run_all(is_temporary=is_temporary)
         folder.save()
         for table in map(folder.state.table_name, folder.state.tables.values()):
-            notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
+            notify(f"the table {table} stays until the sweep is resumed, or until you delete it with ycsbpy drop")
+        if not is_temporary and not all((path / run.report_file_name).exists() for run in plan.runs):
+            notify(
+                f"to make the missing runs, repeat the command with {format_command('--resume', '--out', str(path))}"
+            )
         result = read_sweep(path, folder.state)
         write_sweep_reports(result, str(path / HTML_REPORT_FILE), str(path / CSV_FILE))
         if plan.options.functions:

@@ -67,10 +67,8 @@ class ExecutedCode:
 
     def check_saved_runs(self) -> None:
         """Compare the runs that are in the folder with today's files."""
-        earlier = set(self._folder.state.earlier_reports)
-        for run in self._folder.plan.runs:
-            has_code = self._options.server or self._plugin_files[run.case]
-            if has_code and run.report_file_name in earlier:
+        for run in self._folder.saved_runs:
+            if self._options.server or self._plugin_files[run.case]:
                 with suppress(UsageError, ValueError):  # the result names an unreadable report
                     self._remember(run.case, read_document(str(self._folder.path / run.report_file_name)))
         for case, files in self._plugin_files.items():

@@ -1,11 +1,13 @@
-"""Manages a sweep's output folder. A run is done once its report exists, so the same command resumes the sweep."""
+"""Manages a sweep's output folder. For ``--resume``, a run is done once its report exists."""
 
 from __future__ import annotations
 
 import fcntl
 import os
 import secrets
+import time
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
@@ -22,35 +24,41 @@ from ycsbpy.report.storage.overwrite_checks import (
 )
 from ycsbpy.report.sweep.state import CSV_FILE, FUNCTIONS_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
-from ycsbpy.wording import format_command
+from ycsbpy.wording import format_command, format_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
     from ycsbpy.experiment.plan import SweepPlan
 
-__all__ = ["SweepFolder", "lock_folder"]
+__all__ = ["SweepFolder", "check_resume_has_folder", "lock_folder", "new_folder_name"]
 
 
 class SweepFolder:
     """A sweep's output folder, with its saved state and remaining runs. Nothing is written before ``save``.
 
-    ``plan`` is the plan to follow, which has the sides of the saved runs.
+    ``plan`` is the plan to follow, which has the sides of the saved runs. ``saved_runs`` are those that ``--resume``
+    takes from the folder, and ``remaining_runs`` the others.
     """
 
     def __init__(self, path: Path, plan: SweepPlan, junit_file: str | None = None) -> None:
         """Read any saved progress from the output folder, and determine which benchmark runs remain.
 
-        Raises ``UsageError`` if the existing reports used different settings, or if an output path collides with an
-        input or another output.
+        Raises ``UsageError`` if the folder has runs and the sweep does not resume, if those used different settings, or
+        if an output path collides with an input or another output.
         """
         self.path = path
         _check_no_file_collisions(path, plan, junit_file)
         with _translate_os_errors(path):
             files = {file.name for file in path.iterdir()} if path.exists() else set()
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
-        self.plan = plan = plan.with_saved_sides(state.side_setting) if files.intersection(state.checksums) else plan
+        saved_reports, advice = sorted(files.intersection(state.checksums)), _how_to_restart_sweep(state, plan)
+        if saved_reports and not plan.options.resume:
+            raise UsageError(
+                f"{printable(str(path))}: has {format_count(len(saved_reports), 'run')} of an earlier sweep; "
+                f"to use them, add --resume, and to measure anew, {advice}"
+            )
+        self.plan = plan = plan.with_saved_sides(state.side_setting) if saved_reports else plan
         case_checksums = {case: plan.hash_case_settings(case) for case in plan.cases}
         checksums = {run.report_file_name: case_checksums[run.case] for run in plan.runs}
         legacy = {case: legacy_settings_checksums(plan, case) for case in plan.cases}
@@ -59,14 +67,13 @@ class SweepFolder:
                 state.checksums[run.report_file_name] = checksums[run.report_file_name]
         self.has_same_variants = state.checksums.items() <= checksums.items()
         """Whether the current plan includes every run that was ever planned in this folder."""
-        advice = _how_to_restart_sweep(state, plan)
-        if found := sorted(files.intersection(state.checksums)):
+        if saved_reports:
             before, now = (
                 ", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].redacted_settings)
             )
             if before != now:
                 raise _settings_changed_error(
-                    path / found[0], f"--vary was {printable(before)} and is {printable(now)} now", advice
+                    path / saved_reports[0], f"--vary was {printable(before)} and is {printable(now)} now", advice
                 )
         for run in plan.runs:
             if (
@@ -95,11 +102,23 @@ class SweepFolder:
             blocks = {run.block for run in self.remaining_runs}
             self.remaining_runs = [run for run in plan.runs if run.block in blocks]
         state.side_setting = plan.side_setting
-        state.earlier_reports = tuple(sorted(checksums.keys() - {run.report_file_name for run in self.remaining_runs}))
+        remaining = set(self.remaining_runs)
+        self.saved_runs = [run for run in plan.runs if run not in remaining]
 
     def save(self) -> None:
         """Write the sweep's state file. Raises ``RunError``."""
         self.state.write(self.path)
+
+
+def new_folder_name() -> Path:
+    """Return the default folder. Its end tells apart the sweeps that start in the same second."""
+    return Path(f"sweep-{time.strftime('%Y%m%d-%H%M%S')}-{secrets.token_hex(2)}")
+
+
+def check_resume_has_folder(out: str | Path | None, *, resume: bool) -> None:
+    """Raise ``UsageError`` if a sweep is to be resumed, but the user has not said which."""
+    if resume and out is None:
+        raise UsageError("--resume: name the folder of the earlier sweep with --out")
 
 
 def _how_to_restart_sweep(state: SweepState, plan: SweepPlan) -> str:

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import mask_secrets_by_legacy_rules
-from ycsbpy.experiment.plan import short_hash
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.script import ScenarioSourceFile
@@ -17,7 +15,7 @@ from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
-__all__ = ["LegacyTableSettingsHashInput", "default_output_folder", "legacy_settings_checksums", "may_be_same_build"]
+__all__ = ["LegacyTableSettingsHashInput", "legacy_settings_checksums", "may_be_same_build"]
 
 _LEGACY_BATCH_SIZE_BY_WORKLOAD = {"scenario tpcb": "10000"}
 
@@ -47,18 +45,6 @@ def legacy_settings_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
         _settings_checksum_v0_4(plan, case),
         _settings_checksum_before_v0_4(plan, case),
     ]
-
-
-def default_output_folder(plan: SweepPlan) -> Path:
-    """Return the default output folder of a parameter sweep.
-
-    The folder's name is a hash of the settings. Older ycsbpy releases hashed differently, so if only a folder with an
-    old name exists, return that one.
-    """
-    current = Path(plan.folder_name)
-    by_release = zip(*(legacy_settings_checksums(plan, case) for case in plan.cases), strict=True)
-    released = (Path(f"sweep-{short_hash(*checksums)}") for checksums in by_release)
-    return current if current.exists() else next((folder for folder in released if folder.is_dir()), current)
 
 
 def may_be_same_build(saved: str, now: str) -> bool:

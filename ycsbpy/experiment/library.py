@@ -17,6 +17,7 @@ from ycsbpy.drivers.database_names import database_as_text
 from ycsbpy.drivers.registry import DATABASE_TIKV
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.experiment.execute import run_sweep
+from ycsbpy.experiment.folder import check_resume_has_folder
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan, declared_property_names, parse_vary_option
 from ycsbpy.experiment.store_rules import PORT_VARIABLE
 from ycsbpy.jobs.command_config import list_workload_sources, read_command_config
@@ -66,6 +67,7 @@ def sweep(
     fail_inconclusive: bool | None = None,
     junit_file: str | Path | None = None,
     functions: bool | None = None,
+    resume: bool | None = None,
     **more: Any,
 ) -> SweepResult:
     """Run a benchmark for every combination of the settings in ``vary``, and compare the results.
@@ -77,7 +79,7 @@ def sweep(
       classes too.
     - ``before``, the setup command for each run, can also be a function. It receives the run's ``vary`` values as
       strings.
-    - Reports are kept only if ``out`` names a folder. The same call then resumes an interrupted sweep.
+    - Reports are kept only if ``out`` names a folder. If it has runs already, the sweep needs ``resume=True``.
     - If a driver or a workload has a property with the name of ``server`` or a later keyword, the keyword sets it.
     - For ``--markdown``, call the result's ``to_markdown``.
     - Progress goes to standard error, unless ``quiet`` is set.
@@ -108,6 +110,7 @@ def sweep(
         "fail_on": fail_on,
     }
     given |= {"fail_inconclusive": fail_inconclusive, "junit_file": junit_file, "functions": functions}
+    given["resume"] = resume
     added = {name: value for name, value in given.items() if value is not None}
     varied = [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()]
     if candidates := _keywords_that_may_be_properties(added, default_database, values, varied):
@@ -133,6 +136,7 @@ def sweep(
         needs_comparisons=bool(junit),
         **added,
     )
+    check_resume_has_folder(out, resume=options.resume)
     plan = SweepPlan.build(sources, varied, configure, options, suite=suite)
     stop = StopSignal()
     with TemporaryDirectory(prefix="ycsbpy-sweep-") if out is None else nullcontext(out) as folder:

@@ -128,6 +128,7 @@ class SweepOptions:
     - ``server``: the shell command that starts a new server for each run.
     - ``needs_comparisons``: whether the user wants the rows' comparisons, as Markdown or JUnit XML.
     - ``functions``: whether the stores' functions are sampled and compared.
+    - ``resume``: whether the runs that the folder already has are used.
     """
 
     database: str
@@ -146,6 +147,7 @@ class SweepOptions:
     gate: Gate = field(default_factory=Gate)
     needs_comparisons: bool = False
     functions: bool = False
+    resume: bool = False
 
     @staticmethod
     def default_repeat(gate: Gate, *, interleave: bool) -> int:
@@ -464,11 +466,6 @@ class SweepPlan:
             groups.setdefault((case.varied_settings.get(WORKLOAD_SETTING_NAME), *map(each.get, names)), []).append(case)
         return list(groups.values())
 
-    @property
-    def folder_name(self) -> str:
-        """The default name of the output folder. The same command always gives the same name."""
-        return f"sweep-{short_hash(*map(self.hash_case_settings, self.cases))}"
-
     def hash_case_settings(self, case: SweepCase) -> str:
         """Hash the settings of ``case``, to detect whether a saved result was produced with the same settings."""
         return self.hash_settings_and_script(
@@ -511,11 +508,8 @@ class SweepPlan:
             yield "each run loads a new store, which is deleted afterwards"
         if self.options.functions:
             yield "each pair then takes as many turns again, in which perf samples the functions"
-        if len(remaining) < total:
-            yield (
-                f"{total - len(remaining)} of {format_count(total, 'run')} are in the folder already; "
-                "another --out starts anew"
-            )
+        if self.options.resume:
+            yield f"{total - len(remaining)} of {format_count(total, 'run')} are in the folder already"
         times = [run.case.expected_duration_s for run in remaining]
         if None in times:
             yield (

@@ -72,7 +72,7 @@ class SweepRunner:
         self._groups_without_script_error = {_settings_that_affect_scenario(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
         self._first_store_began_ns = 0
-        self._has_report = len(folder.remaining_runs) < len(plan.runs)
+        self._has_report = bool(folder.saved_runs)
 
     async def run_all(self, *, is_temporary: bool) -> None:
         """Execute all remaining benchmark runs.
@@ -145,8 +145,6 @@ class SweepRunner:
             str(self._folder.path / run.report_file_name), lambda path: write_document(document, path)
         )
         self._has_report = True
-        state = self._folder.state
-        state.earlier_reports = tuple(file for file in state.earlier_reports if file != run.report_file_name)
 
     def _record_failure(self, run: SweepRun, error: YcsbpyError) -> None:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code

@@ -135,7 +135,6 @@ class ProblemKind(StrEnum):
     UNEQUAL_WRITES = "unequal_writes", "The servers' guarantees for writes differ, or may differ.", "Unequal durability"
     UNEQUAL_SERVERS = "unequal_servers", "The servers differ in settings that affect the results."
     UNEQUAL_RUNS = "unequal_runs", "The runs differ in something that the sweep did not vary."
-    EARLIER_RUNS = "earlier_runs", "An earlier command made some or all runs of the sweep."
     SAME_WORK = "same_work", "Variants differ only in a setting that has no effect."
     DIFFERENT_PATHS = "different_paths", "Some variants ran in the native engine, and others in Python."
     # reports and their comparison

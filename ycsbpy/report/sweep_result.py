@@ -115,8 +115,6 @@ class SweepResult:
     is_sweep: bool = True
     """Whether one ``ycsbpy sweep`` command made all the runs. False for a collection of independent reports."""
     _gate: Gate = field(default=Gate(), kw_only=True)
-    _earlier_reports: frozenset[str] = field(default=frozenset(), kw_only=True)
-    """The files of the runs that an earlier command has made."""
     _written_side_setting: str = field(default="", kw_only=True)
     """The user's name for the setting that gives the sides, if its column has another."""
     _side_warning: str = field(default="", kw_only=True)
@@ -138,7 +136,6 @@ class SweepResult:
         return cls(
             tuple(variants),
             _gate=Gate(tuple(map(RegressionThreshold.parse, state.fail_on)), state.fail_inconclusive),
-            _earlier_reports=frozenset(str(folder / file) for file in state.earlier_reports),
             _side_warning=describe_uncompared_servers(values, state.side_setting) if state.fail_on else "",
         )
 
@@ -369,7 +366,7 @@ class SweepResult:
         if self._is_unfinished():
             missing = sum(variant.missing for variant in self.variants)
             text = f"{len(self.points)} of {format_count(len(self.points) + missing, 'run')} ended"
-            yield make_problem(ProblemKind.UNFINISHED, f"{text}; the same command continues", Interrupted.exit_code)
+            yield make_problem(ProblemKind.UNFINISHED, f"{text}; --resume makes the others", Interrupted.exit_code)
         warned: dict[str, dict[str, Problem]] = {}
         for row in self.rows:
             for failure in worst_first(row.failures)[:1]:
@@ -384,13 +381,7 @@ class SweepResult:
             (name, warning), *more = found.items()
             others = f" (also {', '.join(dict(more))})" if more else ""
             yield replace(warning, title=f"{name}: {warning.title}", text=warning.text + others)
-        if earlier := self._count_earlier_runs(self.points):
-            text = f"an earlier command made {earlier} of {format_count(len(self.points), 'run')}"
-            yield make_problem(ProblemKind.EARLIER_RUNS, f"{text}; another --out measures all anew")
         yield from self._comparability_warnings()
-
-    def _count_earlier_runs(self, points: Sequence[SweepRunResult]) -> int:
-        return sum(point.file in self._earlier_reports for point in points)
 
     def _comparability_warnings(self) -> Iterator[Problem]:
         """Yield a warning for each difference that makes comparing the runs unfair."""
@@ -498,16 +489,13 @@ class SweepResult:
     def _export_rows(self, *, runs: bool) -> list[dict[str, object]]:
         """Return a record for each variant or run, which ends with the columns that all kinds of sweep have."""
         records = self._build_rows_for_export(runs=runs)
-        groups = [(point,) for point in self.points] if runs else [variant.points for variant in self.variants]
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         records = [empty | record for record in records]
-        for record, points in zip(records, groups, strict=True):
+        for record in records:
             if "baseline" in record and len(self.variants[0].values) > 1:
                 record["side_setting"] = self._side_setting
             if self._side_warning:
                 record["warning"] = "; ".join(map(str, filter(None, [record.get("warning"), self._side_warning])))
-            if self._earlier_reports:
-                record["earlier_runs"] = self._count_earlier_runs(points)
         return records
 
     def _build_rows_for_export(self, *, runs: bool) -> list[dict[str, object]]:

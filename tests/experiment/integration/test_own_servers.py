@@ -24,7 +24,7 @@ SERVER = f"$SWEEP_BUILD/redis-server {FLAGS}"
 
 def sweep(server, **more):
     given = {"vary": {"env.build": "old,new"}, "recordcount": 5, "operationcount": 5, "quiet": True, "database": URL}
-    return ycsbpy.sweep("workloadc", server=server, out="out", **given | more)
+    return ycsbpy.sweep("workloadc", server=server, out="out", resume=True, **given | more)
 
 
 def build(folder, mark):

@@ -82,7 +82,7 @@ def test_a_warning_of_all_runs_is_shown_once(txn_cluster, tmp_path) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize(("name", "code"), [("KILL", -signal.SIGKILL), ("INT", 130)])
 @pytest.mark.in_ci_with(name=["KILL"])
-def test_the_same_command_continues(cluster, tmp_path, name, code) -> None:
+def test_an_ended_sweep_is_resumed_in_its_default_folder(cluster, tmp_path, name, code) -> None:
     before = f"echo $SWEEP_THREADCOUNT >> seen; if [ $(wc -l < seen) = 2 ]; then kill -{name} $PPID; sleep 1; fi"
     command = [
         sys.executable,
@@ -97,7 +97,9 @@ def test_the_same_command_continues(cluster, tmp_path, name, code) -> None:
         "absent",
     ]
     command += ["-p", "recordcount=30", "-p", "operationcount=40", "--vary", "threadcount=1,2,3", "--before", before]
-    first, second = (subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False) for _ in "12")
+    first = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    command += ["--resume", "--out", re.search(r"the folder (sweep-\S+)", first.stderr)[1]]
+    second = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert (first.returncode, second.returncode) == (code, 0), second.stderr
     assert (tmp_path / "seen").read_text().split() == ["1", "2", "2", "3"]
     (table,) = re.findall(r"loading 30 records into the table (\w+)", first.stderr + second.stderr)

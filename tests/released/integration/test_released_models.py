@@ -10,7 +10,6 @@ from releases import give_tpcb_new_parameters, unpacked
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
-from ycsbpy.experiment.plan import short_hash
 
 pytest.importorskip("asyncpg")
 
@@ -26,6 +25,7 @@ def dry_sweep(folder, model, more=""):
     """The address is among the settings, so this is a dry run with the one that the release had."""
     url = json.loads((folder / "threadcount=1.1.json").read_text())["environment"]["arguments"][1]
     line = f"sweep {url} -P {model} {SIZES[model]} -p operationcount=10 --vary threadcount=1,2 --dry-run {more}"
+    line += f" --resume --out {folder}"
     return " ".join(CliRunner().invoke(app, line.split()).output.split())
 
 
@@ -35,20 +35,16 @@ def differences(*reports):
 
 @pytest.mark.parametrize("release", ARCHIVES)
 @pytest.mark.parametrize("model", SIZES)
-def test_a_sweep_is_continued_also_in_its_default_folder(release, model, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    folder = sweep_folder(release, model, tmp_path)
-    assert "1 of 2 runs" in dry_sweep(folder, model, f"--out {folder}")
-    checksums = json.loads((folder / "sweep.json").read_text())["checksums"]
-    assert "1 of 2 runs" in dry_sweep(folder.rename(f"sweep-{short_hash(*checksums.values())}"), model)
+def test_a_sweep_is_continued(release, model, tmp_path):
+    assert "1 of 2 runs" in dry_sweep(sweep_folder(release, model, tmp_path), model)
 
 
 @pytest.mark.parametrize("release", ARCHIVES)
 def test_a_new_parameter_refuses_a_sweep_only_with_another_value(release, tmp_path, monkeypatch):
     folder = sweep_folder(release, "tpcb", tmp_path)
     give_tpcb_new_parameters(monkeypatch, tmp_path)
-    assert "1 of 2 runs" in dry_sweep(folder, "tpcb", f"--out {folder}")
-    refusal = dry_sweep(folder, "tpcb", f"--out {folder} -p padding=5")
+    assert "1 of 2 runs" in dry_sweep(folder, "tpcb")
+    refusal = dry_sweep(folder, "tpcb", "-p padding=5")
     assert "(padding was 0 and is 5 now)" in refusal
     assert re.search(r"drop .* --table sweep_\w+_1, and then write another --out", refusal)
 

@@ -48,10 +48,10 @@ def reports_in(folder):
 
 
 def stored_arguments(folder):
-    """The command line that made a folder, with the command of ``--server``, which a report hides."""
+    """The command line that resumes a folder, with the command of ``--server``, which a report hides."""
     arguments = json.loads(next(iter(reports_in(folder).values())))["environment"]["arguments"]
     server = INTERLEAVED_SERVER if "--interleave" in arguments else PLAIN_SERVER
-    return [server if word == "…" else word for word in arguments]
+    return [server if word == "…" else word for word in arguments] + ["--resume"]
 
 
 def verdicts_of(result):

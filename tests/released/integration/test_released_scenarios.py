@@ -256,7 +256,7 @@ def continue_sweep(database, folder):
     first = (folder / "threadcount=1.1.json").read_bytes()
     _, url, *flags = json.loads(first)["environment"]["arguments"]
     with proxy_on(urlsplit(url).port, database.server):
-        output = command(url, f"sweep {' '.join(flags[: flags.index('--out')])} --out {folder}")
+        output = command(url, f"sweep {' '.join(flags[: flags.index('--out')])} --resume --out {folder}")
     assert (folder / "threadcount=1.1.json").read_bytes() == first
     return output
 

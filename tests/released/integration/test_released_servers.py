@@ -82,7 +82,7 @@ def test_the_settings_of_a_sweep_are_recognised(server, files):
     folder = files / f"{server.name}.sweep"
     config = json.loads((folder / "threadcount=1.1.json").read_text())["config"]
     own = [f"-p{name}={value}" for name, value in config.items() if name.startswith(f"{server.database}.")]
-    words = ["sweep", server.database, *SWEEP.split(), *own, "--out", str(folder), "--dry-run"]
+    words = ["sweep", server.database, *SWEEP.split(), *own, "--resume", "--out", str(folder), "--dry-run"]
     assert "1 of 2 runs" in CliRunner().invoke(app, words).output
 
 
@@ -97,7 +97,7 @@ def test_a_sweep_leaves_no_table_of_its_beginning(server, tmp_path, monkeypatch)
         left = re.findall(r"the table (\w+) stays", command(server, "swept", line))
     assert left
     next(tmp_path.glob("out/*threadcount=2*")).unlink()
-    continued = command(server, "swept", line)
+    continued = command(server, "swept", f"{line} --resume")
     assert "stays" not in continued
     for table in left:
         assert "there is no table" in command(server, table, "drop --yes")

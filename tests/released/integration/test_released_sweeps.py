@@ -7,9 +7,8 @@ from click.testing import CliRunner
 from releases import unpacked
 
 from ycsbpy.cli.app import app
-from ycsbpy.experiment.plan import short_hash
 
-LINE = "sweep -P scenario.py -p operationcount=50 --vary threadcount=1,2"
+LINE = "sweep -P scenario.py -p operationcount=50 --vary threadcount=1,2 --resume"
 
 
 @pytest.fixture
@@ -28,12 +27,6 @@ def test_it_is_continued_and_then_notices_another_module(folder):
     assert json.loads((folder / "sweep.json").read_text())["tables"] == {}
     (folder.parent / "helper.py").write_text("key = bytes\n")
     assert "has changed" in CliRunner().invoke(app, f"{LINE} --out sweep").output
-
-
-def test_its_default_folder_is_found(folder):
-    checksums = json.loads((folder / "sweep.json").read_text())["checksums"]
-    folder.rename(f"sweep-{short_hash(*checksums.values())}")
-    assert "1 of 2 runs" in CliRunner().invoke(app, f"{LINE} --dry-run").output
 
 
 def test_another_scenario_is_refused(folder):

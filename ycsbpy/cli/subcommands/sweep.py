@@ -28,8 +28,7 @@ from ycsbpy.cli.terminal.signals import exit_immediately
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.experiment.data_plan import SweepDatasetPlanner
 from ycsbpy.experiment.execute import run_sweep
-from ycsbpy.experiment.folder import SweepFolder
-from ycsbpy.experiment.legacy import default_output_folder
+from ycsbpy.experiment.folder import SweepFolder, check_resume_has_folder, new_folder_name
 from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_vary_option
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.measure.progress import NullObserver
@@ -98,7 +97,8 @@ class _SweepProgressPrinter(NullObserver):
     metavar="N",
     help="How often to run each variant. [default: 1, or 3 with --fail-on, or 20 with --interleave]",
 )
-@click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
+@click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: a new one]")
+@click.option("--resume", is_flag=True, help="Use the runs that --out has, and make the missing ones.")
 @click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
 @click.option(
     "--before",
@@ -175,7 +175,8 @@ def sweep(
     """Run each combination of settings, and compare the results.
 
     Each combination is a variant. The sweep loads the tables that it needs, and writes each run's JSON report, a CSV
-    file and an HTML report to the folder --out. To continue after an interruption, repeat the command.
+    file and an HTML report to the folder --out. To continue after an interruption, or to add values or repetitions,
+    pass --resume and that --out.
 
     \b
     ycsbpy sweep -P workloada --vary threads=8,32,128 --duration 1m --repeat 3
@@ -200,8 +201,9 @@ def sweep(
     options["repeat"] = options["repeat"] or SweepOptions.default_repeat(gate, interleave=options["interleave"])
     options["needs_comparisons"] = markdown or bool(junit_file)
     shared = SweepOptions(arguments.database, go_ycsb=arguments.go_ycsb_checkout, gate=gate, **options)
+    check_resume_has_folder(out, resume=shared.resume)
     plan = SweepPlan.build(arguments.property_files, map(parse_vary_option, vary), configure, shared, suite=suite)
-    folder = Path(out) if out else default_output_folder(plan)
+    folder = Path(out) if out else new_folder_name()
     if dry_run:
         found = SweepFolder(folder, plan, junit_file)
         echo.print_result(

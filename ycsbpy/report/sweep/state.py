@@ -68,7 +68,6 @@ class SweepState:
     - ``failures``: the error of each run that wrote no report.
     - ``loads``: the number of tables created so far, used to give each new table a unique name.
     - ``side_setting``: the varied setting whose values are compared; empty if there is none.
-    - ``earlier_reports``: the reports that the latest command found in the folder, and did not make again.
     - ``fail_on``, ``fail_inconclusive``: the gates of the latest command.
     """
 
@@ -80,7 +79,6 @@ class SweepState:
     loads: int = 0
     is_interleaved: bool = False
     side_setting: str = ""
-    earlier_reports: tuple[str, ...] = ()
     fail_on: tuple[str, ...] = ()
     fail_inconclusive: bool = False
 

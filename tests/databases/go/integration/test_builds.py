@@ -113,7 +113,7 @@ def test_a_sweep_keeps_its_build_and_refuses_the_next(loaded, tmp_path):
     assert ycsbpy.sweep(EditsTheSource, **options).exit_code == 0
     assert (loaded.saved["Version"], loaded.saved["Openings"]) == ("first", 3)
     with pytest.raises(UsageError, match="another build"):
-        ycsbpy.sweep(EditsTheSource, **options)
+        ycsbpy.sweep(EditsTheSource, resume=True, **options)
 
 
 @pytest.mark.release

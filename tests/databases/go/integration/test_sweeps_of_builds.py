@@ -13,7 +13,7 @@ pytestmark = needs_go
 
 def sweep(store, **more):
     options = {"vary": {"threads": [1]}, "out": store.file.parent / "out", "operationcount": 10, **more}
-    return ycsbpy.sweep("workloadc", **store.options(**options))
+    return ycsbpy.sweep("workloadc", resume=True, **store.options(**options))
 
 
 def edit_driver(report, **facts):

@@ -1,4 +1,4 @@
-"""Which setting gives a sweep's sides, and what its formats say about the runs of an earlier command."""
+"""Which setting gives a sweep's sides."""
 
 import csv
 import json
@@ -121,22 +121,12 @@ def test_the_plan_names_the_sides(flags, sides, is_in_turns, warns):
 def test_a_folder_that_has_not_stored_its_sides_keeps_the_old_rule(tmp_path, capsys):
     ycsbpy.sweep("workloadc", vary=BUILD_FIRST, out=tmp_path, **SMALL)
     state = json.loads((tmp_path / "sweep.json").read_text())
-    del state["side_setting"], state["earlier_reports"]
+    del state["side_setting"]
     (tmp_path / "sweep.json").write_text(json.dumps(state))
     assert "env.aof=yes" in CliRunner().invoke(app, ["report", str(tmp_path)]).output.partition("against")[0]
     for repeat in (2, 3):
-        result = ycsbpy.sweep("workloadc", vary=BUILD_FIRST, out=tmp_path, repeat=repeat, **SMALL | {"quiet": False})
+        result = ycsbpy.sweep(
+            "workloadc", vary=BUILD_FIRST, out=tmp_path, repeat=repeat, **SMALL | {"quiet": False, "resume": True}
+        )
         assert [one.labels for one in result.comparisons] == [("no", "yes")] * 2
         assert "keeps the sides of env.aof" in capsys.readouterr().err
-
-
-def test_each_format_says_if_runs_are_from_an_earlier_command(tmp_path):
-    arguments = {"vary": {"env.build": "old,new"}, "out": tmp_path, "junit_file": tmp_path / "gate.xml", **SMALL}
-    result = ycsbpy.sweep("workloadc", **arguments)
-    assert not any("earlier command" in text for text in formats(result, tmp_path).values())
-    assert csv_column(tmp_path, "earlier_runs") == [None, None]
-    result = ycsbpy.sweep("workloadc", repeat=3, **arguments)
-    assert all("an earlier command made 2 of 6 runs" in text for text in formats(result, tmp_path).values())
-    assert (result.exit_code, "earlier_runs" in [problem.kind for problem in result.problems]) == (0, True)
-    assert csv_column(tmp_path, "earlier_runs") == ["1", "1"]
-    assert list(result.to_pandas(runs=True)["earlier_runs"]) == [1, 0, 0] * 2
