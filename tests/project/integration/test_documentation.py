@@ -43,6 +43,7 @@ BEFORE = {"zsh": "autoload -U compinit; compinit -u\n"}
 INSTEAD = {
     "10.0.1.5:2379": "{pd}",
     "--duration 2m": "--duration 2s",
+    "--duration 10s": "--duration 1s",
     '"$BUILD"': "tonight",
     "tikv.pd=127.0.0.1:2379": "tikv.pd={pd}",
     "--pd pd1:2379": "--pd {pd}",
@@ -177,6 +178,7 @@ def folder(tmp_path: Path) -> Iterator[Path]:
         program = place / "ycsbpy"
         program.write_text(f"#!{sys.executable} -P\nfrom ycsbpy.cli.entry import main\nmain()\n")
         program.chmod(0o755)
+    (tmp_path / ".venv" / "bin" / "activate").touch()
     (tmp_path / ".config" / "fish" / "completions").mkdir(parents=True)
     yield tmp_path
     if any(tmp_path.glob("state/ycsbpy/playgrounds/*")):
