@@ -50,6 +50,10 @@ def _share_of_empty_reads(counts: PhaseCounts, _ended: Accounting) -> Ratio:
 EMPTY_READS = WorkCounter("of the reads returned an empty record", _share_of_empty_reads, tolerance=0.02, since=(0, 14))
 
 
+def _sum_if_known(left: int | None, right: int | None) -> int | None:
+    return None if left is None or right is None else left + right
+
+
 def _sum_target_rate_schedules(left: _RatePoints, right: _RatePoints) -> _RatePoints:
     return tuple((second, rate + more) for (second, rate), (_, more) in zip(left, right, strict=False))
 
@@ -103,8 +107,11 @@ class PhaseCounts:
     )
     errors: tuple[ErrorCount, ...] = make_mergeable_field(merge_errors, default=(), work=False)
     integrity_violations: int = make_summed_field(default=0, work=False)
+    integrity_missing: int = make_summed_field(default=0, work=False)
     integrity_example: str = make_first_nonempty_field("", work=False)
     empty_reads: int = make_summed_field(default=0, work=EMPTY_READS)
+    scanned_rows: int | None = make_mergeable_field(_sum_if_known, default=0, work=False)
+    read_bytes: int | None = make_mergeable_field(_sum_if_known, default=0, work=False)
     attempts: Attempts | None = make_optional_mergeable_field(operator.add, work=False)
     times: _TimesByKind = make_mergeable_field(_sum_request_stage_times, default_factory=dict, work=False)
     calls: Mapping[str, CallCounts] = make_summed_dict_field(work=True)

@@ -212,7 +212,7 @@ class Summary:
     - ``cpu_ns``: this process's CPU time during the phase.
     - ``accounting``, ``by_kind``: the operation counts by outcome, in total and for each operation type.
     - ``series``: the latency histograms, by names such as ``READ`` and ``READ-FAILED``.
-    - ``integrity_example``: a description of one read that returned wrong data.
+    - ``integrity_example``: a description of one read that returned wrong data, or lacked its record.
     - ``stopped_by``: why the phase was stopped; empty if it completed. Values include ``time limit``, ``interrupt``,
       ``no progress``, ``missing records``, ``a mistake in the scenario`` (a bug) and ``a missed objective`` (an SLO).
     - ``objectives``: a verdict for each SLO.
@@ -300,6 +300,14 @@ class Summary:
     ingest_method: str = ""
     """The way that a load with ``--ingest`` took: ``files``, ``key_order`` or ``batches``. Reports before version
     0.15.0 have none."""
+    scanned_rows: int | None = None
+    """The rows that the successful scans returned. ``None`` in reports before version 0.15.0."""
+    read_bytes: int | None = None
+    """The bytes of the values that the successful reads and read-modify-writes returned, without keys and field names.
+    A scenario counts them in ``calls`` instead. ``None`` in reports before version 0.15.0."""
+    integrity_missing: int = 0
+    """The reads that found no record, although ``dataintegrity`` requires one. Reports before version 0.15.0 count
+    them in ``integrity_violations``."""
     _facts: Any = field(default=None, repr=False, compare=False, kw_only=True)
     _job_problems: tuple[Problem, ...] = field(default=(), repr=False, compare=False, kw_only=True)
     _report: Any = field(default=None, repr=False, compare=False, init=False)
