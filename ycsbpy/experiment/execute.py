@@ -76,7 +76,8 @@ async def run_sweep(
         folder.save()
         for table in map(folder.state.table_name, folder.state.tables.values()):
             notify(f"the table {table} stays until the sweep is resumed, or until you delete it with ycsbpy drop")
-        if not is_temporary and not all((path / run.report_file_name).exists() for run in plan.runs):
+        reports = (path / file for variant in folder.state.variants for file in variant.files)
+        if not is_temporary and not all(report.exists() for report in reports):
             notify(
                 f"to make the missing runs, repeat the command with {format_command('--resume', '--out', str(path))}"
             )

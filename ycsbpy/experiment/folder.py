@@ -29,7 +29,7 @@ from ycsbpy.wording import format_command, format_count
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ycsbpy.experiment.plan import SweepPlan
+    from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
 __all__ = ["SweepFolder", "check_resume_has_folder", "lock_folder", "new_folder_name"]
 
@@ -94,6 +94,7 @@ class SweepFolder:
         )
         state.checksums |= checksums
         state.failures = {}
+        state.without_scans = plan.without_scans
         state.is_interleaved = plan.options.interleave
         state.fail_on = tuple(map(str, plan.options.gate.conditions))
         state.fail_inconclusive = plan.options.gate.fail_inconclusive
@@ -104,6 +105,14 @@ class SweepFolder:
         state.side_setting = plan.side_setting
         remaining = set(self.remaining_runs)
         self.saved_runs = [run for run in plan.runs if run not in remaining]
+
+    def skip_for_lack_of_scans(self, case: SweepCase) -> None:
+        """Take a variant out of the suite. Whether a binding of go-ycsb can scan shows only when it runs."""
+        self.state.variants = tuple(each for each in self.state.variants if each.values != case.redacted_settings)
+        self.state.without_scans += (case.database,)
+
+    def has_variant(self, case: SweepCase) -> bool:
+        return any(variant.values == case.redacted_settings for variant in self.state.variants)
 
     def save(self) -> None:
         """Write the sweep's state file. Raises ``RunError``."""

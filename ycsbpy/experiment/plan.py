@@ -21,6 +21,7 @@ from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerp
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.config.variable_expansion import defer_variables
+from ycsbpy.drivers.data_limits import NoScansError
 from ycsbpy.drivers.database_names import database_as_text, parse_database_name_or_url
 from ycsbpy.drivers.go_bindings import has_checkout
 from ycsbpy.drivers.registry import declared_capabilities, driver_properties, with_checkout
@@ -47,6 +48,7 @@ from ycsbpy.report.sweep.comparability import (
     pair_values,
 )
 from ycsbpy.report.sweep.gate import Gate
+from ycsbpy.report.sweep.state import describe_skipped_scans
 from ycsbpy.report.sweep.variants import CHECKOUT_SETTING_NAME, WORKLOAD_SETTING_NAME, variant_name
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinScenarioVersion, builtin_scenario_version
 from ycsbpy.scenario.config import ScenarioConfig
@@ -178,6 +180,11 @@ class SweepOptions:
     def has_workers(self) -> bool:
         """Whether the jobs run in other processes than the sweep's."""
         return self.interleave or self.workers not in (None, "1")
+
+    @property
+    def needs_every_side(self) -> bool:
+        """Whether a workload must run on all databases or on none, because a gate or the turns compare them."""
+        return self.interleave or bool(self.gate.conditions)
 
     def make_job(self, database: str, config: Config) -> Job:
         """Build the job for one run. Raises ``UsageError``."""
@@ -384,6 +391,9 @@ class SweepPlan:
     side_setting: str = ""
     """The varied setting whose values are compared; empty if there is none."""
     warnings: tuple[str, ...] = ()
+    is_suite: bool = False
+    without_scans: tuple[str, ...] = ()
+    """The databases on which the suite skips workload E."""
 
     @classmethod
     def build(
@@ -407,10 +417,11 @@ class SweepPlan:
         stand_ins = store_variables(variables, has_server=bool(options.server))
         with defer_variables(stand_ins):
             try:
-                cases = _build_cases(_with_isolated_plugins(variables, options), files, configure, options)
+                isolated = _with_isolated_plugins(variables, options)
+                cases, without_scans = _build_cases(isolated, files, configure, options, is_suite=suite)
                 check_isolated_jobs(case.job for case in cases)
             except CannotIsolateError:
-                cases = _build_cases(variables, files, configure, options)
+                cases, without_scans = _build_cases(variables, files, configure, options, is_suite=suite)
         side, warnings = choose_sides([case.redacted_settings for case in cases], is_interleaved=options.interleave)
         _check_can_compare(cases, options, side)
         by_settings: dict[str, SweepCase] = {}
@@ -420,7 +431,7 @@ class SweepPlan:
         if len({_secret_data_generation_params(case.config) for case in cases} - {()}) > 1:
             # A table's metadata omits secret values, so loads that differ only in a secret would look alike.
             options = replace(options, reload="always")
-        return cls(tuple(cases), options, tuple(stand_ins), side, tuple(warnings))
+        return cls(tuple(cases), options, tuple(stand_ins), side, tuple(warnings), suite, without_scans)
 
     def with_saved_sides(self, setting: str) -> SweepPlan:
         """Return the plan that continues a folder whose runs compare the values of ``setting``."""
@@ -496,6 +507,8 @@ class SweepPlan:
         )
         for name in self.cases[0].redacted_settings:
             yield f"  {name}: {', '.join(dict.fromkeys(case.redacted_settings[name] for case in self.cases))}"
+        if self.without_scans:
+            yield f"skipped: {describe_skipped_scans(self.without_scans)}"
         if self.side_setting:
             yield describe_sides(self.side_setting, (case.redacted_settings[self.side_setting] for case in self.cases))
         yield from map(WarningLine, filter(None, (*self.warnings, self._side_warning(), self.plugin_warning)))
@@ -650,8 +663,14 @@ def _declared_properties(
 
 
 def _build_cases(
-    variables: Mapping[str, Sequence[Any]], files: Sequence[Any], configure: ConfigFactory, options: SweepOptions
-) -> list[SweepCase]:
+    variables: Mapping[str, Sequence[Any]],
+    files: Sequence[Any],
+    configure: ConfigFactory,
+    options: SweepOptions,
+    *,
+    is_suite: bool,
+) -> tuple[list[SweepCase], tuple[str, ...]]:
+    """Return the variants, and the databases on which a suite skips its scans. Raises ``UsageError``."""
     declared = _declared_properties(variables, files, configure, options)
     cases, refusals = [], []
     for values in _combinations(variables):
@@ -659,21 +678,27 @@ def _build_cases(
             cases.append(_build_sweep_case(values, files, configure, options, declared))
         except _VariantError as error:
             refusals.append(error)
-    if refusals:
+    skipped = [error for error in refusals if is_suite and isinstance(error.reason, NoScansError)]
+    has_scans = any(case.varied_settings.get(WORKLOAD_SETTING_NAME) == "e" for case in cases)
+    if skipped and has_scans and options.needs_every_side:
+        lack = describe_skipped_scans(error.database for error in skipped)
+        raise UsageError(f"--suite: {lack}, so the sides cannot be compared; write --vary workload=a,b,c,f,d instead")
+    if refusals := [error for error in refusals if error not in skipped or not cases]:
         first = refusals[0]
         is_common = not cases and all(str(other.reason) == str(first.reason) for other in refusals)
         names_value = isinstance(first.reason, PropertyError) and first.reason.where is Origin.VARY_FLAG
         if is_common or names_value:
             raise first.reason from None
         raise UsageError(f"with {first.variant}, {first.reason}") from first.reason
-    return _make_redacted_labels_unique(cases)
+    return _make_redacted_labels_unique(cases), tuple(dict.fromkeys(str(error.database) for error in skipped))
 
 
 class _VariantError(Exception):
     """A refusal that may concern only one variant."""
 
-    def __init__(self, variant: str, reason: UsageError) -> None:
+    def __init__(self, variant: str, database: str, reason: UsageError) -> None:
         self.variant = variant
+        self.database = database
         self.reason = reason
 
 
@@ -700,7 +725,7 @@ def _build_sweep_case(
         if options.interleave:
             check_can_interleave(job, has_own_store=is_own)
     except UsageError as error:
-        raise _VariantError(variant_name(shown), error) from error
+        raise _VariantError(variant_name(shown), database, error) from error
     return SweepCase(texts, shown, config, job, has_own_store=is_own)
 
 

@@ -14,6 +14,7 @@ from ycsbpy.commands.find_capacity import make_capacity_search_executor
 from ycsbpy.conclusion.report import with_later_problems
 from ycsbpy.config.masking import make_record_text_printable, mask_command_line
 from ycsbpy.config.property_class import Section
+from ycsbpy.drivers.data_limits import NoScansError
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import execute_pre_run_command
 from ycsbpy.experiment.clusters import SweepClusterManager
@@ -31,6 +32,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_or_save_elsewhere
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
+from ycsbpy.report.sweep.state import describe_skipped_scans
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.wording import WarningLine, format_seconds
 
@@ -88,7 +90,10 @@ class SweepRunner:
                 break
             rest = self._describe_time_left(began, done, len(left))
             self._notify(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
-            await self._run_and_save_report(run)
+            if self._folder.has_variant(run.case):
+                await self._run_and_save_report(run)
+            if not self._folder.has_variant(run.case):
+                self._notify_indented(f"skipped: {describe_skipped_scans([run.case.database])}")
             is_needed = any(index > done and key[case] == key[run.case] for case, index in last_use.items())
             if not is_needed and not self._stop.reason:
                 await self._drop_table(run.case)
@@ -122,7 +127,9 @@ class SweepRunner:
         try:
             document = await self._prepare_and_run(run)
         except YcsbpyError as error:
-            if not self._stop.reason:
+            if isinstance(error, NoScansError) and self._plan.is_suite and not self._options.needs_every_side:
+                self._folder.skip_for_lack_of_scans(run.case)
+            elif not self._stop.reason:
                 self._record_failure(run, error)
             document = None
         await self._builds.release_after_runs()

@@ -11,6 +11,7 @@ from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import JobToValidate, capabilities_of
+from ycsbpy.drivers.data_limits import NoScansError
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.database import make_database
@@ -222,7 +223,7 @@ def _check_data_limits(job: Job, limits: DataLimits) -> None:
     workload, database = job.workload, job.database
     names = workload.operation_names(Phase.RUN)
     if job.command == "run" and not limits.scans and OpKind.SCAN.name in names and names != workload.kind_names:
-        raise NotSupportedError(
+        raise NoScansError(
             f"{database} cannot read records in key order, and this workload has scans; choose one without them, "
             "such as -P workloadb"
         )

@@ -135,6 +135,7 @@ class ProblemKind(StrEnum):
     UNEQUAL_WRITES = "unequal_writes", "The servers' guarantees for writes differ, or may differ.", "Unequal durability"
     UNEQUAL_SERVERS = "unequal_servers", "The servers differ in settings that affect the results."
     UNEQUAL_RUNS = "unequal_runs", "The runs differ in something that the sweep did not vary."
+    SKIPPED = "skipped", "A suite has left out a workload that a database cannot run."
     SAME_WORK = "same_work", "Variants differ only in a setting that has no effect."
     DIFFERENT_PATHS = "different_paths", "Some variants ran in the native engine, and others in Python."
     # reports and their comparison

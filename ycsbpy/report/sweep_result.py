@@ -63,6 +63,7 @@ from ycsbpy.report.sweep.server_comparison import (
     server_comparison_title,
     summarize_server_comparisons,
 )
+from ycsbpy.report.sweep.state import describe_skipped_scans
 from ycsbpy.report.sweep.variants import (
     CHECKOUT_SETTING_NAME,
     SERVER_COLUMN_NAME,
@@ -115,6 +116,8 @@ class SweepResult:
     is_sweep: bool = True
     """Whether one ``ycsbpy sweep`` command made all the runs. False for a collection of independent reports."""
     _gate: Gate = field(default=Gate(), kw_only=True)
+    _without_scans: tuple[str, ...] = field(default=(), kw_only=True)
+    """The databases on which ``--suite`` has skipped workload E."""
     _written_side_setting: str = field(default="", kw_only=True)
     """The user's name for the setting that gives the sides, if its column has another."""
     _side_warning: str = field(default="", kw_only=True)
@@ -136,6 +139,7 @@ class SweepResult:
         return cls(
             tuple(variants),
             _gate=Gate(tuple(map(RegressionThreshold.parse, state.fail_on)), state.fail_inconclusive),
+            _without_scans=state.without_scans,
             _side_warning=describe_uncompared_servers(values, state.side_setting) if state.fail_on else "",
         )
 
@@ -367,6 +371,8 @@ class SweepResult:
             missing = sum(variant.missing for variant in self.variants)
             text = f"{len(self.points)} of {format_count(len(self.points) + missing, 'run')} ended"
             yield make_problem(ProblemKind.UNFINISHED, f"{text}; --resume makes the others", Interrupted.exit_code)
+        if self._without_scans:
+            yield make_problem(ProblemKind.SKIPPED, describe_skipped_scans(self._without_scans))
         warned: dict[str, dict[str, Problem]] = {}
         for row in self.rows:
             for failure in worst_first(row.failures)[:1]:

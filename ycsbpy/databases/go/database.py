@@ -10,6 +10,7 @@ from ycsbpy.config.foreign_properties import ForeignProperty
 from ycsbpy.databases.go.checkout import build_library, find_go
 from ycsbpy.databases.go.driver import GoDriver, describe_binding
 from ycsbpy.databases.go.settings import BindingSettings, check_deletes_nothing_unasked
+from ycsbpy.drivers.data_limits import NoScansError
 from ycsbpy.drivers.go_bindings import BindingName
 from ycsbpy.errors import ClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.database import DatabaseUnderTest, PinnedBuild
@@ -84,7 +85,7 @@ class GoDatabase(DatabaseUnderTest):
         assert binding is not None
         declares_kinds = workload.operation_names(Phase.RUN) != workload.kind_names
         if OpKind.SCAN.name in intent.operations and declares_kinds and not binding.can_scan:
-            raise NotSupportedError(f"{driver.name} has no method Scan, and this workload has scans")
+            raise NoScansError(f"{driver.name} has no method Scan, and this workload has scans")
         binding.on_failure = lambda cause: _stop_after_failure(running, cause)
         if binding.failure:
             raise ClusterError(binding.failure)

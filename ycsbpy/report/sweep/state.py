@@ -16,6 +16,7 @@ from ycsbpy.report.files import write_whole
 from ycsbpy.report.sweep.comparability import find_side_setting, find_varied_server_setting
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
     from pathlib import Path
 
 __all__ = [
@@ -26,6 +27,7 @@ __all__ = [
     "PlannedVariant",
     "SweepOwnedTable",
     "SweepState",
+    "describe_skipped_scans",
 ]
 
 STATE_FILE, CSV_FILE, HTML_REPORT_FILE = "sweep.json", "sweep.csv", "sweep.html"
@@ -68,6 +70,7 @@ class SweepState:
     - ``failures``: the error of each run that wrote no report.
     - ``loads``: the number of tables created so far, used to give each new table a unique name.
     - ``side_setting``: the varied setting whose values are compared; empty if there is none.
+    - ``without_scans``: the databases on which ``--suite`` has skipped workload E.
     - ``fail_on``, ``fail_inconclusive``: the gates of the latest command.
     """
 
@@ -79,6 +82,7 @@ class SweepState:
     loads: int = 0
     is_interleaved: bool = False
     side_setting: str = ""
+    without_scans: tuple[str, ...] = ()
     fail_on: tuple[str, ...] = ()
     fail_inconclusive: bool = False
 
@@ -111,3 +115,9 @@ class SweepState:
         changed to the name of a user's table.
         """
         return f"sweep_{self.identity:08x}_{table.number}"
+
+
+def describe_skipped_scans(databases: Iterable[str]) -> str:
+    """Say what ``--suite`` leaves out on these databases; empty if there are none."""
+    names = printable(" and ".join(dict.fromkeys(databases)))
+    return names and f"workload E needs scans, which {names} cannot do"

@@ -209,3 +209,10 @@ def test_scans_are_refused_if_the_binding_has_none(loaded):
     with pytest.raises(NotSupportedError, match="Scan"):
         loaded.run("workloade", database="plain")
     assert loaded.saved["Calls"] == {"Create": 1, "InitThread": 1, "CleanupThread": 1, "Close": 1}
+
+
+def test_a_suite_skips_the_scans_that_the_binding_lacks(loaded):
+    options = loaded.options(database="plain", operationcount=5)
+    result = ycsbpy.sweep(suite=True, quiet=True, **options)
+    assert (result.exit_code, [each.values["workload"] for each in result.variants]) == (0, list("abcfd"))
+    assert "skipped" in [problem.kind for problem in result.problems]
