@@ -83,6 +83,17 @@ def scenario_draws(times: int) -> None:
         draw.bytes(72)
 
 
+def one_draw(name: str, *arguments: float, **options: bool) -> Callable[[int], object]:
+    """Call one method of a scenario's ``draw``."""
+    method = partial(getattr(OperationRngFactory(1, PHASE_RUN).rng_for_operation(0), name), *arguments, **options)
+
+    def run(times: int) -> None:
+        for _ in range(times):
+            method()
+
+    return run
+
+
 def through_the_runner(command: str) -> Callable[[int], object]:
     """Run complete operations with the asyncio runner and the memory driver. This shows the runner's maximum rate."""
     driver = MemoryDriver()
@@ -129,6 +140,13 @@ CASES = [
     Case("as Python objects, workload A", 300_000, partial(as_python_objects, "A", PHASE_RUN)),
     Case("as Python objects, load row", 200_000, partial(as_python_objects, "A", PHASE_LOAD)),
     Case("scenario: operation, key and value", 500_000, lambda: scenario_draws),
+    Case("draw.uniform", 1_000_000, partial(one_draw, "uniform", RECORDS)),
+    Case("draw.zipfian", 1_000_000, partial(one_draw, "zipfian", RECORDS)),
+    Case("draw.hotspot", 1_000_000, partial(one_draw, "hotspot", RECORDS, scattered=False)),
+    Case("draw.hotspot, scattered", 1_000_000, partial(one_draw, "hotspot", RECORDS, scattered=True)),
+    Case("draw.normal", 1_000_000, partial(one_draw, "normal", 0.0, 1.0)),
+    Case("draw.lognormal", 1_000_000, partial(one_draw, "lognormal", 300.0, 1.0)),
+    Case("draw.exponential", 1_000_000, partial(one_draw, "exponential", 20.0)),
     Case("memory driver, asyncio runner, workload A", 200_000, partial(through_the_runner, "run")),
     Case("memory driver, asyncio runner, load", 200_000, partial(through_the_runner, "load")),
 ]

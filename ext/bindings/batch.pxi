@@ -35,7 +35,7 @@ cdef class Batch:
         if self._draws is None:
             self._draws = [self._first]
             for index in range(1, self._size):
-                self._draws.append(Draw.__new__(Draw, self._first._source, self._first.number + index))
+                self._draws.append(make_draw(self._first._source, self._first.number + index, self._first._seconds))
         return self._draws
 
     def between(self, low, high):

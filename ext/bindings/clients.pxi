@@ -120,6 +120,7 @@ cdef class ClientLoop:
         cdef _CoroutineAwaiter awaiter = _CoroutineAwaiter()
         cdef uint64_t operations_begun
         cdef bint is_cancelled = False
+        cdef int64_t origin_ns = self._shared.origin_ns
         cdef bint draws_late = self._shared.workload._ycsbpy_generates_ops_lazily
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
         draw, checks, now_ns, record = workload.draw, workload.checks, clock.now_ns, self._shared.recorder.record
@@ -159,6 +160,12 @@ cdef class ClientLoop:
             if draws_late:
                 operation = draw(phase, number)
                 start = now_ns()
+            if gate is not None:
+                origin_ns = self._shared.turns.origin_ns
+            if type(operation) is Operation:
+                (<Operation> operation)._set_time(
+                    <int64_t> (start if dispenser.schedule is None else intended) - origin_ns
+                )
             operations_begun, kind = dispenser.operations_begun, operation_type_of(operation)
             try:
                 result = await awaiter.wrap_if_python_coroutine(self._methods[kind](operation))

@@ -140,7 +140,10 @@ cdef extern from "common/generators/draws.hpp" namespace "ycsbpy" nogil:
         uint64_t uniform(uint64_t)
         size_t weighted_index(const vector[double]&)
         uint64_t zipfian(ZipfCache&, uint64_t, double, bool)
-        uint64_t hotspot(uint64_t, double, double)
+        uint64_t hotspot(uint64_t, double, double, bool)
+        double standard_normal()
+        double lognormal(double, double)
+        double exponential(double)
         void fill_random_bytes(char*, size_t)
         void fill_text(char*, size_t)
 

@@ -4,13 +4,15 @@
 from cpython.long cimport PyLong_AsLongLongAndOverflow
 from cpython.number cimport PyNumber_Index
 from cpython.unicode cimport PyUnicode_DATA, PyUnicode_New
-from libc.math cimport INFINITY
+from libc.math cimport INFINITY, NAN, isnan
 
 from cxx_generators cimport CxxPerOperationRng, ZipfCache, kMaxExponent, kMaxFieldLength, kMaxRecords
 
 cdef uint64_t MAX_SAMPLE_SIZE = 1 << 24
 cdef int MAX_SAMPLE_ATTEMPTS = 100
 cdef int64_t SMALL_INT_LIMIT = (<int64_t> 1) << 62
+cdef double MAX_MAGNITUDE = 1e100  # of a distribution's parameters, so that each result is finite
+cdef double MAX_LOGNORMAL_SIGMA = 20
 cdef object TWO_POW_64 = 0x1_0000_0000_0000_0000
 
 
@@ -44,12 +46,24 @@ cdef int64_t require_int_in_range(value, int64_t minimum, int64_t maximum, str n
     return count
 
 
-cdef double require_float_in_range(value, double maximum, str name) except -1:
-    cdef double number
+cdef double require_float(value, str name) except? -1:
     try:
-        number = value
+        return value
     except TypeError:
         raise TypeError(f"{name} must be a number, not {value!r:.40}") from None
+    except OverflowError:
+        raise ValueError(f"{name} is too large") from None
+
+
+cdef double require_positive_float(value, str name) except -1:
+    cdef double number = require_float(value, name)
+    if not 0 < number <= MAX_MAGNITUDE:
+        raise ValueError(f"{name} must be above 0 and at most {MAX_MAGNITUDE:g}, not {value!r:.40}")
+    return number
+
+
+cdef double require_float_in_range(value, double maximum, str name) except -1:
+    cdef double number = require_float(value, name)
     if not 0 <= number <= maximum:
         allowed = "0 or more" if maximum == INFINITY else f"from 0 to {maximum:g}"
         raise ValueError(f"{name} must be {allowed}, not {value!r:.40}")
@@ -72,14 +86,22 @@ cdef class OperationRngFactory:
     cdef PhaseKind _phase_kind
     cdef vector[double] _sums
     cdef ZipfCache _zipf
+    cdef object _unknown_time_error
 
-    def __cinit__(self, uint64_t seed, int phase_kind, weights=(1,)):
+    def __cinit__(self, uint64_t seed, int phase_kind, weights=(1,), *, unknown_time_error=RuntimeError):
+        self._unknown_time_error = unknown_time_error
         self._seed = seed
         self._phase_kind = to_phase_enum(phase_kind)
         accumulate_weights(weights, self._sums, "the weight of each operation")
 
-    def rng_for_operation(self, uint64_t number):
-        return Draw.__new__(Draw, self, number)
+    def rng_for_operation(self, uint64_t number, Draw same_time_as=None):
+        return make_draw(self, number, NAN if same_time_as is None else same_time_as._seconds)
+
+
+cdef inline Draw make_draw(OperationRngFactory source, uint64_t number, double seconds):
+    cdef Draw draw = Draw.__new__(Draw, source, number)
+    draw._seconds = seconds
+    return draw
 
 
 @cython.final
@@ -90,20 +112,22 @@ cdef class Draw:
 
     The random generator of one operation.
 
-    Its results depend only on the seed, the phase, the operation's number and the earlier calls. Wrong arguments raise
-    ``TypeError`` or ``ValueError``.
+    Its random values depend only on the seed, the phase, the operation's number and the earlier calls. Wrong arguments
+    raise ``TypeError`` or ``ValueError``.
     """
 
     cdef readonly unsigned long long number
     cdef readonly Py_ssize_t operation
     cdef OperationRngFactory _source
     cdef CxxPerOperationRng _draws
+    cdef double _seconds  # NaN if unknown
     cdef Py_ssize_t _records_offered  # how many records a `Batch` may take; 0 outside of a load's SQL transaction
     cdef Py_ssize_t _records_taken  # 0 without a `Batch`
 
     def __cinit__(self, OperationRngFactory source not None, uint64_t number):
         self._source = source
         self.number = number
+        self._seconds = NAN
         self._restart_rng()
 
     cdef void _restart_rng(self) noexcept:
@@ -112,6 +136,16 @@ cdef class Draw:
 
     def __repr__(self):
         return f"<Draw of operation number {self.number}>"
+
+    @property
+    def seconds(self):
+        """The time of the operation, in seconds since its phase began.
+
+        With a target rate, it is when the operation was due, and otherwise when it began. A retry has the same time.
+        """
+        if isnan(self._seconds):
+            raise self._source._unknown_time_error("uses draw.seconds")
+        return self._seconds
 
     def restart(self):
         """Restart the random sequence, so that a retried transaction makes the same choices."""
@@ -153,16 +187,39 @@ cdef class Draw:
         cdef double skew = require_float_in_range(exponent, kMaxExponent, "draw.latest: exponent")
         return count - 1 - self._draws.zipfian(self._source._zipf, count, skew, False)
 
-    def hotspot(self, n, data=0.2, operations=0.8):
-        """Return a random integer from 0 to n - 1, with a hot range at the start.
+    def hotspot(self, n, data=0.2, operations=0.8, *, cbool scattered=False):
+        """Return a random integer from 0 to n - 1. The fraction `data` of them gets the share `operations` of draws.
 
-        The hot range is the fraction `data` of the integers, and is chosen with the probability `operations`.
+        These hot integers are the lowest, unless `scattered` is true.
         """
         return self._draws.hotspot(
             require_int_in_range(n, 1, kMaxRecords, "draw.hotspot: n"),
             require_float_in_range(data, 1, "draw.hotspot: data"),
             require_float_in_range(operations, 1, "draw.hotspot: operations"),
+            scattered,
         )
+
+    def normal(self, mean=0.0, sigma=1.0):
+        """Return a normally distributed number with the standard deviation `sigma`."""
+        cdef double centre = require_float(mean, "draw.normal: mean")
+        cdef double deviation = require_float_in_range(sigma, MAX_MAGNITUDE, "draw.normal: sigma")
+        if not -MAX_MAGNITUDE <= centre <= MAX_MAGNITUDE:
+            raise ValueError(f"draw.normal: mean must be from {-MAX_MAGNITUDE:g} to {MAX_MAGNITUDE:g}, not {centre}")
+        return centre + deviation * self._draws.standard_normal()
+
+    def lognormal(self, median, sigma):
+        """Return a positive number with a long tail, such as a size. Half of the results are below `median`.
+
+        `sigma` is the standard deviation of the natural logarithm. With 1, the 99th percentile is about 10 medians.
+        """
+        cdef double scale = require_positive_float(median, "draw.lognormal: median")
+        cdef double shape = require_float_in_range(sigma, MAX_LOGNORMAL_SIGMA, "draw.lognormal: sigma")
+        return self._draws.lognormal(scale, shape)
+
+    def exponential(self, mean=1.0):
+        """Return an exponentially distributed number with this `mean`, such as an age or a lifetime."""
+        cdef double scale = require_positive_float(mean, "draw.exponential: mean")
+        return self._draws.exponential(scale)
 
     def random(self):
         """Return a random number from 0 to less than 1."""

@@ -57,6 +57,7 @@ cdef class ScenarioFunctionCaller:
         cdef _ScenarioOperationCoroutine execution = _ScenarioOperationCoroutine.__new__(_ScenarioOperationCoroutine)
         execution.step = self
         execution.number = operation.number
+        execution.seconds = operation.seconds if operation.has_time else NAN
         calls = self._access.session() if self._has_sessions else self._access
         execution.db = self._db_type(self._table, calls)
         return execution
@@ -68,6 +69,7 @@ cdef class _ScenarioOperationCoroutine(_DelegatingCoroutine):
 
     cdef ScenarioFunctionCaller step
     cdef uint64_t number
+    cdef double seconds
     cdef DbHandleBase db
     cdef CurrentDbHandleHolder client
 
@@ -79,7 +81,7 @@ cdef class _ScenarioOperationCoroutine(_DelegatingCoroutine):
         self.client = get_value(step._client)
         if self.client is not None:
             self.client.db = self.db
-        cdef Draw draw = Draw.__new__(Draw, step._source, self.number)
+        cdef Draw draw = make_draw(step._source, self.number, self.seconds)
         if step._mode is None:
             return step._function(self.db, draw)
         transaction = make_transaction(self.db, step._function, None, step._mode)
@@ -117,7 +119,7 @@ cdef enum:
 cdef class RecordRangeLoader(_DelegatingCoroutine):
     cdef DbHandleBase db
     cdef object function
-    cdef OperationRngFactory source
+    cdef Draw batch_draw  # has the seed and the time
     cdef object end_record
     cdef object size_limits
     cdef uint64_t first  # the number of the first record
@@ -126,8 +128,8 @@ cdef class RecordRangeLoader(_DelegatingCoroutine):
     cdef Draw draw  # of the current call
     cdef size_t written_before_call
 
-    def __init__(self, DbHandleBase db not None, function, OperationRngFactory source not None, records, size_limits):
-        self.db, self.function, self.source, self.size_limits = db, function, source, size_limits
+    def __init__(self, DbHandleBase db not None, function, Draw batch_draw not None, records, size_limits):
+        self.db, self.function, self.batch_draw, self.size_limits = db, function, batch_draw, size_limits
         self.end_record = db._session.end_record
         db._try_merge, db._merged_result = db._session.try_merge, db._session.result_for_buffered_insert()
         self.first, self.size = records.start, len(records)
@@ -136,7 +138,7 @@ cdef class RecordRangeLoader(_DelegatingCoroutine):
         return self.call_step(1)
 
     cdef object call_step(self, uint64_t offered):
-        self.draw = Draw.__new__(Draw, self.source, self.first + self.count)
+        self.draw = make_draw(self.batch_draw._source, self.first + self.count, self.batch_draw._seconds)
         self.draw._records_offered, self.written_before_call = offered, self.db._written
         return self.function(self.db, self.draw)
 

@@ -95,6 +95,8 @@ cdef class Operation:
     cdef public object fields
     cdef public object values
     cdef public unsigned long long scan_length
+    cdef double seconds  # for `Draw.seconds`
+    cdef bint has_time
 
     def __init__(
         self,
@@ -120,6 +122,9 @@ cdef class Operation:
             f"Operation({self.number}, {self.kind}, {self.key!r}, key_number={self.key_number}, "
             f"fields={self.fields!r}, values={self.values!r}, scan_length={self.scan_length})"
         )
+
+    cpdef void _set_time(self, int64_t offset_ns) noexcept:
+        self.seconds, self.has_time = offset_ns / 1e9, True
 
 
 cdef bytes encode_text_key(key):

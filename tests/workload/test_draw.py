@@ -3,6 +3,7 @@
 import bisect
 import math
 import string
+from statistics import NormalDist
 
 import oracle
 import pytest
@@ -18,6 +19,13 @@ def text_of(stream, length):
     digits = string.digits + string.ascii_uppercase + string.ascii_lowercase
     words = [stream.draw() for _ in range(0, length, 8)]
     return "".join(digits[(word * 62**place >> 64) % 62] for word in words for place in range(1, 9))[:length]
+
+
+def standard_normal_of(stream):
+    while True:
+        x, y = 2 * stream.unit() - 1, 2 * stream.unit() - 1
+        if 0 < (square := x * x + y * y) < 1:
+            return x * math.sqrt(-2 * oracle.log(square) / square)
 
 
 def draws(count, weights=(1,)):
@@ -51,6 +59,12 @@ def test_each_call_is_as_defined_also_after_a_restart(phase):
                 items[j], items[other] = items[other], items[j]
             assert draw.sample(6, 4) == items[:4]
             assert draw.random() == stream.unit()
+            rank = stream.below(10) if stream.unit() < 0.8 else 10 + stream.below(40)
+            assert draw.hotspot(50, scattered=True) == oracle.permuted(rank, 50)
+            assert draw.normal() == standard_normal_of(stream)
+            assert draw.normal(-3, 2) == -3 + 2 * standard_normal_of(stream)
+            assert draw.lognormal(300, 1.5) == 300 * oracle.exp(1.5 * standard_normal_of(stream))
+            assert draw.exponential(20) == -20 * oracle.log(1 - stream.unit())
             draw.restart()
 
 
@@ -64,6 +78,38 @@ def test_zipfian_follows_the_law_of_its_exponent(exponent):
 
     seen = histogram((bisect.bisect(ends, draw.zipfian(1000, exponent)) for draw in draws(50_000)), len(ends))
     assert_follows(seen, law(exponent), law(exponent + 0.1))
+
+
+@pytest.mark.parametrize(
+    ("name", "arguments", "cdf"),
+    [
+        ("normal", {"mean": -5, "sigma": 2}, NormalDist(-5, 2).cdf),
+        ("lognormal", {"median": 300, "sigma": 1.5}, lambda x: NormalDist(math.log(300), 1.5).cdf(math.log(x))),
+        ("exponential", {"mean": 20}, lambda x: 1 - math.exp(-x / 20)),
+    ],
+)
+def test_a_continuous_law_has_its_quantiles(name, arguments, cdf):
+    ends = [0.001, 0.01, 0.1, 0.25, 0.5, 0.75, 0.9, 0.99, 0.999, 1]
+
+    def law(power):
+        return [end**power - start**power for start, end in zip([0, *ends], ends, strict=False)]
+
+    values = [getattr(draw, name)(**arguments) for draw in draws(100_000)]
+    assert_follows(histogram((bisect.bisect_left(ends, cdf(value)) for value in values), len(ends)), law(1), law(1.05))
+
+
+def test_the_largest_arguments_give_finite_numbers():
+    for draw in draws(1000):
+        assert all(map(math.isfinite, (draw.normal(-1e100, 1e100), draw.lognormal(1e100, 20), draw.exponential(1e100))))
+        assert (draw.normal(7, 0), draw.lognormal(7, 0)) == (7, 7)
+
+
+def test_a_scattered_hotspot_has_the_same_skew_all_over_the_range():
+    seen = histogram((draw.hotspot(1000, 0.05, 0.9, scattered=True) for draw in draws(50_000)), 1000)
+    hot = [number for number, count in enumerate(seen) if count > 100]
+    assert len(hot) == 50
+    assert sum(seen[number] for number in hot) == pytest.approx(45_000, rel=0.01)
+    assert {number // 200 for number in hot} == set(range(5))
 
 
 def test_operations_follow_their_weights():
@@ -89,6 +135,14 @@ def test_a_sample_has_no_number_twice(exponent):
         ("zipfian", [10, math.nan], ValueError, "exponent must be from 0 to 100, not nan"),
         ("latest", [-1], ValueError, "not -1"),
         ("hotspot", [10, 20], ValueError, "data must be from 0 to 1, not 20"),
+        ("normal", [math.nan], ValueError, "mean must be from .*, not nan"),
+        ("normal", [10**400], ValueError, "mean is too large"),
+        ("normal", [0, -1], ValueError, "sigma must be from 0 to .*, not -1"),
+        ("normal", [None], TypeError, "mean must be a number, not None"),
+        ("lognormal", [0, 1], ValueError, "median must be above 0"),
+        ("lognormal", [1000, 500], ValueError, "sigma must be from 0 to 20, not 500"),
+        ("exponential", [-1], ValueError, "mean must be above 0"),
+        ("exponential", [math.inf], ValueError, "not inf"),
         ("chance", ["0.5"], TypeError, "must be a number, not '0.5'"),
         ("choice", [[]], ValueError, "nothing to choose"),
         ("choice", [{1, 2}], TypeError, "not set"),

@@ -53,6 +53,8 @@ class Operation:
     values: Mapping[str, bytes] | None
     """Fields to write."""
     scan_length: int
+    def _set_time(self, offset_ns: int) -> None:
+        """Set the time since the start of the phase, which a scenario gets as ``draw.seconds``."""
 
 NONEXISTENT_RECORD_ID_BIT: Final[int]
 """A flag bit in ``Operation.key_number`` that makes a read miss on purpose.
@@ -221,17 +223,26 @@ class OperationRngFactory:
 
     Each generator first chooses which of the scenario's functions to run, with probabilities proportional to `weights`.
     Raises ``ValueError`` if a weight is negative or all are 0.
+
+    ``Draw.seconds`` raises ``unknown_time_error`` if the generator has no time, as when it is made ahead of time.
     """
 
-    def __new__(cls, seed: int, phase_kind: int, weights: Iterable[float] = (1,)) -> OperationRngFactory: ...
-    def rng_for_operation(self, number: int) -> Draw: ...
+    def __new__(
+        cls,
+        seed: int,
+        phase_kind: int,
+        weights: Iterable[float] = (1,),
+        *,
+        unknown_time_error: type[BaseException] = ...,
+    ) -> OperationRngFactory: ...
+    def rng_for_operation(self, number: int, same_time_as: Draw | None = None) -> Draw: ...
 
 @final
 class Draw:
     """The random generator of one operation.
 
-    Its results depend only on the seed, the phase, the operation's number and the earlier calls. Wrong arguments raise
-    ``TypeError`` or ``ValueError``.
+    Its random values depend only on the seed, the phase, the operation's number and the earlier calls. Wrong arguments
+    raise ``TypeError`` or ``ValueError``.
     """
 
     def __new__(cls, source: OperationRngFactory, number: int) -> Draw: ...
@@ -242,6 +253,13 @@ class Draw:
     @property
     def operation(self) -> int:
         """Which of the scenario's operation functions was randomly chosen to run, as an index from 0."""
+
+    @property
+    def seconds(self) -> float:
+        """The time of the operation, in seconds since its phase began.
+
+        With a target rate, it is when the operation was due, and otherwise when it began. A retry has the same time.
+        """
 
     def restart(self) -> None:
         """Restart the random sequence, so that a retried transaction makes the same choices."""
@@ -258,11 +276,23 @@ class Draw:
     def latest(self, n: int, exponent: float = 0.99) -> int:
         """Return a Zipf-distributed integer from 0 to n - 1, where n - 1 is the most frequent."""
 
-    def hotspot(self, n: int, data: float = 0.2, operations: float = 0.8) -> int:
-        """Return a random integer from 0 to n - 1, with a hot range at the start.
+    def hotspot(self, n: int, data: float = 0.2, operations: float = 0.8, *, scattered: bool = False) -> int:
+        """Return a random integer from 0 to n - 1. The fraction `data` of them gets the share `operations` of draws.
 
-        The hot range is the fraction `data` of the integers, and is chosen with the probability `operations`.
+        These hot integers are the lowest, unless `scattered` is true.
         """
+
+    def normal(self, mean: float = 0.0, sigma: float = 1.0) -> float:
+        """Return a normally distributed number with the standard deviation `sigma`."""
+
+    def lognormal(self, median: float, sigma: float) -> float:
+        """Return a positive number with a long tail, such as a size. Half of the results are below `median`.
+
+        `sigma` is the standard deviation of the natural logarithm. With 1, the 99th percentile is about 10 medians.
+        """
+
+    def exponential(self, mean: float = 1.0) -> float:
+        """Return an exponentially distributed number with this `mean`, such as an age or a lifetime."""
 
     def random(self) -> float:
         """Return a random number from 0 to less than 1."""
@@ -598,11 +628,11 @@ class RecordRangeLoader:
     """Loads a non-empty range of records in one transaction, by calling a load step for each record or ``Batch``.
 
     Awaiting it returns the number of records loaded. It stops early after ``size_limits.max_transaction_records``
-    records, or once the transaction has written 8 MiB.
+    records, or once the transaction has written 8 MiB. Each record has the seed and the time of ``batch_draw``.
     """
 
     def __init__(
-        self, db: DbHandleBase, function: object, source: OperationRngFactory, records: range, size_limits: object
+        self, db: DbHandleBase, function: object, batch_draw: Draw, records: range, size_limits: object
     ) -> None: ...
     def __await__(self) -> Generator[Any, None, int]: ...
 

@@ -862,13 +862,17 @@ def _stray_character_warnings(entry: Property, raw: _RawSetting) -> list[str]:
 
 
 def to_property_text(value: object) -> str:
-    """Convert a Python argument to the text of a property."""
+    """Convert a Python argument to the text of a property. A pair in a list, such as a stage, becomes ``A:B``."""
     if isinstance(value, timedelta):
         return f"{value.total_seconds():f}s"
     if isinstance(value, str):
         return value
     if isinstance(value, (list, tuple)):
-        return ",".join(str(item) for item in value)
+        return ",".join(
+            ":".join(map(to_property_text, item)) if isinstance(item, (list, tuple)) else str(item) for item in value
+        )
+    if hasattr(value, "tolist") and getattr(value, "ndim", 0):  # an array of NumPy
+        return to_property_text(value.tolist())
     if isinstance(value, (int, float, AllowedErrors, MeasurementInterval)):
         return format_value(value)
     return str(value)

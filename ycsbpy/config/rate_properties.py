@@ -30,7 +30,7 @@ RATE_PROPERTIES = (
         None,
         "Ramps the target rate during a run, instead of target: LENGTH:RATE for each stage. The rate begins at 0 and "
         "changes linearly to that of the stage. A length of 0 is a step, and a rate of 0 a pause. The stages define "
-        "the duration of the run, so operationcount is not used.",
+        "the duration of the run, so operationcount is not used. In Python, it also takes a list of (seconds, rate).",
         _RUN_DOC_SECTION,
         minimum=1,
         flag="--stages",

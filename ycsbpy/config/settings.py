@@ -17,6 +17,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank, is_endless
 from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
 from ycsbpy.config.no_effect_warnings import no_effect_warning
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.shard import UNSHARDED, Shard, parse_start_time_ns
 from ycsbpy.config.stages import RateRamp, parse_stages
 from ycsbpy.config.tls import TlsFiles, find_tls_file_error
@@ -505,7 +506,7 @@ def _record_count_to_load(config: Config) -> int:
 def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[RateRamp, ...], list[str]]:
     """Parse the ``stages`` property. Return the stages and any warnings."""
     texts = config.items("stages")
-    if not texts:
+    if not texts or (command == "load" and config.origin("stages") is Origin.SCENARIO):
         return (), []
     if command == "load":
         return (), [f"{format_setting(config, 'stages')} has no effect on a load; --target limits its rate"]
@@ -518,7 +519,7 @@ def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[RateRamp,
     except ValueError as error:
         raise config.error("stages", str(error)) from None
     given = config.rank("operationcount") >= config.rank("stages") and config.integer("operationcount")
-    if given:
+    if given and config.origin("operationcount") is not Origin.SCENARIO:
         reason = "the stages define the duration of the run"
         return stages, [no_effect_warning("operationcount", reason, f"operationcount is not used: {reason}")]
     return stages, []
@@ -810,7 +811,7 @@ def _ineffective_setting_warnings(config: Config, *, paced: bool) -> list[str]:
     return [
         no_effect_warning(name, f"it needs {needed}", f"{format_setting(config, name)} has no effect without {needed}")
         for name, needed in needs.items()
-        if not config.is_default(name)
+        if not config.is_default(name) and config.origin(name) is not Origin.SCENARIO
     ]
 
 

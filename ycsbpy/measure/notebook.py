@@ -28,11 +28,14 @@ def to_data_frame(rows: Sequence[Mapping[str, object]], index: str | None) -> An
 
 
 def plot(points: Sequence[Mapping[str, float]], unit: str) -> Any:
-    """Return a matplotlib figure with two charts over time: throughput, and p50 and p99 latency."""
+    """Return a matplotlib figure with two charts over time: throughput and target rate, and p50 and p99 latency."""
     pyplot = _import_optional("matplotlib.pyplot", "plot")
     figure, (rates, latencies) = pyplot.subplots(2, 1, sharex=True, figsize=(9, 5), layout="constrained")
     seconds = [point["second"] for point in points]
-    rates.plot(seconds, [point["rate"] for point in points], color="#1f8a9e")
+    rates.plot(seconds, [point["rate"] for point in points], color="#1f8a9e", label="successful")
+    if points and "target" in points[0]:
+        rates.plot(seconds, [point["target"] for point in points], color="grey", linestyle="--", label="target")
+        rates.legend(frameon=False)
     rates.set_ylabel(f"{unit} per second")
     for name, colour in (("p50", "#1f8a9e"), ("p99", "#d9822b")):
         latencies.plot(seconds, [point[f"{name}_ms"] for point in points], color=colour, label=name)

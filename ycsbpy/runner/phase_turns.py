@@ -38,6 +38,9 @@ class PhaseTurns:
         self.gate = TurnGate()
         self.stopwatch = ThreadStopwatch()
         self.stopwatch.pause()
+        self.origin_ns = 0
+        """When the phase would have begun if its turns had followed each other without a gap."""
+        self._earlier_turns_ns = 0
         self._phase: asyncio.Future[tuple[Clock, int]] = asyncio.get_running_loop().create_future()
         self._wake_clients: Callable[[], object] = lambda: None
 
@@ -59,6 +62,7 @@ class PhaseTurns:
         clock, clients = await self._phase
         self.stopwatch.resume()
         began_ns = clock.now_ns()
+        self.origin_ns = began_ns - self._earlier_turns_ns
         self.gate.open(began_ns, length_ns)
         self._wake_clients()
         await clock.sleep_until_ns(began_ns + length_ns)
@@ -66,6 +70,7 @@ class PhaseTurns:
         self.stopwatch.pause()
         await _until_readable(self.gate.drained_fd())
         sum_ns, max_ns = self.gate.take_overtime()
+        self._earlier_turns_ns += length_ns + max_ns
         return TurnTimes(length_ns + sum_ns // clients, length_ns + max_ns)
 
 

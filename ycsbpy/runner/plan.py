@@ -126,6 +126,18 @@ class PhasePlan:
     has_rate_slo: bool = False
     ingest_method: str = ""
     """The ``IngestMethod`` of a load with ``--ingest``, for its summary."""
+    target_rate_curve: tuple[tuple[float, float], ...] = field(init=False, repr=False)
+    """This process's target rate over time, as ``(seconds, records per second)`` points joined by straight lines.
+    Empty without ``stages``. It is computed once, because the clients' thread reads it every second."""
+
+    def __post_init__(self) -> None:
+        points: list[tuple[float, float]] = []
+        at = 0.0
+        for stage in self.stages:
+            points += [(at, stage.start / self.shard.count)]
+            at += stage.seconds
+            points += [(at, stage.end / self.shard.count)]
+        object.__setattr__(self, "target_rate_curve", tuple(dict.fromkeys(points)))
 
     def build_summary(self, counts: PhaseCounts) -> Summary:
         """Build a phase's summary from its counters and this plan."""
@@ -155,18 +167,6 @@ class PhasePlan:
             slos=self.slos,
             has_rate_slo=self.has_rate_slo,
         )
-
-    @property
-    def target_rate_curve(self) -> tuple[tuple[float, float], ...]:
-        """This process's target rate over time, as ``(seconds, records per second)`` points joined by straight lines.
-        Empty unless the rate is given as a series of ramps (``stages``)."""
-        points: list[tuple[float, float]] = []
-        at = 0.0
-        for stage in self.stages:
-            points += [(at, stage.start / self.shard.count)]
-            at += stage.seconds
-            points += [(at, stage.end / self.shard.count)]
-        return tuple(dict.fromkeys(points))
 
     @property
     def shard_operation_count(self) -> int | None:

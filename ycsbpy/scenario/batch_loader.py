@@ -113,8 +113,8 @@ class BatchLoader:
         in the batch."""
         source = OperationRngFactory(self.seed, Phase.LOAD)
 
-        async def load_record(db: Db, number: int) -> None:
-            await function(db, source.rng_for_operation(number))
+        async def load_record(db: Db, number: int, batch_draw: Draw) -> None:
+            await function(db, source.rng_for_operation(number, same_time_as=batch_draw))
 
         async def in_transactions(db: Db, draw: Draw) -> None:
             await self.before_batch()
@@ -136,9 +136,7 @@ class BatchLoader:
                 rest = missing
                 while rest:
                     attempts.first_record_of_last_txn = rest.start
-                    attempt = partial(
-                        self._attempt_transaction, function, source, rest[:max_records], itertools.count()
-                    )
+                    attempt = partial(self._attempt_transaction, function, draw, rest[:max_records], itertools.count())
                     rest = rest[await db._wrap_with_error_tracking(db._run_transaction(attempt, (), mode), 1) :]
             del self._retry_state_by_batch[draw.number]
             if skipped := len(batch) - sum(map(len, self._uncommitted_ranges(batch, self.committed_batch_log))):
@@ -148,11 +146,10 @@ class BatchLoader:
             is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
             for number in self._records_in_batch(draw.number):
                 if is_transaction:
-                    await db._wrap_with_error_tracking(
-                        db._run_transaction(load_record, (number,), table.transaction_options(step.transaction)), 1
-                    )
+                    options = table.transaction_options(step.transaction)
+                    await db._wrap_with_error_tracking(db._run_transaction(load_record, (number, draw), options), 1)
                 else:
-                    await load_record(db, number)
+                    await load_record(db, number, draw)
                 raise_unhandled_errors(db)
 
         if table.has_session_per_client and table.backend.supports_multi_row_inserts:
@@ -165,7 +162,7 @@ class BatchLoader:
     async def _attempt_transaction(
         self,
         function: AsyncUserFunction,
-        source: OperationRngFactory,
+        batch_draw: Draw,
         records: range,
         earlier_attempts: Iterator[int],
         db: Db,
@@ -184,7 +181,7 @@ class BatchLoader:
                     *self.committed_batch_log.sql_to_mark_batch_started(self.record_number_offset + records.start)
                 ).close()
                 transaction.end_record()
-            count = await RecordRangeLoader(db, function, source, records, self)
+            count = await RecordRangeLoader(db, function, batch_draw, records, self)
             await db._measure_db_request(
                 self._flush_and_save_progress(transaction, _shift_range(records[:count], self.record_number_offset))
             )

@@ -51,6 +51,8 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioConfig", "load_config_with_scenario", "upgrade_legacy_settings"]
 
+_RATE_PROPERTIES = ("target", "stages")
+"""Either of these replaces a scenario's default for both."""
 _UNSUPPORTED_PROPERTIES = {
     "workload": "the scenario is the workload",
     "batch.size": "a scenario makes its own batches, with get_many and put_many",
@@ -321,6 +323,8 @@ def _with_scenario_defaults(config: Config, scenario: Scenario, extra: Sequence[
     """Apply the scenario's default properties. They rank above the per-user configuration file, but below other files
     and flags."""
     values = dict(scenario.properties)
+    if any(config.rank(name) >= Rank.FILE for name in _RATE_PROPERTIES):
+        values = {name: value for name, value in values.items() if name not in _RATE_PROPERTIES}
     if scenario.has_transactions:
         values.setdefault("tikv.type", "txn")
     given = config.rank("tikv.type") >= Rank.FILE or "tikv.type" not in values

@@ -6,7 +6,9 @@ import textwrap
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
+from ycsbpy._native.workload import Schedule
 from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.config.stages import RateRamp, parse_stages
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
@@ -26,6 +28,7 @@ __all__ = ["dry_run_lines"]
 
 _MAX_LOADED_RECORDS = 10_000
 _MAX_OPS_SEARCHED_FOR_EXAMPLES = 100_000
+_ENDLESS_STAGE_S = 1e8
 _MAX_SHOWN_OPERATIONS = 3
 _MAX_SHOWN_CALLS = 20
 _MAX_SHOWN_LINES_PER_DB_CALL = 5
@@ -74,7 +77,8 @@ def dry_run_lines(
         ]
         for number, name in _example_operations(workload):
             share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
-            shown += [(one, share) for one in dry_run.simulate(scenario.operations[name], Phase.RUN, [number])]
+            due_ns = _due_ns(config, workload.seed, number)
+            shown += [(one, share) for one in dry_run.simulate(scenario.operations[name], Phase.RUN, [number], due_ns)]
     if "load" in commands:
         shown += [(dry_run.simulate_hook(step), "before a drop") for step in scenario._drop_steps.values()]  # noqa: SLF001
     yield from _format_example_operations(shown)
@@ -157,6 +161,18 @@ def _example_operations(workload: Workload) -> Iterator[tuple[int, str]]:
             yield number, name
         elif not missing:
             return
+
+
+def _due_ns(config: DataLoadingConfig, seed: int | None, number: int) -> int:
+    """Return when an operation of the run is due, or 0 without a target rate."""
+    if texts := config.items("stages"):
+        stages = parse_stages(texts)
+    elif target := config.number("target"):
+        stages = (RateRamp(_ENDLESS_STAGE_S, target, target),)
+    else:
+        return 0
+    schedule = Schedule(stages=stages, seed=seed if config.text("arrivals") == "poisson" else None)
+    return min(schedule.due_ns(number), schedule.end_ns)
 
 
 def _format_operation(operation: SimulatedOperation) -> Iterator[str]:

@@ -123,11 +123,13 @@ class DryRunSimulator:
         )
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
-    def simulate(self, step: RegisteredFunction, phase: Phase, numbers: Iterable[int]) -> list[SimulatedOperation]:
+    def simulate(
+        self, step: RegisteredFunction, phase: Phase, numbers: Iterable[int], offset_ns: int = 0
+    ) -> list[SimulatedOperation]:
         """Call a user's function against the in-memory database, once for each operation sequence number in
-        ``numbers``. Stops early at a failure, after 2 seconds, or after writing 64 MiB."""
+        ``numbers``, as if at ``offset_ns`` of the phase. Stops at a failure, or after 2 seconds or 64 MiB."""
         with ThreadPoolExecutor(1) as thread:  # this thread may run an event loop already
-            return thread.submit(asyncio.run, self._simulate(step, phase, numbers)).result()
+            return thread.submit(asyncio.run, self._simulate(step, phase, numbers, offset_ns)).result()
 
     def simulate_hook(self, step: RegisteredFunction) -> SimulatedOperation:
         """Call a user's setup function, such as the one that creates the tables, against the in-memory database, and
@@ -151,7 +153,7 @@ class DryRunSimulator:
         yield from map(self.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
 
     async def _simulate(
-        self, step: RegisteredFunction, phase: Phase, numbers: Iterable[int]
+        self, step: RegisteredFunction, phase: Phase, numbers: Iterable[int], offset_ns: int
     ) -> list[SimulatedOperation]:
         function = bind_parameters(step, self._scenario, self._config)
         seed = self._scenario._step_seed(step, self._seed)  # noqa: SLF001  hidden from users
@@ -162,10 +164,12 @@ class DryRunSimulator:
         done, size, deadline = [], 0, time.monotonic() + _MAX_SIMULATION_S
         for number in numbers:
             self._calls.clear()
+            operation = Operation(number, 0, b"")
+            operation._set_time(offset_ns)  # noqa: SLF001  hidden from users
             try:
                 with detect_missing_awaits():
                     async with asyncio.timeout(self._table.timeout_s):
-                        result = await executor.execute(Operation(number, 0, b""))
+                        result = await executor.execute(operation)
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
             lacks_responses = has_lookups or any(call.name in _APIS_NEEDING_REAL_SERVER for call in self._calls)

@@ -60,7 +60,7 @@ async def find_statements(operations: Iterable[AsyncUserFunction]) -> list[Examp
     for operation in operations:
         session = _RecordingSession(OperationRngFactory(1, Phase.RUN).rng_for_operation(0))
         db = session.make_db(Db)
-        with suppress(Exception):  # an edited copy may not cope with made-up rows
+        with suppress(Exception):  # it may not cope with made-up rows, or may ask for the time
             for number in range(_MAX_SIMULATED_SQL_CALLS):
                 with suppress(Rollback):
                     await operation(db, source.rng_for_operation(number))

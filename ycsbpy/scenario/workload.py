@@ -115,6 +115,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         return bool(steps) and not any(step.reads_values for step in steps)
 
     def _ycsbpy_create_sql_planner(self, driver: DriverBase, phase: Phase) -> SqlPlanner:
+        from ycsbpy._native.engine import NeedsPython
         from ycsbpy.scenario.sql_plans import ScenarioPlanner
 
         functions = {
@@ -123,7 +124,8 @@ class ScenarioWorkload(OperationChooser, Workload):
             if self.weights[step.name]
         }
         table = make_table_handle(self.scenario, self.config, driver)
-        return ScenarioPlanner(self.scenario, functions, self, table, OperationRngFactory(self.seed, phase))
+        source = OperationRngFactory(self.seed, phase, unknown_time_error=NeedsPython)
+        return ScenarioPlanner(self.scenario, functions, self, table, source)
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
         if phase == Phase.LOAD:

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
 
 #include "common/generators/permutation.hpp"
+#include "common/generators/portable_math.hpp"
 #include "common/generators/rng.hpp"
 #include "common/generators/values.hpp"
 #include "common/generators/zipfian.hpp"
@@ -59,11 +61,31 @@ class PerOperationRng {
         return scattered ? Permutation(n).permute(rank) : rank;
     }
 
-    [[nodiscard]] std::uint64_t hotspot(std::uint64_t n, double hot_key_fraction, double hot_access_fraction) noexcept {
+    [[nodiscard]] std::uint64_t hotspot(std::uint64_t n, double hot_key_fraction, double hot_access_fraction,
+                                        bool scattered) noexcept {
         const std::uint64_t hot = std::min(n, static_cast<std::uint64_t>(static_cast<double>(n) * hot_key_fraction));
         const bool is_hot = (random() < hot_access_fraction && hot > 0) || hot == n;
-        return is_hot ? uniform(hot) : hot + uniform(n - hot);
+        const std::uint64_t rank = is_hot ? uniform(hot) : hot + uniform(n - hot);
+        return scattered ? Permutation(n).permute(rank) : rank;
     }
+
+    /// Sample the standard normal distribution by Marsaglia's polar method. The magnitude is at most 12.1.
+    [[nodiscard]] double standard_normal() noexcept {
+        while (true) {
+            const double x = 2 * random() - 1;
+            const double y = 2 * random() - 1;
+            const double square = x * x + y * y;
+            if (square > 0 && square < 1) {
+                return x * std::sqrt(-2 * portable::log(square) / square);  // IEEE 754 defines sqrt exactly
+            }
+        }
+    }
+
+    [[nodiscard]] double lognormal(double median, double sigma) noexcept {
+        return median * portable::exp(sigma * standard_normal());
+    }
+
+    [[nodiscard]] double exponential(double mean) noexcept { return mean * std::abs(portable::log(1 - random())); }
 
     void fill_random_bytes(char* out, std::size_t length) noexcept {
         values::fill_random(_rng, out, length);

@@ -167,11 +167,8 @@ class Schedule {
     }
 
     [[nodiscard]] std::size_t rate_segment_index_at(double at) const noexcept {
-        std::size_t i = 0;
-        while (i + 1 < _segments.size() && _segments[i + 1].begin <= at) {
-            ++i;
-        }
-        return i;
+        const auto next = std::ranges::upper_bound(_segments.begin() + 1, _segments.end(), at, {}, &RateSegment::begin);
+        return static_cast<std::size_t>(next - _segments.begin()) - 1;
     }
 
     /// The number of operations that the target rate calls for in the first `at` seconds.
@@ -186,11 +183,8 @@ class Schedule {
     ///
     /// If the time falls on the start of a pause (a stage with rate 0), return the end of the pause.
     [[nodiscard]] std::int64_t ns_to_reach_operation_count(double planned) const noexcept {
-        std::size_t i = 0;
-        while (i + 1 < _segments.size() && _segments[i + 1].planned <= planned) {
-            ++i;
-        }
-        const RateSegment& segment = _segments[i];
+        const RateSegment& segment =
+            *(std::ranges::upper_bound(_segments.begin() + 1, _segments.end(), planned, {}, &RateSegment::planned) - 1);
         const double count = planned - segment.planned;
         if (count <= 0) {
             return seconds_to_ns(segment.begin);

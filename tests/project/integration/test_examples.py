@@ -25,7 +25,7 @@ SAYS = {
 RUN_WORKLOAD_FILE = """import ycsbpy
 driver = ycsbpy.MemoryDriver()
 ycsbpy.load({0!r}, driver=driver, recordcount=100)
-summary = ycsbpy.run({0!r}, driver=driver, recordcount=100, operationcount=500)
+summary = ycsbpy.run({0!r}, driver=driver, recordcount=100, operationcount=500, target=0)
 assert summary.accounting.ok == 500
 print(ycsbpy.table(summary))
 """
@@ -47,7 +47,8 @@ def run(source: str, *arguments: str) -> str:
     ],
 )
 def test_examples(path: Path) -> None:
-    source = RUN_WORKLOAD_FILE.format(str(path)) if path.name == "moving_hot_range.py" else path.read_text()
+    is_workload_file = path.name in ("moving_hot_range.py", "feeds.py")
+    source = RUN_WORKLOAD_FILE.format(str(path)) if is_workload_file else path.read_text()
     said = run(source, *(["minicluster"] if path.name == "grow_a_cluster.py" else []))
     assert re.search(SAYS.get(path.name, r" ops/s +p50 "), said, re.DOTALL), said
 

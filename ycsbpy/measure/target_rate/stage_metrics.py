@@ -6,6 +6,7 @@ from bisect import bisect_right
 from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import groupby, pairwise
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -17,7 +18,7 @@ from ycsbpy.ops import TOTAL
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["RateStageMetrics", "compute_metrics_per_rate_stage", "mean_target_rate"]
+__all__ = ["RateStageMetrics", "compute_metrics_per_rate_stage", "list_stage_spans", "mean_target_rate"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,11 +49,17 @@ def mean_target_rate(points: Sequence[tuple[float, float]], start_ns: int, end_n
     if not points or end_ns <= start_ns:
         return None
     start, end, due = start_ns / NS_PER_SECOND, end_ns / NS_PER_SECOND, 0.0
-    for (since, rate), (until, next_rate) in pairwise(points):
+    before, after = (bisect_right(points, second, key=itemgetter(0)) for second in (start, end))
+    for (since, rate), (until, next_rate) in pairwise(points[max(0, before - 1) : after + 1]):
         first, last = max(start, since), min(end, until)
         if first < last:
             due += (last - first) * (rate + (next_rate - rate) * ((first + last) / 2 - since) / (until - since))
     return due / (end - start)
+
+
+def list_stage_spans(points: Sequence[tuple[float, float]]) -> list[tuple[float, float]]:
+    """Return the second at which each stage of a schedule begins and ends."""
+    return [(since, until) for (since, _), (until, _) in pairwise(points) if since < until]
 
 
 def compute_metrics_per_rate_stage(
@@ -63,7 +70,7 @@ def compute_metrics_per_rate_stage(
     ``points`` is the schedule, as (second, rate) pairs. Stages without measurements are omitted. Operations that ended
     after the schedule count towards the latencies and counts of the last stage, but not towards its throughput.
     """
-    spans = [(since, until) for (since, _), (until, _) in pairwise(points) if since < until]
+    spans = list_stage_spans(points)
     if not spans:
         return ()
     starts_s, stages = [since for since, _ in spans], []

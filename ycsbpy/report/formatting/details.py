@@ -28,6 +28,7 @@ from ycsbpy.report.formatting.durability import (
 )
 from ycsbpy.report.formatting.impacts import describe_first_recovery, describe_probes_of_only_impact
 from ycsbpy.report.formatting.plan_cache import describe_plan_cache_misses
+from ycsbpy.report.formatting.stages import describe_many_stages
 from ycsbpy.report.formatting.store_cost import describe_store_cost
 from ycsbpy.report.formatting.table_regions import describe_regions_per_store
 from ycsbpy.wording import format_count, format_latency, format_rate, format_seconds
@@ -72,6 +73,7 @@ def phase_details(
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
     lines += describe_hit_ratios_and_data_rates(summary)
     lines += describe_database_call_outcomes(summary)
+    lines += describe_many_stages(summary, service=show is Latency.OP)
     lines.append(("Latency", _describe_latency_definition(summary, show)))
     lines += [(ReportLineTitle.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
     lines += _describe_retries(summary, "Requests")

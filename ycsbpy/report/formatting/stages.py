@@ -1,22 +1,26 @@
-"""Formats the table of metrics per stage, for runs whose target rate changes."""
+"""Formats the stages of a run whose target rate changes: a few as a table, and many as one line."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.overview import in_records
-from ycsbpy.measure.target_rate.stage_metrics import compute_metrics_per_rate_stage
+from ycsbpy.measure.target_rate.stage_metrics import compute_metrics_per_rate_stage, list_stage_spans
 from ycsbpy.report.formatting.text_table import format_text_table
 from ycsbpy.wording import format_elapsed_hms, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["build_rate_stage_table", "format_rate_stage_table"]
+__all__ = ["build_rate_stage_table", "describe_many_stages", "format_rate_stage_table"]
+
+_MAX_STAGES_IN_TABLE = 20
 
 
 def build_rate_stage_table(summary: Summary, *, service: bool = False) -> list[list[str]]:
-    """Return a header, and a row of metrics for each stage of the target rate schedule; empty without a schedule."""
+    """Return a header, and a row of metrics for each stage of the target rate; empty with none or many of them."""
+    if len(list_stage_spans(summary.targets)) > _MAX_STAGES_IN_TABLE:
+        return []
     stages = compute_metrics_per_rate_stage(summary.targets, summary.windows, summary.batch, service=service)
     if not stages:
         return []
@@ -37,3 +41,16 @@ def format_rate_stage_table(summary: Summary, *, service: bool = False) -> list[
     """Format a text table with the metrics of each stage of the target rate schedule, followed by an empty line."""
     rows = build_rate_stage_table(summary, service=service)
     return [*format_text_table(rows, numeric_columns=range(1, len(rows[0]))), ""] if rows else []
+
+
+def describe_many_stages(summary: Summary, *, service: bool = False) -> list[tuple[str, str]]:
+    """Return the (title, sentence) pair that stands for the table if there are many stages, and otherwise nothing."""
+    count = len(list_stage_spans(summary.targets))
+    if count <= _MAX_STAGES_IN_TABLE:
+        return []
+    text = f"{count:,} planned"
+    stages = compute_metrics_per_rate_stage(summary.targets, summary.windows, summary.batch, service=service)
+    if worst := max((one for one in stages if one.total.count), key=lambda one: one.total.p99_ns, default=None):
+        text += f"; worst p99: {worst.total.time(worst.total.p99_ns)} at {format_elapsed_hms(worst.start_s)}"
+        text += f", target {format_rate(worst.target * summary.batch)}/s"
+    return [("Stages", text)]

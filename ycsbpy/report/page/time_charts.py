@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import in_records
 from ycsbpy.measure.series_names import denotes_successful_operations
+from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.measure.windows import Window, without_short_end
 from ycsbpy.report.chart import ChartLine, ChartPanel, EventMarker, HighlightedXRange, ReferenceLine, render_chart
 from ycsbpy.report.formatting.table_regions import get_region_counts
@@ -106,7 +107,7 @@ def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> ChartPanel
     lines = [ChartLine("successful", points, "rate", legend_value=summary.throughput)]
     levels = []
     if summary.targets:
-        targets = [(at, summary.target_at(at)) for at, _ in points]
+        targets = [(_midpoint_s(one), mean_target_rate(summary.targets, one.start_ns, one.end_ns)) for one in windows]
         lines.append(ChartLine("target", targets, "target dashed", legend_value=summary.target))
     elif summary.target is not None:
         levels.append(ReferenceLine(summary.target, "target"))

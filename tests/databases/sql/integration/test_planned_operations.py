@@ -478,6 +478,36 @@ def test_python_takes_over_at_the_first_operation_that_needs_it(server, counters
     assert summary.accounting.ok == calls.transactions == calls.statements["COMMIT"].count == 1600
 
 
+@on(MariaDB, PostgreSQL)
+@pytest.mark.parametrize(("first", "engine"), [(0, "python"), (1500, "mixed")])
+def test_an_operation_that_uses_the_time_is_not_planned(server, counters, first, engine):
+    times = {}
+
+    async def it(db, draw):
+        await db.sql(ADD.format(counters), 1)
+        if draw.number >= first:
+            times.setdefault(draw.number, []).append(draw.seconds)
+
+    summary = run(server, scenario_of(it), operationcount=first + 3, target=10_000)
+    assert (summary.engine, summary.accounting.ok) == (engine, first + 3)
+    assert "uses draw.seconds" in summary.why_python
+    assert [(number, time) for number, each in sorted(times.items()) for time in each] == [
+        (number, number / 10_000) for number in range(first, first + 3)
+    ]
+
+
+@on(PostgreSQL)
+def test_the_time_is_right_after_an_empty_result(server):
+    times = []
+
+    async def it(db, draw):
+        if not await db.sql("SELECT 1 WHERE 1 = 0"):
+            times.append(draw.seconds)
+
+    assert run(server, scenario_of(it), operationcount=3, target=1000).engine == "python"
+    assert times == [0, 0.001, 0.002]
+
+
 @on(PostgreSQL)
 def test_a_rare_branch_that_needs_python_is_a_script_error_and_rolled_back(server, counters):
     async def it(db, draw):
