@@ -10,8 +10,8 @@ that users of the database experience.
 from __future__ import annotations
 
 import math
+from bisect import bisect_right
 from dataclasses import dataclass, field, fields, replace
-from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
@@ -31,7 +31,7 @@ from ycsbpy.measure.series_names import denotes_successful_operations
 from ycsbpy.measure.server_info import RegionCounts, WriteCheck  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.skipped_records import count_already_loaded_records
 from ycsbpy.measure.sql_throughput import count_queries
-from ycsbpy.measure.target_rate.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage
+from ycsbpy.measure.target_rate.stage_metrics import RateStageMetrics, compute_metrics_per_rate_stage, mean_target_rate
 from ycsbpy.measure.verdict_lines import list_verdict_lines
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
@@ -386,9 +386,10 @@ class Summary:
 
     def target_at(self, second: float) -> float | None:
         """Return the target rate at a time since the start; ``None`` without a target."""
-        for (begin, rate), (end, next_rate) in pairwise(self.targets):
-            if begin <= second < end:
-                return rate + (next_rate - rate) * (second - begin) / (end - begin)
+        following = bisect_right(self.targets, second, key=lambda point: point[0])
+        if 0 < following < len(self.targets):
+            (begin, rate), (end, next_rate) = self.targets[following - 1 : following + 1]
+            return rate + (next_rate - rate) * (second - begin) / (end - begin)
         return 0.0 if self.targets else self.target
 
     @property
@@ -527,6 +528,8 @@ class Summary:
 
         With ``over_time``, these rows are given for each second of the run. With ``periods``, there is instead a row
         for each period of each of the ``impacts``. ``count`` and ``rate`` count a batch as one operation.
+
+        If the run has a target rate, the rows of each second have its ``target``, which is that of all operations.
         """
         if periods:
             return notebook.to_data_frame(period_rows(self.impacts), None)
@@ -536,10 +539,12 @@ class Summary:
         )
 
     def plot(self) -> Any:
-        """Return a ``matplotlib`` figure of throughput and latency over time."""
+        """Return a ``matplotlib`` figure of throughput, target rate and latency over time."""
         points = [point for point in self._time_series_rows() if point["operation"] == TOTAL]
         for point, window in zip(points, without_short_end(self.windows), strict=True):
             point["rate"] = in_records(window.glance(block_sizes=self.block_sizes), self.batch).rate
+            if "target" in point:
+                point["target"] *= self.batch
         return notebook.plot(points, "records" if self.glance(records=True).unit == "records" else "operations")
 
     def save(self, path: str | Path) -> None:
@@ -585,10 +590,13 @@ class Summary:
         points = []
         for window in without_short_end(self.windows):
             total = window.get() or WindowSeries(CoarseCounts())
+            target = mean_target_rate(self.targets, window.start_ns, window.end_ns) if self.targets else self.target
             for name, series in (*window.series.items(), (TOTAL, total)):
                 counts = series.latencies()
                 percentiles_ns = {rank: counts.value_at_percentile(rank) for rank in PERCENTILES}
                 metrics = _metric_columns(series, percentiles_ns, window.seconds)
+                if target is not None:
+                    metrics["target"] = target / self.batch
                 points.append({"second": round(window.start_ns / NS_PER_SECOND, 3), "operation": name, **metrics})
         return points
 
