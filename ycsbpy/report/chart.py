@@ -147,7 +147,7 @@ def render_chart(
     *,
     begin: float,
     end: float,
-    axis: Literal["time", "percentile", "rate", "names", "date"] = "time",
+    axis: Literal["time", "percentile", "rate", "names", "runs", "date"] = "time",
     bands: Sequence[HighlightedXRange] = (),
     wall_s: float | None = None,
     names: Sequence[str] = (),
@@ -156,7 +156,7 @@ def render_chart(
 
     - ``begin``, ``end``: the range of the x axis.
     - ``axis``: what the x values mean. With ``"date"``, they are Unix times in seconds.
-    - ``names``: the labels for x = 0, 1, …, if ``axis`` is ``"names"``.
+    - ``names``: the labels for x = 0, 1, …, if ``axis`` is ``"names"``, or ``"runs"``, which labels only a few.
     - ``wall_s``: the Unix time at x = 0. If it is given, the chart also shows the time of day.
     """
     digits = {"percentile": 5, "names": 2}.get(axis, 1)

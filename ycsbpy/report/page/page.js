@@ -138,6 +138,13 @@ function axisOfNames(names) {
   };
 }
 
+// Return an axis of named runs, which can be thousands. The cursor shows the names between the ticks.
+function axisOfRuns(names) {
+  const ticks = (from, to, about) =>
+    roundSteps(from, to, about).filter((index) => Number.isInteger(index) && index >= from && index <= to);
+  return { ...axisOfNames(names), ticks };
+}
+
 // ---- points ----
 
 function nearest(positions, at) {
@@ -245,7 +252,7 @@ class Chart {
   // Load and draw the data in `source`, which is a new <figure> element if the page was refreshed.
   show(source) {
     const data = JSON.parse(source.querySelector("script").textContent);
-    this.axis = data.names ? axisOfNames(data.names) : AXES[data.x];
+    this.axis = data.names ? (data.x === "runs" ? axisOfRuns : axisOfNames)(data.names) : AXES[data.x];
     const axes = data.axes.map((values) => values.map(this.axis.position));
     for (const panel of data.panels)
       for (const line of panel.lines) {
