@@ -225,7 +225,7 @@ def test_only_a_store_that_may_be_in_python_gets_the_note_on_it(planted, build):
 
 def test_a_sweep_resumes_only_with_the_same_flag(planted):
     planted.sweep()
-    with pytest.raises(UsageError, match="made without --functions"):
+    with pytest.raises(UsageError, match="other settings"):
         planted.sweep(functions=True)
     planted.samples_of, planted.folder = many_changes, planted.folder.with_name("other")
     planted.sweep(functions=True)
