@@ -8,7 +8,7 @@ from ycsbpy.measure.capacity import CapacitySearchResult
 from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.measure.diagnosis import Breakdown, Diagnosis, Finding
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.impacts import Impact, Period
+from ycsbpy.measure.impacts import DowntimeStretch, Impact, Period
 from ycsbpy.measure.objectives import Verdict
 from ycsbpy.measure.overview import Glance
 from ycsbpy.measure.problems import Problem
@@ -32,6 +32,7 @@ __all__ = [
     "ComparisonResult",
     "ComparisonRow",
     "Diagnosis",
+    "DowntimeStretch",
     "Dropped",
     "ErrorCount",
     "Finding",

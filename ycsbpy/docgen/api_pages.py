@@ -129,6 +129,7 @@ API_PAGES = (
             _received("ycsbpy.results.RateStageMetrics", "Read the metrics of one stage of a load profile."),
             _received("ycsbpy.results.Impact", "Learn what an outage or a command of `during` has cost."),
             _received("ycsbpy.results.Period", "Read the metrics before, during or after it."),
+            _received("ycsbpy.results.DowntimeStretch", "Check a period's downtime against a server's log."),
             _received("ycsbpy.results.Recovery", "Learn when the throughput was back after errors."),
             _received("ycsbpy.results.WriteCheck", "Count the writes that the database has lost."),
         ),

@@ -17,6 +17,7 @@ __all__ = [
     "MIN_DELAY_NS",
     "PERIOD_NAMES",
     "RESTART_NOTE",
+    "DowntimeStretch",
     "Impact",
     "Period",
     "period_rows",
@@ -32,6 +33,22 @@ MIN_DELAY_NS = 500_000_000
 """An operation that takes up to this long is never a disturbance by itself."""
 BUCKET_WIDTH = 1 / 16
 """The greatest relative width of a bucket in the histograms of single seconds."""
+
+
+@dataclass(frozen=True, slots=True)
+class DowntimeStretch:
+    """One uninterrupted part of a downtime, with the times that a server's log can confirm.
+
+    - ``start_s``, ``end_s``: the seconds since the run began.
+    - ``start_wall_ns``, ``end_wall_ns``: the same times by the client's clock, in nanoseconds since 1970.
+    - ``kind``: the kind of operation that did not succeed, or ``TOTAL`` for all.
+    """
+
+    start_s: float
+    end_s: float
+    start_wall_ns: int
+    end_wall_ns: int
+    kind: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +69,7 @@ class Period:
     - ``lowest_rate``: the rate in the worst second; ``None`` in reports before version 0.12.0.
     - ``downtime_count``, ``longest_downtime_s``: the number of stretches in ``downtime_s``, and the longest of them;
       0 in reports before version 0.14.0.
+    - ``downtime_stretches``: these stretches, in the order of time; empty in reports before version 0.15.0.
     """
 
     start_s: float
@@ -70,6 +88,7 @@ class Period:
     lowest_rate: float | None = None
     downtime_count: int = 0
     longest_downtime_s: float = 0.0
+    downtime_stretches: tuple[DowntimeStretch, ...] = ()
 
     @property
     def seconds(self) -> float:
@@ -137,7 +156,7 @@ def period_rows(impacts: Iterable[Impact]) -> list[dict[str, object]]:
         for name, period in impact.periods.items():
             row = {"impact": number, "title": impact.title, "period": name, "seconds": period.seconds}
             for key, value in asdict(period).items():
-                if key != "changes":
+                if key not in ("changes", "downtime_stretches"):
                     row[key.replace("_ns", "_ms")] = (value / 1e6 or None) if key.endswith("_ns") else value
             row |= {f"{key.removesuffix('_ns')}_change": change for key, change in period.changes.items()}
             if name == "during":

@@ -11,7 +11,15 @@ from statistics import fmean
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.impacts import BUCKET_WIDTH, DEFAULT_STEADY_S, LOW_SHARE, PERIOD_NAMES, Impact, Period
+from ycsbpy.measure.impacts import (
+    BUCKET_WIDTH,
+    DEFAULT_STEADY_S,
+    LOW_SHARE,
+    PERIOD_NAMES,
+    DowntimeStretch,
+    Impact,
+    Period,
+)
 from ycsbpy.measure.objectives import TimeSpanMetrics, Verdict
 from ycsbpy.measure.outages.disturbance import (
     DisturbanceEnd,
@@ -203,6 +211,19 @@ def _with_last_responses(index: TimeSeriesCache, span: range) -> range:
     return range(span.start, len(index.ends_ns)) if span.stop == index.sending_window_count else span
 
 
+def _dated_stretches(downtime: Downtime, origin_wall_ns: int) -> tuple[DowntimeStretch, ...]:
+    return tuple(
+        DowntimeStretch(
+            start_s=one.start_ns / NS_PER_SECOND,
+            end_s=one.end_ns / NS_PER_SECOND,
+            start_wall_ns=origin_wall_ns + one.start_ns,
+            end_wall_ns=origin_wall_ns + one.end_ns,
+            kind=downtime.operation,
+        )
+        for one in downtime.stretches
+    )
+
+
 class _MeasuredPeriod:
     """A period with the values of its single seconds, which show its noise. Latencies are kept as logarithms."""
 
@@ -240,6 +261,7 @@ class _MeasuredPeriod:
             lowest_rate=min(self.values["rate"]),
             downtime_count=len(downtime.stretches),
             longest_downtime_s=max((one.length_ns for one in downtime.stretches), default=0) / NS_PER_SECOND,
+            downtime_stretches=_dated_stretches(downtime, summary.started_wall_ns),
         )
 
     def compare_with(self, before: _MeasuredPeriod, after: _MeasuredPeriod, target: float | None) -> None:
