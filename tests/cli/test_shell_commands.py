@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from typing import TYPE_CHECKING
 
@@ -10,7 +11,7 @@ import pytest
 from ycsbpy.cli.shell.prompt import ShellHistory, completion_candidates, tables_in_history
 from ycsbpy.cli.shell.shell import Shell
 from ycsbpy.drivers.memory import MemoryTables
-from ycsbpy.errors import DriverError, PropertyError, RunError, UsageError
+from ycsbpy.errors import DriverError, Interrupted, PropertyError, RunError, UsageError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -25,7 +26,10 @@ class Memory:
     def __init__(self) -> None:
         self.tables = MemoryTables(FIELDS)
 
-    def call(self, method: str, *arguments: object) -> Result:
+    async def scenario_keys(self, table):
+        return None
+
+    async def call(self, method: str, *arguments: object) -> Result:
         result: Result = getattr(self.tables, method)(*arguments)
         return result
 
@@ -36,16 +40,23 @@ class Answering:
     def __init__(self, answer: Result | type[BaseException]) -> None:
         self.answer = answer
 
-    def call(self, method: str, *arguments: object) -> Result:
+    async def scenario_keys(self, table):
+        return None
+
+    async def call(self, method: str, *arguments: object) -> Result:
         if isinstance(self.answer, Result):
             return self.answer
         raise self.answer
 
 
+def execute(made, line):
+    return asyncio.run(made.execute(line))
+
+
 def shell(*lines: str, as_json: bool = False, width: int | None = None) -> Shell:
     made = Shell(Memory(), "usertable", FIELDS, as_json=as_json, width=width)
     for line in lines:
-        assert made.execute(line)
+        assert execute(made, line)
     return made
 
 
@@ -118,7 +129,7 @@ def test_tables_are_kept_apart(capsys: pytest.CaptureFixture[str]) -> None:
     assert lines[1:4] == ["table other", "no record user1 in other", "table usertable"]
     assert lines[-1] == "table usertable"
     with pytest.raises(PropertyError):
-        made.execute("table a:b")
+        execute(made, "table a:b")
     assert made.table == "usertable"
 
 
@@ -133,7 +144,7 @@ def test_tables_are_kept_apart(capsys: pytest.CaptureFixture[str]) -> None:
 )  # fmt: skip
 def test_fields_have_to_be_known(line: str, message: str) -> None:
     with pytest.raises(UsageError) as caught:
-        shell().execute(line)
+        execute(shell(), line)
     assert message in str(caught.value)
 
 
@@ -144,8 +155,8 @@ def test_fields_have_to_be_known(line: str, message: str) -> None:
         ("insert a field0=b", Result(Outcome.UNKNOWN, error="timeout"),
          "insert a: the outcome is unknown: timeout"),
         ("update a field0=b", Result(Outcome.NOT_FOUND), "update a: no such record in usertable"),
-        ("read a", KeyboardInterrupt, "read a: interrupted"),
-        ("delete a", KeyboardInterrupt, "delete a: interrupted; the outcome is unknown"),
+        ("read a", asyncio.CancelledError, "read a: interrupted"),
+        ("delete a", asyncio.CancelledError, "delete a: interrupted; the outcome is unknown"),
     ],
 )  # fmt: skip
 @pytest.mark.parametrize("as_json", [False, True])
@@ -153,8 +164,8 @@ def test_failures_are_one_line(
     line: str, answer: Result | type[BaseException], message: str, as_json: bool, capsys: pytest.CaptureFixture[str]
 ) -> None:
     made = Shell(Answering(answer), "usertable", FIELDS, as_json=as_json)
-    with pytest.raises(RunError) as caught:
-        made.execute(line)
+    with pytest.raises(RunError if isinstance(answer, Result) else Interrupted) as caught:
+        execute(made, line)
     assert str(caught.value) == message
     printed = capsys.readouterr().out
     assert bool(printed) == (as_json and isinstance(answer, Result))
@@ -164,19 +175,19 @@ def test_failures_are_one_line(
 
 def test_an_invalid_answer_of_a_driver_is_reported() -> None:
     with pytest.raises(DriverError, match="returned 9"):
-        Shell(Answering(Result(9)), "usertable", FIELDS).execute("read a")  # type: ignore[arg-type]
+        execute(Shell(Answering(Result(9)), "usertable", FIELDS), "read a")  # type: ignore[arg-type]
 
 
 def test_a_driver_that_says_no_keys_gets_numbers(capsys: pytest.CaptureFixture[str]) -> None:
     rows = [{"field0": b"a"}, {"field0": b"b"}]
-    Shell(Answering(Result(Outcome.OK, rows=rows)), "usertable", FIELDS).execute("scan a 2")
+    execute(Shell(Answering(Result(Outcome.OK, rows=rows)), "usertable", FIELDS), "scan a 2")
     assert capsys.readouterr().out.splitlines()[2:] == ["1       a", "2       b", "2 records"]
 
 
 def test_quit_is_the_last_line() -> None:
     made = shell()
-    assert not made.execute("quit")
-    assert not made.execute("EXIT")
+    assert not execute(made, "quit")
+    assert not execute(made, "EXIT")
 
 
 @pytest.mark.parametrize(
@@ -208,7 +219,7 @@ def test_completion(before: str, text: str, offered: list[str]) -> None:
 def test_keys_of_a_scan_are_offered_too() -> None:
     made = shell("insert user1 field0=a", "insert user2 field0=b")
     made.keys.clear()
-    made.execute("scan user 1")
+    execute(made, "scan user 1")
     assert completion_candidates(made, "read ", "") == ["user1 "]
 
 

@@ -109,7 +109,7 @@ def interrupt_once(asked: threading.Event) -> threading.Thread:
 
 def read_for_ever(database: ShellDatabase) -> None:
     while True:
-        database.call("read", "t", b"k", None)
+        database.run(database.call, "read", "t", b"k", None)
 
 
 def is_freeing(frame: FrameType | None) -> bool:
@@ -149,9 +149,9 @@ def interrupted_at(moment: int) -> Iterator[None]:
 def test_memory() -> None:
     with ShellDatabase("memory", make_config(), print) as database:
         assert database.driver_name == "memory"
-        assert database.call("insert", "t", b"k", {"field0": b"v"}).outcome is Outcome.OK
-        assert database.call("read", "t", b"k", None).row == {"field0": b"v"}
-        assert database.call("scan", "t", b"", 5, None).keys == [b"k"]
+        assert database.run(database.call, "insert", "t", b"k", {"field0": b"v"}).outcome is Outcome.OK
+        assert database.run(database.call, "read", "t", b"k", None).row == {"field0": b"v"}
+        assert database.run(database.call, "scan", "t", b"", 5, None).keys == [b"k"]
 
 
 def test_a_call_that_is_given_up_is_cancelled(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -159,10 +159,10 @@ def test_a_call_that_is_given_up_is_cancelled(monkeypatch: pytest.MonkeyPatch) -
     with opened(driver, monkeypatch) as database:
         thread = interrupt_once(driver.asked)
         with pytest.raises(KeyboardInterrupt):
-            database.call("read", "t", b"k", None)
+            database.run(database.call, "read", "t", b"k", None)
         thread.join()
         assert driver.cancelled.wait(60)
-        assert database.call("insert", "t", b"k", {"field0": b"v"}).outcome is Outcome.OK
+        assert database.run(database.call, "insert", "t", b"k", {"field0": b"v"}).outcome is Outcome.OK
 
 
 @pytest.mark.parametrize("blocks", [False, True])
@@ -176,9 +176,9 @@ def test_an_interrupt_at_any_moment_leaves_the_database_usable(blocks: bool, mon
             with pytest.raises(KeyboardInterrupt), interrupted_at(moment):
                 read_for_ever(database)
         if isinstance(driver, Blocking):
-            assert database.call("read", "t", b"k", None).row == {"field0": b"k"}
+            assert database.run(database.call, "read", "t", b"k", None).row == {"field0": b"k"}
         else:
-            assert database.call("insert", "t", b"k", {"field0": b"v"}).outcome is Outcome.OK
+            assert database.run(database.call, "insert", "t", b"k", {"field0": b"v"}).outcome is Outcome.OK
 
 
 @pytest.mark.parametrize("moment", range(0, 60, 4))
@@ -201,10 +201,10 @@ def test_a_driver_that_blocks_has_one_thread(monkeypatch: pytest.MonkeyPatch) ->
     with opened(driver, monkeypatch) as database:
         thread = interrupt_once(driver.asked)
         with pytest.raises(KeyboardInterrupt):
-            database.call("read", "t", b"first", None)
+            database.run(database.call, "read", "t", b"first", None)
         thread.join()
         driver.go_on.set()
-        assert database.call("read", "t", b"second", None).row == {"field0": b"second"}
+        assert database.run(database.call, "read", "t", b"second", None).row == {"field0": b"second"}
         assert len(driver.threads) == 1
         assert threading.current_thread().name not in driver.threads
 

@@ -9,14 +9,14 @@ text that it uses to ``require_utf8``.
 
 from __future__ import annotations
 
-import codecs
 import io
 import json
+import re
 import sys
-from contextlib import ExitStack, contextmanager
-from functools import partial
+from contextlib import ExitStack, closing, suppress
+from itertools import chain
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any
 
 import webencodings
 
@@ -31,6 +31,7 @@ __all__ = [
     "MIB",
     "NOT_UTF8",
     "is_utf8",
+    "numbered_line_batches",
     "numbered_lines",
     "parse_json",
     "path_for_display",
@@ -50,21 +51,8 @@ _NON_JSON_OUTPUT_PREFIXES = {
     "\n✓ ": "the printed result",
 }
 """The first characters of ycsbpy's non-JSON output files. Used to recognise one that is mistaken for a JSON report."""
+_LINE_PATTERN = re.compile(r".*\n|.+")
 _BOM = "\ufeff"
-
-
-class _Decoder(webencodings.IncrementalDecoder, codecs.IncrementalDecoder):  # type: ignore[misc]
-    """The decoder of webencodings, with the further methods that Python's text files call."""
-
-
-_CODEC = codecs.CodecInfo(
-    codecs.utf_8_encode,
-    codecs.utf_8_decode,
-    incrementalencoder=codecs.getincrementalencoder("utf-8"),
-    incrementaldecoder=partial(_Decoder, "utf-8"),
-    name="ycsbpy_input",
-)
-codecs.register({_CODEC.name: _CODEC}.get)
 
 
 def path_for_display(path: str | PathLike[str]) -> str:
@@ -95,37 +83,49 @@ def read_text(path: str | PathLike[str], limit: int, display_name: str = "", *, 
     display_name = display_name or path_for_display(path)
     too_large = UsageError(f"{display_name}: is too large; the limit is {limit / MIB:,g} MiB")
     blocks, size = [], 0
-    with _open_text(path, display_name, decompress=decompress) as file:
+    with suppress(OSError, ValueError):  # reading reports these
         if str(path) != "-" and Path(path).stat().st_size > limit:
             raise too_large
-        while block := file.read(_READ_CHUNK_SIZE):
-            size += len(block)
-            if size > limit:
-                raise too_large
-            if "\0" in block:
-                raise UsageError(f"{display_name}: {_NOT_TEXT}")
-            blocks.append(block)
+    for block in _read_blocks(path, display_name, decompress=decompress):
+        size += len(block)
+        if size > limit:
+            raise too_large
+        if "\0" in block:
+            raise UsageError(f"{display_name}: {_NOT_TEXT}")
+        blocks.append(block)
     return "".join(blocks)
 
 
 def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tuple[int, str], None, None]:
     """Yield ``(line number, line)`` for each non-blank line of a file, keeping the newline.
 
-    Only one line is held in memory. Raises ``UsageError`` if reading fails or a line exceeds ``max_length`` characters.
+    Little is held in memory. Raises ``UsageError`` if reading fails or a line exceeds ``max_length`` characters.
     """
-    display_name, number = path_for_display(path), 0
-    with _open_text(path, display_name, decompress=True) as file:
-        while line := file.readline(max_length + 1):
-            number += 1
-            if len(line) > max_length and line[-1] != "\n":
-                raise UsageError(
-                    f"{display_name}:{number}: the line is too long; the limit is {max_length / MIB:,g} MiB"
-                )
-            if number == 1 and "\0" in line:
-                raise UsageError(f"{display_name}: {_NOT_TEXT}")
-            line = line.removeprefix(_BOM)  # concatenated files have several
-            if line and not line.isspace():
-                yield number, line
+    with closing(numbered_line_batches(path, max_length)) as batches:
+        yield from chain.from_iterable(batches)
+
+
+def numbered_line_batches(path: str | PathLike[str], max_length: int) -> Generator[list[tuple[int, str]], None, None]:
+    """Yield the ``numbered_lines`` in lists of those that have arrived together. No list waits for more input."""
+    display_name, count = path_for_display(path), 0
+    unfinished: list[str] = []
+    length = 0
+    for block in _read_blocks(path, display_name, decompress=True):
+        length += len(block.partition("\n")[0])  # the other lines of a block are too short to matter
+        if length > max_length:
+            limit = f"{max_length / MIB:,g} MiB"
+            raise UsageError(f"{display_name}:{count + 1}: the line is too long; the limit is {limit}")
+        finished, newline, rest = block.rpartition("\n")
+        if block and not newline:
+            unfinished.append(block)
+            continue
+        lines = _LINE_PATTERN.findall("".join([*unfinished, finished, newline]))
+        unfinished, length = [rest], len(rest)
+        if lines and not count and "\0" in lines[0]:
+            raise UsageError(f"{display_name}: {_NOT_TEXT}")
+        unmarked = (line.removeprefix(_BOM) for line in lines)  # concatenated files have several
+        yield [(number, line) for number, line in enumerate(unmarked, count + 1) if line and not line.isspace()]
+        count += len(lines)
 
 
 def read_json(path: str | PathLike[str], limit: int) -> Any:
@@ -151,12 +151,12 @@ def parse_json(text: str) -> Any:
         raise ValueError(f"not JSON: {error.msg.lower().removesuffix(' at')} at {position}") from None
 
 
-@contextmanager
-def _open_text(path: str | PathLike[str], display_name: str, *, decompress: bool) -> Iterator[IO[str]]:
-    """Open a file as text. Whatever fails while it is read becomes a ``UsageError``."""
+def _read_blocks(path: str | PathLike[str], display_name: str, *, decompress: bool) -> Iterator[str]:
+    """Yield a file's text as it arrives, and an empty block at its end. Whatever fails becomes a ``UsageError``."""
+    decoder = io.IncrementalNewlineDecoder(webencodings.IncrementalDecoder("utf-8", "surrogateescape"), translate=True)
     try:
         with ExitStack() as stack:
-            data: IO[bytes]
+            data: Any
             if str(path) == "-":
                 data = sys.stdin.buffer
             else:
@@ -168,9 +168,12 @@ def _open_text(path: str | PathLike[str], display_name: str, *, decompress: bool
 
                 # xopen does not know the first bytes that pzstd writes.
                 data = xopen(data, "rb", threads=0, format="zst" if Path(path).suffix == ".zst" else None)
-            text = io.TextIOWrapper(data, _CODEC.name, "surrogateescape")
-            stack.callback(text.detach)  # standard input stays open
-            yield text
+            while chunk := data.read1(_READ_CHUNK_SIZE):
+                if block := decoder.decode(chunk):
+                    yield block
+            if block := decoder.decode(b"", final=True):
+                yield block
+            yield ""
     except (YcsbpyError, MemoryError):
         raise
     except UnicodeError:

@@ -128,6 +128,38 @@ def test_ctrl_c_ends_a_pipe_with_its_code() -> None:
     assert (process.returncode, errors) == (130, "ycsbpy: interrupted\n")
 
 
+def test_output_and_errors_keep_their_order_in_one_pipe() -> None:
+    done = subprocess.run(
+        [*COMMAND, "memory"], input="read a\nreed\n" * 6000, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        text=True, check=False, timeout=60, env=python_environment(),
+    )  # fmt: skip
+    lines = done.stdout.splitlines()
+    assert lines[::2] == ["no record a in usertable"] * 6000
+    assert [line.split(":")[1] for line in lines[1::2]] == [f" line {number}" for number in range(2, 12001, 2)]
+
+
+def test_a_line_is_answered_while_the_next_is_incomplete() -> None:
+    with subprocess.Popen(
+        [*COMMAND, "memory"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0, env=python_environment()
+    ) as process:
+        for text, key in ((b"read a\n\n# comment\nrea", b"a"), (b"d b\n", b"b")):
+            process.stdin.write(text)
+            assert process.stdout.readline() == b"no record %s in usertable\n" % key
+
+
+def test_ctrl_c_ends_a_pipe_that_is_busy(tmp_path: Path) -> None:
+    (tmp_path / "lines").write_text("read a\n" * 1_000_000)
+    with (tmp_path / "lines").open() as lines:
+        process = subprocess.Popen(
+            [*COMMAND, "memory"], stdin=lines, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=python_environment()
+        )
+    process.stdout.readline()
+    process.send_signal(signal.SIGINT)
+    output, errors = process.communicate(timeout=60)
+    assert (process.returncode, errors) == (130, b"ycsbpy: interrupted\n")
+    assert output.count(b"\n") < 900_000
+
+
 def test_a_terminal(tmp_path: Path) -> None:
     with Terminal([*COMMAND, "memory"], environment(tmp_path)) as shell:
         shell.wait_for("memory by memory; type help for all commands")

@@ -1,8 +1,8 @@
 """The interactive shell's database connection, whose requests Ctrl-C can interrupt.
 
-The driver runs on an event loop in a separate thread, so the main thread can handle Ctrl-C while it waits. Ctrl-C
-cancels the request of an asyncio driver. A synchronous driver runs in a third thread; its request cannot be cancelled,
-so the shell only stops waiting.
+The driver and the commands run on an event loop in a separate thread, so the main thread can wait for input and handle
+Ctrl-C. Ctrl-C cancels the request of an asyncio driver. A synchronous driver runs in a third thread; its request cannot
+be cancelled, so the shell only stops waiting.
 """
 
 from __future__ import annotations
@@ -12,29 +12,32 @@ import signal
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager, suppress
-from functools import partial
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, Self, TypeVar
 
-from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import get_table_admin
+from ycsbpy.cli.shell.scenario_keys import ScenarioKeys
+from ycsbpy.drivers.base import Driver, SyncDriver
+from ycsbpy.drivers.capabilities import capabilities_of, get_table_admin
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import JobEventLoop
+from ycsbpy.scenario.load_config import DataLoadingConfig
+from ycsbpy.tables.lifecycle.base import DataLifecycle
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterator
+    from collections.abc import Callable, Coroutine, Iterator
     from typing import Any
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.base import Driver
-    from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.jobs import database
     from ycsbpy.jobs.job import Notify
     from ycsbpy.ops import Result
 
 __all__ = ["ShellDatabase"]
 
+T = TypeVar("T")
+
 INTERRUPT_POLL_S = 0.05
 """The longest delay until Ctrl-C is noticed, in seconds."""
+_CANCELLATION_TIMEOUT_S = 2.0
 
 
 class ShellDatabase:
@@ -50,7 +53,8 @@ class ShellDatabase:
         self._open_cancelled = False
         self._open_databases: list[database.DatabaseUnderTest] = []
         self._writable_tables: set[str] = set()
-        self._existing_tables: set[object] = set()
+        self._existing_tables: set[str] = set()
+        self._scenario_keys: dict[str, ScenarioKeys | None] = {}
 
     def __enter__(self) -> Self:
         self._loop_task: asyncio.Task[None] | None = None
@@ -64,6 +68,7 @@ class ShellDatabase:
         except BaseException:
             self._cancel_connecting()
             raise
+        self._is_blocking = isinstance(self._driver, SyncDriver)
         return self
 
     def __exit__(self, *_exc: object) -> None:
@@ -76,37 +81,74 @@ class ShellDatabase:
         """The name of the driver in use."""
         return self._driver.name
 
-    def call(self, method: str, *arguments: object) -> Result:
-        """Call a method of the driver and wait for the result. Ctrl-C cancels the call and raises
-        ``KeyboardInterrupt``."""
-        if method not in ("read", "scan") and (table := str(arguments[0])) not in self._writable_tables:
+    def run(self, function: Callable[..., Coroutine[Any, Any, T]], *arguments: object) -> T:
+        """Run a coroutine function on the driver's event loop, and wait for its result.
+
+        Ctrl-C cancels it. That raises ``KeyboardInterrupt``, unless the function raises an error of its own.
+        """
+        ended: Future[asyncio.Task[T]] = Future()
+        tasks: list[asyncio.Task[T]] = []
+
+        def start() -> None:
+            tasks.append(self._loop.create_task(function(*arguments)))
+            tasks[0].add_done_callback(ended.set_result)
+
+        def cancel() -> None:
+            tasks[0].cancel()
+
+        with _collect_sigint_signals() as interrupts:
+            self._loop.call_soon_threadsafe(start)
+            _wait_interruptibly(ended, interrupts)
+            if interrupts:
+                self._loop.call_soon_threadsafe(cancel)
+                wait([ended], _CANCELLATION_TIMEOUT_S)
+        has_failed = ended.done() and not ended.result().cancelled() and ended.result().exception()
+        if interrupts and not has_failed:
+            raise KeyboardInterrupt
+        return ended.result().result()
+
+    async def call(self, method: str, table: str, *arguments: Any) -> Result:
+        """Call a method of the driver, or read a scenario's keys if the table has those. Use it within ``run``."""
+        if method != "delete" and (keys := await self.scenario_keys(table)):
+            return await keys.call(method, *arguments)
+        if method not in ("read", "scan") and table not in self._writable_tables:
             for each in self._open_databases:
                 each.check_writes_are_safe(self._notify, table)
             self._writable_tables.add(table)
-        function: Callable[..., Any] = getattr(self._driver, method)
-        catalog = (
-            get_table_admin(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
-        )
-        with _collect_sigint_signals() as interrupts:
-            if isinstance(self._driver, SyncDriver):
-                function = partial(self._loop.run_in_executor, self._executor, function)
-            future = asyncio.run_coroutine_threadsafe(self._call_driver(catalog, function, *arguments), self._loop)
-            _wait_interruptibly(future, interrupts)
-            if interrupts:
-                future.cancel()
-        if interrupts:
-            raise KeyboardInterrupt
-        return future.result()
+        if method == "insert" and table not in self._existing_tables:
+            await self._create_if_missing(table)
+        function = getattr(self._driver, method)
+        result: Result
+        if self._is_blocking:
+            result = await self._loop.run_in_executor(self._executor, function, table, *arguments)
+        else:
+            result = await function(table, *arguments)
+        return result
 
-    async def _call_driver(
-        self, catalog: Catalog | None, function: Callable[..., Awaitable[Result]], table: object, *arguments: object
-    ) -> Result:
-        """Await a driver method. If ``catalog`` is given, first create the table if it does not exist."""
-        if catalog is not None and table not in self._existing_tables:
-            if await catalog.is_empty(str(table)):
-                await catalog.create(str(table))
-            self._existing_tables.add(table)
-        return await function(table, *arguments)
+    async def scenario_keys(self, table: str) -> ScenarioKeys | None:
+        """Return the reader of a table that has a scenario's keys; ``None`` for a table of records."""
+        if table not in self._scenario_keys:
+            driver, keys = self._driver, None
+            has_keys = isinstance(driver, Driver) and "keys" in capabilities_of(driver).supported_query_apis
+            if has_keys and await self._belongs_to_scenario(table):
+                assert isinstance(driver, Driver)
+                keys = ScenarioKeys(driver, table)
+            self._scenario_keys[table] = keys
+        return self._scenario_keys[table]
+
+    async def _belongs_to_scenario(self, name: str) -> bool:
+        if isinstance(self._config, DataLoadingConfig) and name == self._config.text("table"):
+            return True
+        if (table := DataLifecycle().open_table(self._driver, self._config, name)) is None:
+            return False
+        await table.refresh_metadata()
+        return table.dataset_manifest is not None and table.dataset_manifest.is_from_scenario
+
+    async def _create_if_missing(self, table: str) -> None:
+        catalog = None if self._driver.needs_tikv else get_table_admin(self._driver, self._config)
+        if catalog is not None and await catalog.is_empty(table):
+            await catalog.create(table)
+        self._existing_tables.add(table)
 
     def _cancel_connecting(self) -> None:
         """Cancel opening the database and wait until everything started for it has been cleaned up."""

@@ -35,8 +35,11 @@ MAX_SCAN_RECORDS = 1_000_000
 """The maximum number of records per scan, because the whole result is held in memory."""
 
 _WHITESPACE = " \t\r\n"
+_SPECIAL_CHARS = "\"'\\\v\f"
+"""The quotes, the backslash, and the characters that only ``bytes.split`` takes for blanks."""
 _BYTE_BY_ESCAPE = {"n": b"\n", "t": b"\t", "r": b"\r"}
 _ESCAPE_BY_CHAR = {"\n": "\\n", "\t": "\\t", "\r": "\\r", "\\": "\\\\"}
+_NEEDS_QUOTES_PATTERN = re.compile(r"[\s\"'#]")
 _HEX_ESCAPE_PATTERN = re.compile(r"x([0-9A-Fa-f]{2})")
 _SCAN_COUNT_PATTERN = re.compile(r"[0-9]{1,9}")
 
@@ -110,6 +113,8 @@ def canonical_command_name(name: str) -> str:
 
 def split_words(line: str) -> list[bytes]:
     """Split a line into words. Raises ``UsageError`` for an unclosed quote or a malformed ``\\xNN``."""
+    if line.isascii() and not any(map(line.__contains__, _SPECIAL_CHARS)):  # most lines; this is much faster
+        return line.encode().split()
     result: list[bytes] = []
     word: bytearray | None = None  # None between words, because "" is an empty word
     quote = ""
@@ -159,7 +164,8 @@ def _encode_char(char: str) -> bytes:
 
 def escape_bytes(data: bytes) -> str:
     """Format bytes as one line of text, with backslash escapes for everything except printable UTF-8."""
-    return "".join(_escape_char(char) for char in data.decode("utf-8", "surrogateescape"))
+    text = data.decode("utf-8", "surrogateescape")
+    return text.replace("\\", "\\\\") if text.isprintable() else "".join(map(_escape_char, text))
 
 
 def _escape_char(char: str) -> str:
@@ -173,7 +179,7 @@ def _escape_char(char: str) -> str:
 def quote_bytes(data: bytes) -> str:
     """Escape and quote bytes so that the shell parses them back as one word."""
     text = escape_bytes(data)
-    if text and not any(char.isspace() or char in "\"'#" for char in text):
+    if text and not _NEEDS_QUOTES_PATTERN.search(text):
         return text
     return '"' + text.replace('"', '\\"') + '"'
 

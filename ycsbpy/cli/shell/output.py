@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import json
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cli.shell.language import COMMANDS, escape_bytes, quote_bytes
@@ -20,12 +21,22 @@ if TYPE_CHECKING:
 
 __all__ = ["format_record", "format_records", "format_result_json", "help_lines"]
 
+_JSON_ENCODER = json.JSONEncoder(ensure_ascii=False)
+
 
 def format_record(row: Row) -> list[str]:
     """Format one record with a line per field."""
-    return format_columns(
-        ("Field", "Value"), [(_escape_field_name(name), escape_bytes(value)) for name, value in row.items()]
-    )
+    header, underline, *labels = _record_labels(tuple(row))
+    lines = [(label + escape_bytes(value)).rstrip() for label, value in zip(labels, row.values(), strict=True)]
+    return [f"{header}Value", f"{underline}-----", *lines]
+
+
+@lru_cache(maxsize=16)
+def _record_labels(fields: tuple[str, ...]) -> list[str]:
+    """Return the first column of a record's table, padded up to the second. Most records have the same fields."""
+    cells = ["Field", "-----", *map(_escape_field_name, fields)]
+    width = max(map(len, cells)) + 2
+    return [cell.ljust(width) for cell in cells]
 
 
 def format_records(rows: Sequence[Row], keys: Sequence[bytes] | None, width: int | None) -> list[str]:
@@ -83,7 +94,9 @@ def format_result_json(command: str, table: str, key: bytes, result: Result) -> 
         ]
     if result.error:
         payload |= {"error": sanitize_for_output(result.error), "detail": sanitize_for_output(result.detail)}
-    line = json.dumps(payload, ensure_ascii=False)
+    line = _JSON_ENCODER.encode(payload)
+    if line.isprintable():
+        return line
     return "".join(char if char.isprintable() else json.dumps(char)[1:-1] for char in line)
 
 

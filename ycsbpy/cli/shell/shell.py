@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
+import sys
 import time
-from typing import TYPE_CHECKING, Protocol
-
-import click
+from typing import TYPE_CHECKING, Any, Protocol
 
 from ycsbpy.cli.shell.language import (
     DatabaseCommand,
@@ -16,10 +16,11 @@ from ycsbpy.cli.shell.language import (
     quote_bytes,
 )
 from ycsbpy.cli.shell.output import format_record, format_records, format_result_json, help_lines
+from ycsbpy.cli.shell.scenario_keys import VALUE_FIELD
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.rowcodec import table_prefix
-from ycsbpy.errors import DriverError, RunError, UsageError, did_you_mean
+from ycsbpy.errors import DriverError, Interrupted, RunError, UsageError, did_you_mean
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -35,7 +36,9 @@ _NS_PER_MS = 1e6
 class ShellDatabaseClient(Protocol):
     """The interface that the shell needs from a database."""
 
-    def call(self, method: str, *arguments: object) -> Result: ...
+    async def call(self, method: str, table: str, *arguments: Any) -> Result: ...
+
+    async def scenario_keys(self, table: str) -> object: ...
 
 
 class Shell:
@@ -61,21 +64,21 @@ class Shell:
         self._database = database
         self._as_json = as_json
 
-    def execute(self, line: str) -> bool:
+    async def execute(self, line: str) -> bool:
         """Run one line. Returns False if the shell should end.
 
-        Raises ``UsageError`` for an invalid line and ``RunError`` for a failed command. The shell can be used
-        afterwards.
+        Raises ``UsageError`` for an invalid line, ``RunError`` for a failed command, and ``Interrupted`` for a
+        cancelled one. The shell can be used afterwards.
         """
         match parse_command_line(line):
+            case DatabaseCommand() as call:
+                await self._call_driver(call)
             case QuitCommand():
                 return False
             case HelpCommand(name):
                 _print_lines(help_lines(name))
             case SwitchTableCommand(name):
                 self._use_table(name)
-            case DatabaseCommand() as call:
-                self._call_driver(call)
         return True
 
     def _use_table(self, name: str) -> None:
@@ -85,17 +88,20 @@ class Shell:
             self.tables[name] = None
         _print_lines([f"table {printable(self.table)}"])
 
-    def _call_driver(self, call: DatabaseCommand) -> None:
+    async def _call_driver(self, call: DatabaseCommand) -> None:
         method, key, arguments = call
-        if arguments:
-            self._reject_unknown_fields(arguments[-1] or ())
+        if arguments and (names := arguments[-1]):
+            if not await self._database.scenario_keys(self.table):
+                _reject_unknown_fields(names, self.fields)
+            elif method in ("read", "scan"):
+                _reject_unknown_fields(names, [VALUE_FIELD])
         started = time.perf_counter_ns()
         try:
-            result = self._database.call(method, self.table, key, *arguments)
-        except KeyboardInterrupt:
+            result = await self._database.call(method, self.table, key, *arguments)
+        except asyncio.CancelledError:
             wrote = method in ("insert", "update", "delete")
             doubt = "; the outcome is unknown" if wrote else ""
-            raise RunError(f"{method} {quote_bytes(key)}: interrupted{doubt}") from None
+            raise Interrupted(f"{method} {quote_bytes(key)}: interrupted{doubt}") from None
         taken = f" ({(time.perf_counter_ns() - started) / _NS_PER_MS:.1f} ms)" if self.width is not None else ""
         self._save_keys_for_completion(key, result)
         if self._as_json:
@@ -103,13 +109,8 @@ class Shell:
         elif result.outcome is Outcome.OK or (result.outcome is Outcome.NOT_FOUND and method != "update"):
             lines = self._format_result(method, key, result)
             _print_lines([*lines[:-1], lines[-1] + taken])
-        self._raise_if_failed(method, key, result)
-
-    def _reject_unknown_fields(self, names: Iterable[str]) -> None:
-        for name in names:
-            if name not in self.fields:
-                near = did_you_mean(name, self.fields)
-                raise UsageError(f'unknown field "{name}"; the fields are {_format_field_range(self.fields)}{near}')
+        if result.outcome is not Outcome.OK:
+            self._raise_if_failed(method, key, result)
 
     def _save_keys_for_completion(self, key: bytes, result: Result) -> None:
         if result.outcome is Outcome.OK:
@@ -134,9 +135,16 @@ class Shell:
                 raise RunError(f"{what}: the outcome is unknown: {why}")
             case Outcome.NOT_FOUND if method == "update":
                 raise RunError(f"{what}: no such record in {self.table}")
-            case Outcome.OK | Outcome.NOT_FOUND:
+            case Outcome.NOT_FOUND:
                 return
         raise DriverError(f"{what}: the driver returned {result.outcome!r}")
+
+
+def _reject_unknown_fields(names: Iterable[str], fields: Sequence[str]) -> None:
+    for name in names:
+        if name not in fields:
+            near = did_you_mean(name, fields)
+            raise UsageError(f'unknown field "{name}"; the fields are {_format_field_range(fields)}{near}')
 
 
 def _format_field_range(fields: Sequence[str]) -> str:
@@ -144,4 +152,6 @@ def _format_field_range(fields: Sequence[str]) -> str:
 
 
 def _print_lines(lines: Sequence[str]) -> None:
-    click.echo("\n".join(lines))
+    """Print at once, so that the lines keep their order with errors, and a program that waits for them goes on."""
+    sys.stdout.write("\n".join(lines) + "\n")
+    sys.stdout.flush()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import io
 import shutil
 import sys
@@ -14,7 +15,7 @@ from ycsbpy.cli.java import accept_java_properties
 from ycsbpy.cli.shell.database import ShellDatabase
 from ycsbpy.cli.shell.prompt import read_interactive_input
 from ycsbpy.cli.shell.shell import Shell
-from ycsbpy.config.input_files import MIB, numbered_lines
+from ycsbpy.config.input_files import MIB, numbered_line_batches
 from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import Interrupted, YcsbpyError
@@ -22,11 +23,13 @@ from ycsbpy.jobs.table_queries import fetch_table_config
 from ycsbpy.wording import WarningLine
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable
 
 __all__ = ["shell"]
 
 _MAX_LINE_LENGTH = 64 * MIB
+_LINES_BETWEEN_YIELDS = 16
+"""A script yields to the event loop this often, so that Ctrl-C can end it even if the driver never waits."""
 
 
 @click.command()
@@ -61,43 +64,52 @@ def shell(arguments: BenchArguments, commands: tuple[str, ...], as_json: bool) -
             _print_to_stderr(
                 f"{arguments.database} by {database.driver_name}; type help for all commands, Ctrl-D to leave"
             )
-            _run_interactive(session, read_interactive_input(session))
+            _run_interactive(database, session, read_interactive_input(session))
             return
-        code = _run_non_interactive(session, _read_lines_with_locations(commands))
+        code = _run_non_interactive(database, session, commands)
     if code:
         click.get_current_context().exit(code)
 
 
-def _run_interactive(session: Shell, lines: Iterable[str]) -> None:
-    """Run interactively entered lines. Errors are printed and do not end the shell."""
+def _run_interactive(database: ShellDatabase, session: Shell, lines: Iterable[str]) -> None:
+    """Run interactively entered lines. Errors are printed, and neither they nor Ctrl-C end the shell."""
     for line in lines:
         try:
-            if not session.execute(line):
+            if not database.run(session.execute, line):
                 return
         except YcsbpyError as error:
             _print_to_stderr(f"ycsbpy: {error}")
+        except KeyboardInterrupt:
+            continue
 
 
-def _read_lines_with_locations(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
-    """Yield ``(location, line)`` for each ``-c`` command, or else for each line of standard input."""
-    if commands:
-        yield from (("-c", line) for line in commands)
-        return
-    for number, line in numbered_lines("-", _MAX_LINE_LENGTH):
-        yield f"line {number}", line
+def _run_non_interactive(database: ShellDatabase, session: Shell, commands: tuple[str, ...]) -> int:
+    """Run the ``-c`` commands, or else standard input. Print errors, and return the exit code of the first one.
 
-
-def _run_non_interactive(session: Shell, lines: Iterable[tuple[str, str]]) -> int:
-    """Run all lines, print errors, and return the exit code of the first error."""
+    All lines that have arrived go to the driver's thread together, because a handover takes longer than a request.
+    """
     code = 0
-    try:
-        for where, line in lines:
+
+    async def run_batch(lines: Iterable[tuple[int, str]]) -> bool:
+        nonlocal code
+        for number, line in lines:
+            if not number % _LINES_BETWEEN_YIELDS:
+                await asyncio.sleep(0)
             try:
-                if not session.execute(line):
-                    break
+                if not await session.execute(line):
+                    return False
+            except Interrupted:
+                raise
             except YcsbpyError as error:
-                _print_to_stderr(f"ycsbpy: {where}: {error}")
+                _print_to_stderr(f"ycsbpy: {'-c' if commands else f'line {number}'}: {error}")
                 code = code or error.exit_code
+            session.keys.clear()  # only a prompt completes them
+        return True
+
+    try:
+        for batch in [list(enumerate(commands))] if commands else numbered_line_batches("-", _MAX_LINE_LENGTH):
+            if not database.run(run_batch, batch):
+                break
     except KeyboardInterrupt:
         raise Interrupted("interrupted") from None
     return code
