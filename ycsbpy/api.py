@@ -137,7 +137,7 @@ def run(
     on_progress: Callable[[Progress], object] | None = None,
     baseline: ReportSources | None = None,
     fail_on: str | Sequence[str] = (),
-    fail_inconclusive: bool = False,
+    fail_inconclusive: bool = True,
     junit: str | Path | None = None,
     check: bool | None = None,
     during: Action | Sequence[Action] | None = None,
@@ -151,7 +151,7 @@ def run(
     ``database``, ``driver``, ``workload``, ``workers``, ``save``, ``stop``, ``on_progress`` and ``go_ycsb``.
 
     - ``baseline``, ``fail_on``, ``fail_inconclusive``: compare the result with earlier runs, as ``compare`` does. A
-      regression beyond ``fail_on`` is listed in ``summary.problems``.
+      gate that has not passed is listed in ``summary.problems``.
     - ``junit``: a file for JUnit XML.
     - ``check``: run the scenario's consistency checks afterwards. A failure is listed in ``summary.problems``, with
       ``exit_code`` set to 3.
@@ -172,7 +172,7 @@ def run(
         on_progress,
         go_ycsb,
     )
-    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
+    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive and bool(fail_on))
     with call.using_workload():
         return _last_phase_summary(call.run(call.build_job("run", plan_during(during, steady)), earlier, junit))
 
@@ -220,7 +220,7 @@ async def run_async(
     on_progress: Callable[[Progress], object] | None = None,
     baseline: ReportSources | None = None,
     fail_on: str | Sequence[str] = (),
-    fail_inconclusive: bool = False,
+    fail_inconclusive: bool = True,
     junit: str | Path | None = None,
     check: bool | None = None,
     during: Action | Sequence[Action] | None = None,
@@ -241,7 +241,7 @@ async def run_async(
         on_progress,
         go_ycsb,
     )
-    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
+    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive and bool(fail_on))
     with call.using_workload():
         job = await asyncio.to_thread(call.build_job, "run", plan_during(during, steady))
         return _last_phase_summary(await call.run_async(job, earlier, junit))
@@ -260,7 +260,7 @@ def capacity(
     max_rate: float | None = None,
     baseline: ReportSources | None = None,
     fail_on: str | Sequence[str] = (),
-    fail_inconclusive: bool = False,
+    fail_inconclusive: bool = True,
     junit: str | Path | None = None,
     go_ycsb: str | Path | None = None,
     **more: Any,
@@ -276,7 +276,7 @@ def capacity(
     call = _BenchmarkRequest(
         files, database, {**(properties or {}), **more}, driver, workload, workers, save, go_ycsb=go_ycsb
     )
-    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
+    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive and bool(fail_on))
     search = make_capacity_search_executor(minutes, call.make_job_executor(), max_rate)
     with call.using_workload():
         job = build_capacity_job(

@@ -10,6 +10,7 @@
     ├── ClusterError                4   the cluster could not be started, reached or verified
     │   └── NoClusterError          4   the user names no cluster, and none runs on this machine
     ├── ObjectiveMissed             5   the run succeeded but missed an objective, such as a latency
+    ├── Inconclusive                6   the runs give too little evidence for a gate
     └── Interrupted               130   Ctrl-C (128 + SIGINT); the results so far were reported
 
 A message is one line that names the problem, its place and, if possible, a correction. Failed operations do not raise
@@ -28,6 +29,7 @@ __all__ = [
     "ClusterError",
     "DataIntegrityError",
     "DriverError",
+    "Inconclusive",
     "Interrupted",
     "NoClusterError",
     "NotSupportedError",
@@ -139,6 +141,12 @@ class ObjectiveMissed(YcsbpyError):  # noqa: N818  the run itself worked
     """The run missed a service-level objective."""
 
     exit_code = 5
+
+
+class Inconclusive(YcsbpyError):  # noqa: N818  the runs themselves worked
+    """The runs neither prove a regression beyond a gate's limit, nor rule it out."""
+
+    exit_code = 6
 
 
 class Interrupted(YcsbpyError):  # noqa: N818  not an error

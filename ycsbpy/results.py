@@ -16,10 +16,11 @@ from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.server_info import WriteCheck
 from ycsbpy.measure.target_rate.stage_metrics import RateStageMetrics
 from ycsbpy.measure.windows import Window
-from ycsbpy.report.compare_documents import Comparison
-from ycsbpy.report.comparison.rows import ComparisonRow
+from ycsbpy.comparison.result import Comparison
+from ycsbpy.comparison.rows import ComparisonRow
 from ycsbpy.report.sweep.function_changes import FunctionChange
-from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
+from ycsbpy.comparison.run import SweepRunResult
+from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.statistics.comparison import MetricChange
 from ycsbpy.tables.actions.drop import Dropped
 

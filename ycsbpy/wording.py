@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import TYPE_CHECKING, Self
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 __all__ = [
     "WarningLine",
@@ -14,6 +17,7 @@ __all__ = [
     "format_latency",
     "format_rate",
     "format_seconds",
+    "format_truncated_list",
     "without_warning_prefix",
 ]
 
@@ -121,3 +125,10 @@ def format_go_duration(ns: int) -> str:
     seconds = f"{rest / 1e9:.9f}".rstrip("0").rstrip(".")
     hours, minutes = divmod(minutes, 60)
     return (f"{hours}h" if hours else "") + (f"{minutes}m" if hours or minutes else "") + f"{seconds}s"
+
+
+def format_truncated_list(names: Iterable[str], limit: int = 4) -> str:
+    """Format the first few distinct names: ``a, b, c, d and 2 more``."""
+    distinct = list(dict.fromkeys(names))
+    text = ", ".join(distinct[:limit])
+    return f"{text} and {len(distinct) - limit} more" if len(distinct) > limit else text

@@ -4,17 +4,17 @@ import csv
 
 import pytest
 from click.testing import CliRunner
+from comparekit import compared
 
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.measure.summary import Interval
 from ycsbpy.ops import KIND_NAMES, Operation, OpKind
-from ycsbpy.report.compare_documents import compare_run_reports
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.formatting.durability import find_database_setup
-from ycsbpy.report.named_document import NamedReport
 from ycsbpy.report.page.run_report import render_run_report
+from ycsbpy.report.storage.report_sources import NamedReport
 from ycsbpy.workload.trace_formats.reader import TraceReader
 
 
@@ -116,4 +116,4 @@ def test_sqlite_reports_its_durability():
     setups = [find_database_setup(each.document) for each in (wal, delete)]
     assert [setup.syncs for setup in setups] == [False, True]
     assert setups[0].write_settings == {"journal_mode": "wal", "synchronous": "normal"}
-    assert any("acknowledged" in text for text in compare_run_reports([wal], [delete]).warnings)
+    assert any("acknowledged" in text for text in compared([wal], [delete]).warnings)

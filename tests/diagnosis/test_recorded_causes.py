@@ -4,6 +4,7 @@ import json
 from dataclasses import replace
 
 import pytest
+from comparekit import compared
 from recordings import recorded
 
 from ycsbpy._native.recording import LatencyCounts
@@ -12,12 +13,11 @@ from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, IN_STORES
 from ycsbpy.measure.server_info import DatabaseSetup, WriteCheck
-from ycsbpy.measure.store_info import diff_stores
+from ycsbpy.measure.store_info import diff_stores, summarize_stores
 from ycsbpy.measure.summary import Series
-from ycsbpy.report.compare_documents import compare_run_reports
 from ycsbpy.report.document import from_json, to_json
-from ycsbpy.report.named_document import NamedReport
 from ycsbpy.report.page.run_report import render_run_report
+from ycsbpy.report.storage.report_sources import NamedReport
 from ycsbpy.report.terminal.result_view import ResultView, as_text
 
 CAUSES = {
@@ -198,12 +198,12 @@ def test_a_page_has_no_bar_of_one_part_and_has_the_settings_at_its_end():
 def test_what_differs_between_two_clusters():
     first, *others = old = phase("light").diagnosis.stores
     config = {**first.config, "server.grpc-concurrency": "8", "server.addr": "elsewhere:1"}
-    assert diff_stores(old, [replace(first, cores=4, config=config, labels={"zone": "a"}), *others]) == [
+    assert differences(old, [replace(first, cores=4, config=config, labels={"zone": "a"}), *others]) == [
         ("cores", "2", "2 on 2, 4 on 1"),
         ("server.grpc-concurrency", "5", "5 on 2, 8 on 1"),
         ("label zone", "unset", "a on 1, unset on 2"),
     ]
-    assert diff_stores(old, [replace(store, cores=0, config={}) for store in old]) == diff_stores(old, []) == []
+    assert differences(old, [replace(store, cores=0, config={}) for store in old]) == differences(old, []) == []
 
 
 def test_a_comparison_names_what_differs():
@@ -211,6 +211,8 @@ def test_a_comparison_names_what_differs():
     stores = tuple(replace(store, cores=8) for store in old.diagnosis.stores)
     new = replace(old, started_wall_ns=1, diagnosis=replace(old.diagnosis, stores=stores))
     sides = ([NamedReport(name, replace(recorded("light"), phases=(run,)))] for name, run in (("a", old), ("b", new)))
-    assert [line for line in compare_run_reports(*sides).warnings if "clusters" in line] == [
-        "the clusters differ in cores: 2 → 8"
-    ]
+    assert [line for line in compared(*sides).warnings if "clusters" in line] == ["the clusters differ in cores: 2 → 8"]
+
+
+def differences(old, new):
+    return diff_stores(*(summarize_stores(stores) if stores else {} for stores in (old, new)))

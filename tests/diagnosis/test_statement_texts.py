@@ -8,12 +8,12 @@ import pytest
 import reportkit
 from planted_causes import recorded
 
+from ycsbpy.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.diagnosis.call_profiles import StatementProfile, choose_most_time_consuming_call
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
 from ycsbpy.measure.problems import ProblemCause
-from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, format_diagnosis
 from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section, render_session_activity_section

@@ -9,6 +9,7 @@ import pytest
 import recordings
 import reportkit
 import tidb_recordings
+from comparekit import compared, run_of
 
 import ycsbpy
 from ycsbpy._native.recording import LatencyCounts
@@ -16,12 +17,12 @@ from ycsbpy.diagnosis.conclusion import diagnose, diagnose_from_recorded_metrics
 from ycsbpy.measure.store_info import Store, StoreMetricsSample
 from ycsbpy.measure.summary import Accounting, Attempts, Series, Summary
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
-from ycsbpy.report.compare_documents import NamedReport, compare_run_reports
 from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.page.run_report import write_html_report
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
+from ycsbpy.report.storage.report_sources import NamedReport
+from ycsbpy.report.sweep.variants import SweepVariant
 
 MB, SECOND = 10**6, 10**9
 CPU, DISK, AMPLIFICATION, GROWTH = "cpu_ns_per_operation", "disk_mb_s", "write_amplification", "data_growth_bytes"
@@ -184,7 +185,7 @@ def test_the_result_has_one_line_and_the_report_keeps_the_figures(tmp_path):
     document = report("run", COST).document
     line = "150 µs of CPU time per operation, 120 MB/s written to disk, write amplification 4.0, data growth 2.7 GB"
     assert [text for title, text in phase_details(document.phases[0]) if title == "Store cost"] == [line]
-    assert "Store cost" not in dict(phase_details(report("run", {}).measured_phase))
+    assert "Store cost" not in dict(phase_details(report("run", {}).document.phases[-1]))
     write_html_report(document, str(tmp_path / "run.html"))
     assert line in (tmp_path / "run.html").read_text(encoding="utf-8")
     ycsbpy.write_document(document, str(tmp_path / "run.json"))
@@ -194,7 +195,7 @@ def test_the_result_has_one_line_and_the_report_keeps_the_figures(tmp_path):
 
 def test_a_comparison_has_the_means_of_the_figures_that_all_runs_have():
     new = [report("b", {CPU: 80_000, DISK: 50}), report("c", {CPU: 100_000})]
-    comparison = compare_run_reports([report("a", COST)], new)
+    comparison = compared([report("a", COST)], new)
     assert comparison_json(comparison)["store_cost"] == {"old": COST, "new": {CPU: 90_000}}
     assert "note: the stores' cost: 150 µs → 90 µs of CPU time per operation" in format_comparison_text(comparison)
 
@@ -202,7 +203,7 @@ def test_a_comparison_has_the_means_of_the_figures_that_all_runs_have():
 def test_a_sweep_has_a_table_and_columns():
     runs = {"on": COST, "off": {CPU: 90_000}}
     result = ycsbpy.SweepResult(
-        tuple(SweepVariant({"titan": name}, (SweepRunResult.from_report(report(name, runs[name])),)) for name in runs)
+        tuple(SweepVariant({"titan": name}, (run_of(report(name, runs[name])),)) for name in runs)
     )
     assert [line.split() for line in repr(result).splitlines()[-2:]] == [
         ["on", "150", "µs", "120", "MB/s", "4.0", "2.7", "GB"],

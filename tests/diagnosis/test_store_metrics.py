@@ -7,7 +7,7 @@ import pytest
 from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.diagnosis.scraper import scrape_interval_s, status_address
 from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
-from ycsbpy.measure.store_info import Store, diff_stores
+from ycsbpy.measure.store_info import Store, diff_stores, summarize_stores
 
 TEXT = b"""process_cpu_seconds_total 27
 # TYPE tikv_grpc_msg_duration_seconds histogram
@@ -120,7 +120,7 @@ def test_a_new_thread_counts_only_with_its_work_during_the_run(scrapes, used_s):
 
 def test_only_the_hash_of_a_build_is_shortened():
     old, new = ([Store(1, "", git_hash=build)] for build in ("ycsbpy-0.10.0", "0123456789abcdef"))
-    assert diff_stores(old, new) == [("build", "ycsbpy-0.10.0", "0123456789")]
+    assert diff_stores(summarize_stores(old), summarize_stores(new)) == [("build", "ycsbpy-0.10.0", "0123456789")]
 
 
 @pytest.mark.parametrize("host", ["0.0.0.0", "[::]", "127.0.0.1", "a.invalid"])

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from comparekit import compared, run_of
 from explaining import explained, why
 from phasekit import MS, go, taking
 from recordings import recorded
@@ -17,9 +18,8 @@ from ycsbpy.measure.capacity import CapacityLimitReason, CapacitySearchResult
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem, ProblemCause
 from ycsbpy.ops import TOTAL, Phase
-from ycsbpy.report.compare_documents import compare_run_reports
 from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
-from ycsbpy.report.named_document import NamedReport
+from ycsbpy.report.storage.report_sources import NamedReport
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 
@@ -83,10 +83,10 @@ def test_an_embedded_cluster_lacks_clients_only_for_a_target(cluster, target, ru
 
 def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
     slower = document_of(explained(paced(8)))
-    document, _ = Baseline((NamedReport("old", document_of(paced(2))),)).compare(slower)
+    document, _ = Baseline((run_of(NamedReport("old", document_of(paced(2)))),)).compare(slower)
     assert document.phases[0].findings == ()
     assert document.warnings == ("Target missed: 250 of 500 per second; the baseline was faster without more clients",)
-    assert Baseline((NamedReport("old", slower),)).compare(slower)[0].phases == slower.phases
+    assert Baseline((run_of(NamedReport("old", slower)),)).compare(slower)[0].phases == slower.phases
 
 
 @pytest.mark.parametrize("cause", [ProblemCause.TOO_FEW_CLIENTS, ProblemCause.CLUSTER])
@@ -107,7 +107,7 @@ def test_searches_and_comparisons_of_embedded_stores_are_no_benchmarks():
     embedded = replace(real, cluster={"kind": "embedded"})
     capacity = CapacitySearchResult(77, 70, 90, CapacityLimitReason.CLUSTER, ("p99 < 5ms",), "p99 < 5ms", TOTAL, ())
     for document in (real, embedded):
-        comparison = compare_run_reports([NamedReport("a", real)], [NamedReport("b", document)])
+        comparison = compared([NamedReport("a", real)], [NamedReport("b", document)])
         assert ("not a benchmark" in " ".join(comparison.warnings)) == (document is embedded)
         assert ("not a benchmark" in capacity_report_lines(replace(document, capacity=capacity))[0]) == (
             document is embedded

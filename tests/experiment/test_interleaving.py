@@ -38,14 +38,14 @@ def invoke(words):
         (f"{SIDES} --interleave --target 100", "target"),
         (f"{SIDES} --interleave -p stages=1s:100", "stages"),
         (f"{SIDES} --interleave --slo 'p99<1ms'", "slo"),
-        (f"{SIDES} --interleave --fail-on 'p99.9 +5%'", "p50, p99 of READ, UPDATE"),
+        (f"{SIDES} --interleave --fail-on 'p99.9 +5%'", "READ.p50, READ.p99, UPDATE.p50"),
         (f"{SIDES} --interleave --capacity --slo 'p99<1ms'", "--capacity"),
         (f"{SIDES} --interleave --workers 2", "--workers"),
         (f"{SIDES} --interleave --repeat 4", "--repeat 5"),
         (f"{SIDES} --interleave --duration 0.1", "0.2 s"),
         (f"{SIDES} --interleave -p measurement.output_file=x", "write no measurements"),
-        (f"{SIDES} --fail-on 'cpu +5%'", "compares only"),
-        (f"{SIDES} --fail-on 'SCAN.p99 +5%'", "compares only"),
+        (f"{SIDES} --fail-on 'cpu +5%'", "have only"),
+        (f"{SIDES} --fail-on 'SCAN.p99 +5%'", "have only"),
         (f"{SIDES} --fail-inconclusive", "needs a condition"),
         (f"{SIDES} --vary env.port=1,2", "SWEEP_PORT"),
         (f"{REDIS} --vary threads=1,2", "needs --server"),
@@ -135,8 +135,8 @@ def test_the_throughput_keeps_a_third_of_the_error_budget(planted):
 @pytest.mark.parametrize(("operations", "unknown"), [(199, ["p99"]), (20, ["p99"]), (19, ["p50", "p99"])])
 def test_a_percentile_needs_enough_operations_in_each_pair(planted, operations, unknown):
     planted.operations_by_repetition = {3: operations}
-    result = planted.sweep(repeat=6, fail_on="p99 +50%", fail_inconclusive=True)
-    assert (result.exit_code, verdicts(result)) == (5, ALL_SAME | {f"READ.{rank}": "UNKNOWN" for rank in unknown})
+    result = planted.sweep(repeat=6, fail_on="p99 +50%")
+    assert (result.exit_code, verdicts(result)) == (6, ALL_SAME | {f"READ.{rank}": "UNKNOWN" for rank in unknown})
     assert sum("raise --duration" in note for note in result.notes) == len(unknown)
 
 
@@ -145,8 +145,8 @@ def test_a_percentile_needs_enough_operations_in_each_pair(planted, operations, 
 )
 def test_unequal_clients_need_both_measures_of_the_throughput(planted, clients, whole, verdict):
     planted.new |= {"active": 0.8, "clients": clients, "whole": whole}
-    result = planted.sweep(fail_on="rate -5%", fail_inconclusive=True)
-    assert (verdicts(result)["rate"], result.exit_code) == (verdict, 5 * (whole > 1))
+    result = planted.sweep(fail_on="rate -5%")
+    assert (verdicts(result)["rate"], result.exit_code) == (verdict, 6 * (whole > 1))
 
 
 def test_background_work_fails_a_gate_on_cpu(planted):
@@ -162,9 +162,9 @@ def test_a_limited_client_passes_no_gate_on_throughput_or_latency(planted, gate,
         planted.client_load = ClientLoad(1, 0.9, 0)
     else:
         planted.problems = (make_problem(ProblemKind.DELAYED_BY_PYTHON, "clients waited for the GIL"),)
-    result = planted.sweep(fail_on=gate, fail_inconclusive=True)
+    result = planted.sweep(fail_on=gate)
     expected = dict.fromkeys(ALL_SAME, "UNKNOWN") | {"cpu": "SLOWER", "written": "SAME"}
-    assert (result.exit_code, verdicts(result)) == (5, expected)
+    assert (result.exit_code, verdicts(result)) == (6, expected)
     assert [problem.kind for problem in result.problems] == ["inconclusive", "limited_by_the_client"]
 
 
@@ -182,7 +182,7 @@ def test_uncounted_writes_pass_no_gate(planted):
     planted.written_bytes = 0
     result = planted.sweep()
     assert ("written" in verdicts(result), "written" in " ".join(result.notes)) == (False, False)
-    assert planted.sweep(fail_on="written +5%", fail_inconclusive=True).exit_code == 5
+    assert planted.sweep(fail_on="written +5%").exit_code == 6
 
 
 def test_a_failure_ends_the_row_and_passes_no_gate(planted):
@@ -256,7 +256,7 @@ def test_the_first_line_names_the_gates_that_are_not_proven(planted, fail_inconc
     planted.client_load = ClientLoad(1, 1.0, 0.0)
     gates = ["cpu +5%", "rate -1%", "p99 +20%"]
     result = planted.sweep(fail_on=gates, fail_inconclusive=fail_inconclusive)
-    assert result.exit_code == 5 * fail_inconclusive
+    assert result.exit_code == 6 * fail_inconclusive
     for text in (str(result), result.to_markdown()):
         assert [gate in text.splitlines()[0] for gate in gates] == [False, True, True]
 

@@ -9,7 +9,8 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.report.sweep.comparability import choose_side_setting, describe_uncompared_servers
+from ycsbpy.errors import UsageError
+from ycsbpy.report.sweep.comparability import check_gate_sees_all_servers, choose_side_setting
 
 SMALL = {"database": "memory", "recordcount": 5, "operationcount": 5, "before": lambda _: None, "quiet": True}
 BUILD_FIRST = {"env.build": "old,new", "env.aof": "no,yes"}
@@ -76,24 +77,22 @@ def test_the_gate_fails_for_a_slower_build_beside_another_varied_setting():
         ("database redis.addr", "database", "put --vary redis.addr first"),
         ("database go-ycsb", "go-ycsb", "do not vary go-ycsb"),
         ("database env.cache", "env.cache", "do not vary env.cache"),
-        ("database env.cache threadcount", "database", ""),
     ],
 )
-def test_a_varied_server_that_gives_no_sides_gets_advice(names, side, advice):
+def test_a_gate_refuses_a_varied_server_that_gives_no_sides(names, side, advice):
     values = [{"tikv.pd": "fixed"} | dict.fromkeys(names.split(), text) for text in "ab"]
-    assert describe_uncompared_servers(values, side).rpartition("those, ")[2] == advice
+    with pytest.raises(UsageError, match=advice):
+        check_gate_sees_all_servers(values, side)
+    check_gate_sees_all_servers([dict.fromkeys(["database", "env.cache", "threadcount"], x) for x in "ab"], "database")
 
 
-@pytest.mark.parametrize("gate", [(), "rate -99%"])
-def test_each_format_of_a_gate_warns_of_a_database_that_it_does_not_compare(tmp_path, capsys, gate):
+def test_a_database_that_only_adds_rows_is_refused_only_with_a_gate(tmp_path):
     vary = {"env.cache": "small,big", "database": ["memory", "sqlite"]}
-    given = SMALL | {"sqlite.db": tmp_path / "db", "junit_file": tmp_path / "gate.xml", "quiet": False}
-    result = ycsbpy.sweep("workloadc", vary=vary, out=tmp_path, fail_on=gate, repeat=1, **given)
-    texts = formats(result, tmp_path) | {"plan": capsys.readouterr().err, "csv": result.to_csv()}
-    texts["report"] = " ".join(CliRunner().invoke(app, ["report", str(tmp_path)]).output.split())
-    assert {name: "put --vary database first" in text for name, text in texts.items()} == dict.fromkeys(
-        texts, bool(gate)
-    )
+    given = SMALL | {"sqlite.db": tmp_path / "db", "vary": vary, "out": tmp_path / "out"}
+    with pytest.raises(UsageError, match=r"put --vary database first.*a sweep for each database"):
+        ycsbpy.sweep("workloadc", fail_on="rate -99%", **given)
+    assert not list(tmp_path.iterdir())
+    result = ycsbpy.sweep("workloadc", **given)
     assert [one.labels for one in result.comparisons] == [("small", "big")] * 2
 
 

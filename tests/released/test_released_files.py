@@ -2,6 +2,7 @@
 
 import json
 import pickle
+from dataclasses import replace
 from itertools import product
 
 import pytest
@@ -67,6 +68,13 @@ def test_a_report_of_each_kind_loses_nothing(release, name, tmp_path):
     assert_within(json.loads(report.read_text()), json.loads(copy.read_text()))
 
 
+def made_later(document, path):
+    """A copy would be the same run, which ``compare`` refuses."""
+    phases = tuple(replace(phase, started_wall_ns=phase.started_wall_ns + 10**12) for phase in document.phases)
+    write_document(replace(document, phases=phases), str(path))
+    return path
+
+
 def test_the_periods_of_a_report_are_shown(tmp_path):
     report, copy = unpacked("9e89d579", "pickles", tmp_path) / "during.json", tmp_path / "copy.json"
     document = read_document(str(report))
@@ -76,7 +84,7 @@ def test_the_periods_of_a_report_are_shown(tmp_path):
     assert impact.during.changes
     command("report", report)
     assert "add_stores" in (tmp_path / "during.html").read_text()
-    assert "READ" in command("compare", report, copy)
+    assert "READ" in command("compare", report, made_later(document, copy))
 
 
 def test_the_lost_writes_and_the_downtime_of_a_report_are_shown(tmp_path):
@@ -89,7 +97,7 @@ def test_the_lost_writes_and_the_downtime_of_a_report_are_shown(tmp_path):
     assert summary.impacts[0].during.downtime_s == 2.785017856
     command("report", report)
     assert "5 of 182 probe writes" in (tmp_path / "lost.html").read_text()
-    assert "downtime" in command("compare", report, copy).lower()
+    assert "downtime" in command("compare", report, made_later(document, copy)).lower()
 
 
 def test_the_tables_of_a_sqlite_file(tmp_path):

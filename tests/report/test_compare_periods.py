@@ -4,17 +4,18 @@ import json
 from dataclasses import replace
 
 import pytest
+from comparekit import compared
 from simulated_timelines import command, queue
 
 import ycsbpy
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.outages.period_metrics import measure_impacts
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.report.compare_documents import NamedReport, RegressionThreshold, compare_run_reports
 from ycsbpy.report.document import read_document
 from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
 from ycsbpy.report.export.junit import comparison_junit
 from ycsbpy.report.page.comparison_report import comparison_report
+from ycsbpy.report.storage.report_sources import NamedReport
 
 
 @pytest.fixture(scope="module")
@@ -41,7 +42,7 @@ def run(tmp_path_factory):
 
 
 def gate(old, new, condition):
-    return compare_run_reports(old, new, [RegressionThreshold.parse(condition)])
+    return compared(old, new, condition)
 
 
 @pytest.mark.parametrize("fails", [False, True])
@@ -65,7 +66,7 @@ def test_every_format_has_the_periods_even_if_the_old_run_had_no_downtime(run):
     assert (data["verdict"], data["exit_code"], row["old"], round(row["new"] / 1e9)) == ("slower", 5, 0, 10)
     lines = format_comparison_text(comparison)
     assert max(map(len, lines)) <= 80
-    for text in ("\n".join(lines), comparison_report(comparison, old, new), comparison_junit(comparison)):
+    for text in ("\n".join(lines), comparison_report(comparison), comparison_junit(comparison)):
         assert "during.downtime" in text
 
 
@@ -78,9 +79,9 @@ def test_several_runs_give_an_interval(run, new, result):
 
 
 @pytest.mark.parametrize("other", [{"commands": 0}, {"is_known": False}])
-def test_a_gate_on_an_unknown_figure_is_refused(run, other):
-    with pytest.raises(UsageError, match="not every run has this figure"):
-        gate([run(2)], [run(**{"down_s": 2, **other})], "during.downtime +1s")
+def test_a_gate_on_an_unknown_figure_fails(run, other):
+    comparison = gate([run(2)], [run(**{"down_s": 2, **other})], "during.downtime +1s")
+    assert (comparison.exit_code, comparison.problems[0].kind) == (5, ProblemKind.NOT_COMPARED)
 
 
 def test_a_target_in_percent_points_to_capacity():
@@ -107,5 +108,4 @@ def test_a_new_run_that_never_recovered_fails_the_gate(run, condition):
     comparison = gate([run(2)], [run(99)], condition)
     assert comparison.exit_code == comparison_json(comparison)["exit_code"] == 5
     assert "<failure" in comparison_junit(comparison)
-    with pytest.raises(UsageError):
-        gate([run(99)], [run(2)], condition)
+    assert [one.kind for one in gate([run(99)], [run(2)], condition).problems] == [ProblemKind.NOT_COMPARED]

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import math
 import re
+from dataclasses import replace
 
 from reportkit import data_of
 
+from ycsbpy.comparison.result import Comparison
+from ycsbpy.comparison.rows import ComparisonRow
 from ycsbpy.measure.problems import Problem
-from ycsbpy.report.compare_documents import Comparison, ComparisonRow
 from ycsbpy.report.page.comparison_report import comparison_report
 from ycsbpy.statistics.comparison import MetricChange, PerformanceVerdict
 
@@ -30,9 +32,15 @@ def test_what_got_slower_comes_first() -> None:
 
 def test_many_changes_stand_below_a_short_heading() -> None:
     slower = next(row for row in ROWS if row.change.speed is PerformanceVerdict.SLOWER)
-    html = comparison_report(Comparison(("old.json",), ("new.json",), (slower,) * 5))
+    html = comparison_report(
+        Comparison(
+            ("old.json",),
+            ("new.json",),
+            tuple(replace(slower, kind=kind) for kind in ("READ", "UPDATE", "SCAN", "INSERT")),
+        )
+    )
     assert '<h1 class="bad">new.json: slower</h1>' in html
-    assert f'<li class="bad">new.json: slower ({", ".join(["READ.p99 +12%"] * 5)})</li>' in html
+    assert '<li class="bad">new.json: slower (READ.p99 +12%, UPDATE.p99 +12%, SCAN.p99 +12%, INSERT.p99' in html
 
 
 def test_a_new_run_that_failed_or_fell_behind_is_the_title() -> None:

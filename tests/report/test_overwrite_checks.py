@@ -269,7 +269,7 @@ def test_a_run_that_fails_its_gate_is_saved_beside_the_baseline(folder, baseline
     Path("nights").mkdir()
     shutil.copy("b.json", "nights")
     earlier = Path("b.json").read_bytes()
-    gate = {"database": "memory", "baseline": baseline, "fail_on": "rate -10%", "fail_inconclusive": True}
+    gate = {"database": "memory", "baseline": baseline, "fail_on": "rate -10%"}
     for ending in ("failed", "failed-2"):
         summary = ycsbpy.run("w", **gate, target=100, save=f"{saved}.json")
         assert summary.problems[0].exit_code == 5
@@ -277,7 +277,7 @@ def test_a_run_that_fails_its_gate_is_saved_beside_the_baseline(folder, baseline
         assert json.loads(Path(f"{saved}.{ending}.json").read_text())["exit_code"] == 5
     assert Path("b.json").read_bytes() == earlier
     assert not Path("nights/tonight.json").exists()
-    assert str(ycsbpy.compare("nights", "b.json")) == str(ycsbpy.compare("nights/b.json", "b.json"))
+    assert ycsbpy.compare("nights", ycsbpy.run("w", database="memory")).old == ("nights/b.json",)
 
 
 def test_a_run_that_passes_replaces_its_baseline(folder):

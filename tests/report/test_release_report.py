@@ -8,20 +8,20 @@ from itertools import product
 
 import pytest
 import reportkit
+from comparekit import compared, run_of, server_changes
 
 import ycsbpy
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.problems import Problem, ProblemKind
 from ycsbpy.measure.summary import Accounting, ClientLoad
-from ycsbpy.report.compare_documents import RegressionThreshold, compare_run_reports
-from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.document import Document, from_json, to_json
 from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
-from ycsbpy.report.named_document import NamedReport
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table
-from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
+from ycsbpy.report.storage.report_sources import NamedReport
+from ycsbpy.report.sweep.server_comparison import server_comparison_table
+from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.sweep_result import SweepResult, replace_urls_with_server_names
+from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS, CHECKSUM_PROPERTY
 from ycsbpy.statistics.comparison import MetricWithUncertainty
 from ycsbpy.wording import format_rate
@@ -39,7 +39,7 @@ def report(speed=1, settings=None, **changes):
 
 
 def variant(named, **values):
-    return SweepVariant(values, (SweepRunResult.from_report(named),) * 3)
+    return SweepVariant(values, (run_of(named),) * 3)
 
 
 def records(result):
@@ -65,17 +65,17 @@ def test_an_earlier_report_has_no_qps_and_is_compared_without_it():
     assert phase["qps"] == pytest.approx(20 * phase["tps"])
     del phase["sql_scenario"]
     earlier = NamedReport("old.json", from_json(data))
-    assert earlier.measured_phase.qps is None
-    comparison = compare_run_reports([earlier], [report()])
+    assert earlier.document.phases[-1].qps is None
+    comparison = compared([earlier], [report()])
     assert [row.name for row in comparison.overall] == ["mean", "p95"]
     assert [row.name for row in comparison.rows if row.rank is None] == ["rate"]
 
 
 def test_a_comparison_has_the_overall_figures_but_does_not_gate_them():
-    comparison = compare_run_reports([report()], [report(0.5)], [RegressionThreshold.parse("rate -5%")])
+    comparison = compared([report()], [report(0.5)], "rate -5%")
     figures = {each["name"]: each for each in comparison_json(comparison)["overall"]}
     assert (figures["qps"]["new"], figures["qps"]["verdict"]) == (
-        pytest.approx(report(0.5).measured_phase.qps),
+        pytest.approx(report(0.5).document.phases[-1].qps),
         "slower",
     )
     assert (figures["mean"]["unit"], figures["mean"]["old"]) == ("ns", pytest.approx(1e6 * RUN.mean()))
@@ -119,24 +119,19 @@ def one_row(old, new):
 
 @pytest.mark.parametrize(("figure", "verdicts"), [("rate", ["slower", "faster"]), ("p95", ["faster", "slower"])])
 def test_more_throughput_is_faster_and_more_latency_is_slower(figure, verdicts):
-    old, *new = (scaled(SweepRunResult.from_report(report()), **{figure: factor}) for factor in (1, 0.5, 2))
+    old, *new = (scaled(run_of(report()), **{figure: factor}) for factor in (1, 0.5, 2))
     assert [records(one_row(old, each))[1][f"{figure}_verdict"] for each in new] == verdicts
 
 
 def test_a_sweep_of_one_row_and_a_comparison_have_the_same_interval():
     old, new = ([report(speed) for speed in speeds] for speeds in ((1, 1.02, 0.99), (0.95, 0.96, 0.93)))
-    variants = [
-        SweepVariant({"database": url}, tuple(map(SweepRunResult.from_report, runs)))
-        for url, runs in ((OLD, old), (NEW, new))
-    ]
-    assert compare_servers(variants)[0].metric_change == compare_run_reports(old, new).rows[0].change
+    variants = [SweepVariant({"database": url}, tuple(map(run_of, runs))) for url, runs in ((OLD, old), (NEW, new))]
+    assert server_changes(variants)[0].metric_change == compared(old, new).rows[0].change
 
 
 def test_tpcc_is_compared_by_tpmc_and_its_csv_by_the_rate():
-    result = one_row(
-        *(scaled(SweepRunResult.from_report(report()), tpmc=factor, rate=factor / 27) for factor in (1, 0.5))
-    )
-    _, tpmc, p95 = server_comparison_table(compare_servers(result.variants))
+    result = one_row(*(scaled(run_of(report()), tpmc=factor, rate=factor / 27) for factor in (1, 0.5)))
+    _, tpmc, p95 = server_comparison_table(server_changes(result.variants))
     assert ([*tpmc[:4], tpmc[-1]], p95[0]) == (["tpmC (unofficial)", "1,000,000", "500,000", "-50%", "slower"], "p95")
     assert [name for name in records(result)[1] if name.endswith("_verdict")] == ["rate_verdict", "p95_verdict"]
     assert result.best == [result.variants[0]]
@@ -159,7 +154,7 @@ def test_a_report_without_a_proven_change_says_what_it_could_have_found():
     assert 5 == goal < drop < larger_drop
     assert 3 < repetitions < more_repetitions
     assert figures(0.03, change=1) == []
-    paced = SweepRunResult.from_report(report(target=RUN.throughput))
+    paced = run_of(report(target=RUN.throughput))
     assert "rise in p95" in one_row(paced, paced).notes[0]
 
 
@@ -183,9 +178,9 @@ def test_runs_that_miss_more_rows_do_different_work(old, new, is_fair):
         report(speed, calls={"READ": replace(CALLS["READ"], calls=100, events={"missing rows": missing})})
         for speed, missing in ((1, old), (0.5, new))
     )
-    result = one_row(SweepRunResult.from_report(old), SweepRunResult.from_report(new))
+    result = one_row(run_of(old), run_of(new))
     assert records(result)[1]["rate_verdict"] == ("slower" if is_fair else "different work")
-    assert bool(result.best) == is_fair != ("different work" in str(compare_run_reports([old], [new]).warnings))
+    assert bool(result.best) == is_fair != ("different work" in str(compared([old], [new]).warnings))
 
 
 @pytest.mark.parametrize(
@@ -265,11 +260,11 @@ def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
         report(1, {CHECKSUM_PROPERTY: tpcc.legacy_script_checksum_v0_6}, sql_scenario=""),
         report(2, {CHECKSUM_PROPERTY: tpcc.script_checksum}),
     )
-    mixed = SweepVariant({"database": OLD}, (SweepRunResult.from_report(old), SweepRunResult.from_report(new)))
+    mixed = SweepVariant({"database": OLD}, (run_of(old), run_of(new)))
     result = SweepResult((mixed, variant(new, database=NEW)))
     first, second = records(result)
     assert (result.best, first["qps"], second["rate_verdict"]) == ([], "", "different work")
-    assert first["warning"] in compare_run_reports([old], [new]).warnings
+    assert first["warning"] in compared([old], [new]).warnings
     assert (result.problems[0].kind, result.problems[0].text) == (ProblemKind.UNEQUAL_RUNS, first["warning"])
 
 
@@ -282,7 +277,7 @@ def test_a_sweep_warns_of_tables_that_an_earlier_release_has_loaded():
 
 def two_servers(*tests):
     """A sweep in which each test has the logarithms of the old rates and of the new rates."""
-    point, variants = SweepRunResult.from_report(report()), []
+    point, variants = run_of(report()), []
     for number, sides in enumerate(tests):
         for database, logarithms in zip((OLD, NEW), sides, strict=True):
             points = (

@@ -6,8 +6,9 @@ from dataclasses import replace
 import pytest
 
 import ycsbpy
+from ycsbpy.comparison.run import ReportTitle
 from ycsbpy.report.document import read_document
-from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
+from ycsbpy.report.formatting.report_title import describe_subject, format_report_title
 
 SMALL = {"database": "memory", "recordcount": 10, "operationcount": 50, "threads": 2, "seed": 1}
 
@@ -47,7 +48,7 @@ def test_a_replay_is_not_named_after_its_property_file(tmp_path) -> None:
 def test_an_older_replay_is_known_by_its_command_line(tmp_path) -> None:
     ycsbpy.run("workloada", save=tmp_path / "run.json", **SMALL)
     document = replace(read_document(str(tmp_path / "run.json")), environment={"arguments": ["replay", "a.trace"]})
-    assert ReportTitle.from_document(document).work == "a trace"
+    assert describe_subject(document).work == "a trace"
 
 
 def test_several_subjects_are_listed() -> None:

@@ -36,6 +36,6 @@ def test_a_brief_result_names_tls_unless_it_is_off_on_this_machine(report, facts
 def test_a_difference_in_tls_is_named_if_both_reports_know(report, command, old, is_named, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     ycsbpy.write_document(report(**old), "old.json")
-    ycsbpy.write_document(report(tls="on"), "new.json")
+    ycsbpy.write_document(report(tls="on", build="new"), "new.json")
     result = CliRunner().invoke(app, [command, "old.json", "new.json"])
     assert (result.exit_code, "TLS" in result.output) == (0, is_named)

@@ -6,19 +6,20 @@ from datetime import UTC, datetime
 
 import pytest
 import reportkit
+from comparekit import compared, run_of
 
+from ycsbpy.comparison.run import Run
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.diagnosis import Diagnosis, Finding
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
-from ycsbpy.report.compare_documents import compare_run_reports
 from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.details import phase_details
-from ycsbpy.report.named_document import NamedReport
 from ycsbpy.report.page.run_report import render_run_report
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.sweep.variants import SweepRunResult, group_runs_by_settings
+from ycsbpy.report.storage.report_sources import NamedReport
+from ycsbpy.report.sweep.variants import group_runs_by_settings
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.statistics.comparison import MetricWithUncertainty
 
@@ -28,7 +29,7 @@ def point(rate, p99=5e6, label="", day=1, **settings):
         name: MetricWithUncertainty(math.log(value), 0.01)
         for name, value in (("rate", rate), ("p50", 1e6), ("p99", p99))
     }
-    return SweepRunResult("run.json", None, figures, label, day * 86_400, {"command": "run", **settings})
+    return Run("run.json", None, figures, label, day * 86_400, {"command": "run", **settings})
 
 
 def result(*points):
@@ -99,12 +100,7 @@ def test_a_busy_client_is_no_limit_of_a_short_run(seconds, is_short, limit) -> N
         load_generators=(LoadGenerator("0/2", "host1", 1000.0, 1.0, busy),),
         diagnosis=Diagnosis(1000.0, (), (), (), None, is_short=is_short),
     )
-    assert (
-        SweepRunResult.from_report(
-            NamedReport("run.json", Document("run", "tikv", "", 0, {}, {}, {}, {}, (run,)))
-        ).limit
-        == limit
-    )
+    assert run_of(NamedReport("run.json", Document("run", "tikv", "", 0, {}, {}, {}, {}, (run,)))).limit == limit
     blaming = [title for title, text in phase_details(run) if "which limited" in text]
     assert blaming == (["Client", "Shard"] if limit == "This client" else [])
 
@@ -120,7 +116,7 @@ def measured(rate, name="threadcount", value=8, driver=None, environment=None, *
 
 
 def swept(*reports):
-    return SweepResult(group_runs_by_settings([SweepRunResult.from_report(each) for each in reports]))
+    return SweepResult(group_runs_by_settings([run_of(each) for each in reports]))
 
 
 def words(text):
@@ -153,7 +149,7 @@ def test_no_variant_wins_against_one_that_the_client_has_limited(limit) -> None:
 
 
 def test_a_comparison_names_a_run_that_the_client_has_limited() -> None:
-    warnings = compare_run_reports([measured(1, value=8)], [measured(1, value=9, client_load=BUSY)]).warnings
+    warnings = compared([measured(1, value=8)], [measured(1, value=9, client_load=BUSY)]).warnings
     assert any(text.startswith("the client limited 9.json:") for text in warnings)
 
 
@@ -161,7 +157,7 @@ def test_a_comparison_warns_if_the_same_clients_had_other_engine_threads() -> No
     def warnings(**changes):
         old = {"engine": "native", "clients": 16, "client_load": ClientLoad(1, 0.1, 0.0)}
         new = {**old, "client_load": ClientLoad(16, 0.1, 0.0), **changes}
-        comparison = compare_run_reports([measured(1, value=8, **old)], [measured(1, value=9, **new)])
+        comparison = compared([measured(1, value=8, **old)], [measured(1, value=9, **new)])
         return [text for text in comparison.warnings if "engine threads" in text]
 
     assert warnings() == ["the runs had 1 and 16 engine threads (native.threads), so a change may be the client's"]
@@ -173,15 +169,15 @@ def test_a_comparison_warns_if_the_same_clients_had_other_engine_threads() -> No
 
 def test_a_comparison_says_if_the_number_of_load_generators_differs() -> None:
     two = measured(1, load_generators=(LoadGenerator("0/2", "host1", 1000.0, 0.1),) * 2)
-    assert "the runs had 1 and 2 processes" in str(compare_run_reports([measured(1)], [two]).warnings)
-    assert "processes" not in str(compare_run_reports([two], [two]).warnings)
+    assert "the runs had 1 and 2 processes" in str(compared([measured(1)], [two]).warnings)
+    assert "processes" not in str(compared([two], [two]).warnings)
 
 
 @pytest.mark.parametrize(("runs", "said"), [(1, "with one run"), (2, "with two runs"), (3, "")])
 def test_an_interval_says_that_it_rests_on_an_assumption(runs, said) -> None:
     few, many = measured(0.1, value=8), measured(1, value=32)
     sweep = swept(*[few] * runs, *[many] * 3)
-    comparison = "\n".join(compare_run_reports([few] * runs, [many] * 3).notes)
+    comparison = "\n".join(compared([few] * runs, [many] * 3).notes)
     for text in (words(sweep), sweep_report(sweep), comparison):
         assert (f"{said}, the intervals rest" in text) == bool(said)
 
@@ -216,8 +212,8 @@ def test_different_paths_are_named() -> None:
     text = "threadcount=9 ran in Python (because the login is rare); threadcount=8 ran in the native engine"
     assert f"Different paths: {text}" in words(swept(native, python))
     assert text in sweep_report(swept(native, python))
-    assert "9.json ran in Python (because the login" in words(compare_run_reports([native], [python]).warnings)
-    assert "7.json ran in Python (because an earlier" in words(compare_run_reports([earlier], [native]).warnings)
+    assert "9.json ran in Python (because the login" in words(compared([native], [python]).warnings)
+    assert "7.json ran in Python (because an earlier" in words(compared([earlier], [native]).warnings)
     assert "paths" not in words(swept(earlier, python)) + words(swept(native, measured(1, value=6)))
 
 
@@ -225,7 +221,7 @@ def test_the_page_says_what_was_run() -> None:
     around = {"hostname": "<box>", "cpus": 4, "versions": {"ycsbpy": "9.9"}, "arguments": ["sweep", "--vary", "a=1 2"]}
     reports = [measured(1, value=name, driver={"server": f"{name} 7.1"}, environment=around) for name in ("One", "Two")]
     section = sweep_report(swept(*reports)).partition("What was run")[2]
-    date = f"{datetime.fromtimestamp(reports[0].start_unix_time_s, UTC):%Y-%m-%d %H:%M} UTC"
+    date = f"{datetime.fromtimestamp(run_of(reports[0]).started_s, UTC):%Y-%m-%d %H:%M} UTC"
     for text in (date, "One 7.1", "Two 7.1", "&lt;box&gt;, 4 CPUs", "ycsbpy 9.9", "sweep --vary", "recordcount=77"):
         assert section.count(text) == 1
 
@@ -234,7 +230,7 @@ def test_the_hit_ratio_and_the_megabytes_of_a_scenario_are_shown() -> None:
     calls = {"get": CallCounts(keys_found=9999, keys_absent=1, bytes_read=75_000_000, bytes_written=9_000_000)}
     report = measured(1, calls=calls, elapsed_ns=6 * 10**9)
     text = "hit ratio 99.9%, 12.5 MB/s read, 1.5 MB/s written"
-    assert ("Data", f"get: {text}") in phase_details(report.measured_phase)
+    assert ("Data", f"get: {text}") in phase_details(report.document.phases[-1])
     assert all(
         cell in render_run_report(report.document) for cell in (">hit ratio<", ">99.9%<", ">MB/s read<", ">12.5<")
     )
@@ -263,7 +259,7 @@ def test_only_keys_have_a_hit_ratio_and_few_megabytes_are_left_out(statement, ke
         key_calls=dict.fromkeys(key_calls, sent),
     )
     report = measured(1, calls={"get": counts})
-    assert dict(phase_details(report.measured_phase)).get("Data") == ("get: hit ratio 75.0%" if has_keys else None)
+    assert dict(phase_details(report.document.phases[-1])).get("Data") == ("get: hit ratio 75.0%" if has_keys else None)
     page = render_run_report(report.document)
     assert (">keys found<" in page) == (">hit ratio<" in page) == (">rows returned<" not in page) == has_keys
     assert "MB/s" not in page
@@ -286,7 +282,7 @@ def test_a_sweep_says_what_a_write_costs_on_each_server() -> None:
             "before a sync, on "
             "one server (database=redis); it is not known when (database=mysql)"
         ),
-        "Unequal servers: they differ in cache (1 GiB, 2 GiB)",
+        "Unequal servers: the servers differ in cache (1 GiB, 2 GiB)",
     ]
     assert "acknowledged after a sync, on 2 of 3 replicas (fsync=on)" in found.to_csv()
     page = sweep_report(found)

@@ -6,24 +6,25 @@ from itertools import permutations
 
 import pytest
 import reportkit
+from comparekit import compared, run_of
 
 from ycsbpy._native.recording import LatencyCounts
+from ycsbpy.comparison.gate import Gate
+from ycsbpy.comparison.ratios import unequal_amounts, unequal_shortfalls, variance_of_blocks
+from ycsbpy.comparison.work import find_work_difference
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.merge_rules import WORK_KEY, Ratio, WorkCounter, declared_work
-from ycsbpy.measure.phase_counts import EMPTY_READS, PhaseCounts
+from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.measure.windows import Window, WindowSeries, added
-from ycsbpy.report.compare_documents import RegressionThreshold, compare_run_reports
-from ycsbpy.report.comparison.ratios import unequal_amounts, unequal_shortfalls, variance_of_blocks
-from ycsbpy.report.comparison.work import Work, find_work_difference
 from ycsbpy.report.document import Document
-from ycsbpy.report.named_document import NamedReport
-from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
+from ycsbpy.report.storage.report_sources import NamedReport
+from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.sweep_result import SweepResult
 
 RUN = replace(reportkit.summary(6), target=None, problems=(), client_load=None)
-GATE = (RegressionThreshold.parse("rate -5%"),)
+GATE = "rate -5%"
 N = 10_000
 SOUND = CallCounts(
     calls=2 * N,
@@ -80,11 +81,11 @@ def report_of_blocks(blocks):
 
 
 def difference(old, new):
-    return find_work_difference(*([Work.from_report(each) for each in side] for side in (old, new)))
+    return find_work_difference(*([run_of(each).work for each in side] for side in (old, new)))
 
 
 def sweep_of(*reports):
-    runs = enumerate(map(SweepRunResult.from_report, reports))
+    runs = enumerate(map(run_of, reports))
     return SweepResult(tuple(SweepVariant({"variant": str(number)}, (run,)) for number, run in runs))
 
 
@@ -93,9 +94,8 @@ def test_each_counter_says_whether_it_describes_work():
     for cls in (PhaseCounts, Accounting, CallCounts):
         for one in fields(cls):
             assert isinstance(one.metadata.get(WORK_KEY), bool | WorkCounter), f"{cls.__name__}.{one.name}"
-    assert declared_work(PhaseCounts) == dict.fromkeys(["accounting", "by_kind", "calls"], True) | {
-        "empty_reads": EMPTY_READS
-    }
+    of_phase = {"accounting", "by_kind", "calls", "empty_reads", "scanned_rows", "read_bytes"}
+    assert declared_work(PhaseCounts).keys() == of_phase
     assert {*declared_work(Accounting), *declared_work(CallCounts)} == OTHER_WORK.keys()
 
 
@@ -103,10 +103,10 @@ def test_each_counter_says_whether_it_describes_work():
 def test_other_work_is_never_faster(counter):
     sound, other = report(), report(30, **OTHER_WORK[counter])
     for old, new in permutations([sound, other]):
-        comparison = compare_run_reports([old], [new], GATE)
+        comparison = compared([old], [new], GATE)
         assert {row.change.speed.value for row in comparison.rows} == {"different work"}
-        assert [check.result for check in comparison.checks] != ["passed"]
-        assert Baseline((old,), GATE).compare(new.document)[0].exit_code == comparison.exit_code
+        assert ([check.result for check in comparison.checks], comparison.exit_code) == (["failed"], 5)
+        assert Baseline((run_of(old),), Gate.parse(GATE)).compare(new.document)[0].exit_code == comparison.exit_code
         assert sweep_of(old, new).best == []
 
 
@@ -127,7 +127,7 @@ def test_other_work_is_never_faster(counter):
     ],
 )
 def test_small_differences_retries_and_other_ways_are_the_same_work(changes):
-    assert compare_run_reports([report()], [report(30, **changes)]).rows[0].change.speed.value == "faster"
+    assert compared([report()], [report(30, **changes)]).rows[0].change.speed.value == "faster"
 
 
 def test_a_counter_that_a_release_lacked_is_unknown():
@@ -150,9 +150,32 @@ def test_empty_reads_are_other_work_unless_a_report_lacks_their_count():
     assert difference([with_empty_reads(N - 10)], empty) is None
 
 
+@pytest.mark.parametrize(
+    ("counter", "kind", "old", "new", "is_same"),
+    [
+        ("scanned_rows", "SCAN", 50, 0, False),
+        ("scanned_rows", "SCAN", 50, 30, False),
+        ("scanned_rows", "SCAN", 1, 0, False),
+        ("scanned_rows", "SCAN", 50, 45, True),
+        ("scanned_rows", "SCAN", None, 0, True),
+        ("read_bytes", "READ", 1000, 0, False),
+        ("read_bytes", "READ", 1000, 100, False),
+        ("read_bytes", "READ_MODIFY_WRITE", 8, 0, False),
+        ("read_bytes", "READ", 1000, 500, True),
+        ("read_bytes", "READ", None, 0, True),
+    ],
+)
+def test_scans_and_reads_must_return_as_much(counter, kind, old, new, is_same):
+    def returning(amount):
+        counts = {"accounting": Accounting(ok=N), "by_kind": {kind: Accounting(ok=N)}, counter: amount and amount * N}
+        return [named(replace(RUN, **counts))]
+
+    assert (difference(returning(old), returning(new)) is None) == is_same
+
+
 def test_the_size_of_the_batches_of_a_load_is_no_work():
     def load(batch):
-        run = report(ended=Accounting(ok=N // batch), calls=N // batch).measured_phase
+        run = report(ended=Accounting(ok=N // batch), calls=N // batch).document.phases[-1]
         return named(replace(run, batch=batch, records_by_kind={"READ": N}))
 
     assert difference([load(100)], [load(10)]) is None

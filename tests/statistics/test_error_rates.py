@@ -8,10 +8,10 @@ from statistics import fmean, median
 from typing import NamedTuple
 
 import pytest
+from comparekit import server_changes
 
-from ycsbpy.report.sweep.run_info import RunEnvironment
-from ycsbpy.report.sweep.server_comparison import compare_servers
-from ycsbpy.report.sweep.variants import SweepRunResult, SweepVariant
+from ycsbpy.comparison.run import Run
+from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, TIME_SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
 
 
@@ -60,15 +60,18 @@ def report(rng, rows, noise=STEADY, drop=0.0, repeat=3, *, is_paired=True):
     for index, (row, server) in enumerate(order):
         level = -noise.drift * index / len(order) - (rng.random() < noise.outliers) * rng.uniform(0.05, 0.3)
         level += common[index // 2] + loads[server]
-        info = RunEnvironment(block=str(index // 2 if is_paired else index), table=server)
+        block = str(index // 2 if is_paired else index)
         planted = math.log1p(-drop) if (row, server) == (0, "new") else 0
         p95 = run(rng, 3 * spreads[row], -level)._replace(spread=0.11)
         points[row, server].append(
-            SweepRunResult(
-                "", figures={THROUGHPUT_METRIC_KEY: run(rng, spreads[row], level + planted), "p95": p95}, _run_info=info
+            Run(
+                "",
+                figures={THROUGHPUT_METRIC_KEY: run(rng, spreads[row], level + planted), "p95": p95},
+                block=block,
+                table=server,
             )
         )
-    return compare_servers(
+    return server_changes(
         [SweepVariant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points]
     )
 

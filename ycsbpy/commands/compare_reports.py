@@ -7,13 +7,15 @@ import os
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.comparison.gate import Gate
+from ycsbpy.comparison.result import Comparison
+from ycsbpy.comparison.sides import compare_each_workload
 from ycsbpy.errors import UsageError
-from ycsbpy.report.compare_documents import Comparison, compare_run_reports
-from ycsbpy.report.comparison.run_selection import distinct_runs, parse_fail_on_conditions, select_baseline_runs
 from ycsbpy.report.export.comparison_formats import comparison_json, comparison_markdown, format_comparison_text
 from ycsbpy.report.export.junit import comparison_junit
 from ycsbpy.report.files import write_whole
-from ycsbpy.report.page.comparison_report import comparison_report
+from ycsbpy.report.page.comparison_report import comparison_report, with_latency_curves
+from ycsbpy.report.run_extract import extract_run
 from ycsbpy.report.storage.overwrite_checks import (
     attach_description_to_paths,
     check_outputs_safe_to_write,
@@ -22,8 +24,9 @@ from ycsbpy.report.storage.overwrite_checks import (
 from ycsbpy.report.storage.report_sources import read_reports
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
+    from ycsbpy.comparison.run import Run
     from ycsbpy.report.storage.report_sources import ReportSources
 
 __all__ = ["ComparisonResult", "compare"]
@@ -51,7 +54,7 @@ def compare(
     new: ReportSources,
     *,
     fail_on: str | Sequence[str] = (),
-    fail_inconclusive: bool = False,
+    fail_inconclusive: bool = True,
     last: int | None = None,
     json_file: str | os.PathLike[str] | None = None,
     html_file: str | os.PathLike[str] | None = None,
@@ -61,26 +64,34 @@ def compare(
 
     - ``old``, ``new``: a JSON report's file, a folder of reports, a result of ``run`` or ``capacity``, or a list of
       these.
-    - ``fail_on``: thresholds such as ``"p99 +20%"``. The result's ``exit_code`` is 5 if a regression beyond a threshold
-      is proven.
-    - ``fail_inconclusive``: also fail if such a regression cannot be ruled out.
-    - ``last``: use only this many of the latest old runs.
+    - ``fail_on``: thresholds such as ``"p99 +20%"``. The result's ``exit_code`` is then 0 only if the runs prove that
+      they hold. It is 5 for a regression or for runs that cannot be compared, and 6 for too little evidence.
+    - ``fail_inconclusive``: with ``False``, too little evidence gives the exit code 0.
+    - ``last``: use only this many of the latest old runs of each workload.
 
-    Raises ``UsageError`` if the runs cannot be compared.
+    Raises ``UsageError`` for invalid input, and without ``fail_on`` also if the runs have no metric in common.
     """
-    conditions = parse_fail_on_conditions(fail_on)
-    old_reports, new_reports = list(read_reports(old, "old")), list(read_reports(new, "new"))
-    documents = attach_description_to_paths("the JSON report", *(each.name for each in (*old_reports, *new_reports)))
+    gate = Gate.parse(fail_on, fail_inconclusive=fail_inconclusive)
+
+    def read(sources: ReportSources, side: str) -> Iterator[Run]:
+        for name, document in read_reports(sources, side):
+            run = extract_run(name, document, gate.percentiles)
+            yield with_latency_curves(run, document) if html_file else run
+
+    old_runs, new_runs = list(read(old, "old")), list(read(new, "new"))
+    documents = attach_description_to_paths("the JSON report", *(run.file for run in (*old_runs, *new_runs)))
     check_outputs_safe_to_write(documents, list_report_files(json_file, html_file, junit_file))
-    if not old_reports or not new_reports:
+    if not old_runs or not new_runs:
         raise UsageError("a comparison needs an old run and a new one")
-    old_reports, new_reports = select_baseline_runs(old_reports, new_reports, last), distinct_runs(new_reports)
-    found = compare_run_reports(old_reports, new_reports, conditions, fail_inconclusive=fail_inconclusive)
-    private = any(each.document.is_private for each in (*old_reports, *new_reports))
+    found = compare_each_workload(old_runs, new_runs, gate, last)
+    if found.obstacles and not gate.conditions:
+        raise UsageError(found.obstacles[0].text)
+    compared = {*found.old, *found.new}
+    private = any(run.is_private for run in (*old_runs, *new_runs) if run.file in compared)
     if json_file:
         write_whole(os.fspath(json_file), [json.dumps(comparison_json(found), indent=1), "\n"], private=private)
     if html_file:
-        write_whole(os.fspath(html_file), [comparison_report(found, old_reports, new_reports)], private=private)
+        write_whole(os.fspath(html_file), [comparison_report(found)], private=private)
     if junit_file:
         write_whole(os.fspath(junit_file), [comparison_junit(found)], private=private)
     return ComparisonResult(*(getattr(found, each.name) for each in fields(found)))

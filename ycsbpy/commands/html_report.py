@@ -15,9 +15,9 @@ from ycsbpy.report.page.run_report import write_html_report
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.storage.journal_folder import recover_report
 from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths, check_no_overwrites
-from ycsbpy.report.storage.report_sources import read_reports
+from ycsbpy.report.storage.report_sources import read_reports, read_runs
 from ycsbpy.report.sweep.state import HTML_REPORT_FILE, STATE_FILE, SweepState
-from ycsbpy.report.sweep.variants import SweepRunResult, group_runs_by_settings
+from ycsbpy.report.sweep.variants import group_runs_by_settings
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.wording import WarningLine
 
@@ -92,11 +92,11 @@ def write_functions_csv(result: SweepResult, path: str) -> None:
 def _collect_reports(names: Sequence[str], notify: Notify) -> SweepResult:
     points = {}
     reports = [name for name in names if Path(name).name != STATE_FILE] or names  # a glob may match the state file
-    for number, report in enumerate(read_reports(reports), 1):
-        if report.is_ingest:
-            notify(WarningLine(f"{report.name} is left out, because --ingest has sent files, which have no latencies"))
+    for number, run in enumerate(read_runs(reports), 1):
+        if run.is_ingest:
+            notify(WarningLine(f"{run.file} is left out, because --ingest has sent files, which have no latencies"))
             continue
-        points[os.path.realpath(report.name)] = SweepRunResult.from_report(report)
+        points[os.path.realpath(run.file)] = run
         if not number % _LOG_PROGRESS_EVERY_N_FILES:
             notify(f"read {number:,} reports …")
     if not points:

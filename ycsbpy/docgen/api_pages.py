@@ -247,6 +247,7 @@ API_PAGES = (
             PublicName("ycsbpy.errors.ClusterError", "Catch a cluster that fails or does not respond."),
             PublicName("ycsbpy.errors.NoClusterError", "Tell that no cluster was found."),
             PublicName("ycsbpy.errors.ObjectiveMissed", "Catch a missed SLO."),
+            PublicName("ycsbpy.errors.Inconclusive", "Catch a gate that has too little evidence."),
             PublicName("ycsbpy.errors.Interrupted", "Catch an interrupt that has left no result."),
         ),
         introduction="ycsbpy.errors",

@@ -34,7 +34,7 @@ _PROBLEM_KINDS_BY_EXIT_CODE = {
     "3 for wrong data, otherwise 1 or 4; 0 if the run was stopped": "not_proven",
     "1, or 4 if the database failed": "failed",
     "5 with `--fail-on`, otherwise 0": "not_compared",
-    "5 with `--fail-inconclusive`, otherwise 0": "inconclusive",
+    "6, or 0 with `--allow-inconclusive`": "inconclusive",
     "0, or 1 if no rate could be tested": "this_client_is_the_limit",
 }
 """The kinds of problem that can fail a command, by exit code. All other kinds are warnings."""

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
-from ycsbpy.report.named_document import TURNS_ENTRY
+from ycsbpy.report.run_extract import TURNS_ENTRY
 from ycsbpy.report.sweep.turn_totals import TurnTotals
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import upgrade_legacy_settings

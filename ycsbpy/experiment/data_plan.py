@@ -13,6 +13,7 @@ from collections import Counter, defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import Role, Section
@@ -24,7 +25,6 @@ from ycsbpy.experiment.legacy import LegacyTableSettingsHashInput
 from ycsbpy.experiment.plan import short_hash
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
-from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.variants import variant_name
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import ScenarioConfig

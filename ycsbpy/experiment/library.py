@@ -9,6 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.comparison.gate import Gate
 from ycsbpy.config import Placed
 from ycsbpy.config.config import to_property_text
 from ycsbpy.config.masking import sanitize_for_output
@@ -22,8 +23,6 @@ from ycsbpy.experiment.plan import SweepOptions, SweepPlan, declared_property_na
 from ycsbpy.experiment.store_rules import PORT_VARIABLE
 from ycsbpy.jobs.command_config import list_workload_sources, read_command_config
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.report.comparison.run_selection import parse_fail_on_conditions
-from ycsbpy.report.sweep.gate import Gate
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
@@ -120,7 +119,7 @@ def sweep(
             )
             values |= {name: added.pop(name) for name in candidates & declared}  # they had these names first
     junit = str(added.pop("junit_file", "")) or None
-    gate = Gate(parse_fail_on_conditions(added.pop("fail_on", ())), added.pop("fail_inconclusive", False))
+    gate = Gate.parse(added.pop("fail_on", ()), fail_inconclusive=added.pop("fail_inconclusive", True))
     options = SweepOptions(
         default_database,
         SweepOptions.default_repeat(gate, interleave=added.get("interleave", False)) if repeat is None else repeat,

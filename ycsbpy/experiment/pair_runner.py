@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from itertools import groupby, starmap
 from typing import TYPE_CHECKING
 
+from ycsbpy.comparison.rows import format_percent_change
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.experiment.function_sampling import FunctionSampler
 from ycsbpy.experiment.own_store import OwnStore
@@ -21,7 +22,6 @@ from ycsbpy.experiment.side_report import SideHistory, report_of_side, with_samp
 from ycsbpy.experiment.turns import LateSweepError, SideError, finish_all, run_in_turns
 from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
-from ycsbpy.report.comparison.rows import format_percent_change
 from ycsbpy.report.sweep.turn_totals import TurnTotals
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 

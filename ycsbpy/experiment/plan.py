@@ -15,6 +15,9 @@ from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.commands.find_capacity import make_capacity_search_executor, max_rate_search_from_config
+from ycsbpy.comparison.gate import Gate
+from ycsbpy.comparison.rows import CAPACITY_METRIC_NAME, PERCENTILES, STORE_METRIC_NAMES, Metric
+from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.builtin_workloads import find_builtin_workload, is_scenario_script
 from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
@@ -38,17 +41,16 @@ from ycsbpy.jobs.job_files import measurement_output_files
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.plugin_process import CannotIsolateError
-from ycsbpy.ops import Phase
-from ycsbpy.report.comparison.work import Work
-from ycsbpy.report.named_document import NamedReport, differing_settings
+from ycsbpy.ops import TOTAL, Phase
+from ycsbpy.report.run_extract import extract_run
 from ycsbpy.report.sweep.comparability import (
     ADDRESS_PROPERTY_SUFFIXES,
+    check_gate_sees_all_servers,
     describe_sides,
-    describe_uncompared_servers,
     pair_values,
 )
-from ycsbpy.report.sweep.gate import Gate
 from ycsbpy.report.sweep.state import describe_skipped_scans
+from ycsbpy.report.sweep.turn_totals import MIN_OPERATIONS_BY_RANK
 from ycsbpy.report.sweep.variants import CHECKOUT_SETTING_NAME, WORKLOAD_SETTING_NAME, variant_name
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinScenarioVersion, builtin_scenario_version
 from ycsbpy.scenario.config import ScenarioConfig
@@ -448,10 +450,6 @@ class SweepPlan:
         """The warning for plugins that may run other code than the user expects, if any may."""
         return describe_plugin_processes([case.job for case in self.cases], is_interleaved=self.options.interleave)
 
-    def _side_warning(self) -> str:
-        settings = [case.redacted_settings for case in self.cases]
-        return describe_uncompared_servers(settings, self.side_setting) if self.options.gate.conditions else ""
-
     @cached_property
     def runs(self) -> list[SweepRun]:
         """All benchmark runs in execution order.
@@ -470,7 +468,7 @@ class SweepPlan:
         if self.options.interleave:
             return [[self.cases[old], self.cases[new]] for old, new in pair_values(settings, self.side_setting)]
         if not self.side_setting:
-            settings = [Work.from_report(NamedReport("", case.job.build_report(()))).settings for case in self.cases]
+            settings = [extract_run("", case.job.build_report(())).work.settings for case in self.cases]
         names = [name for name in differing_settings(settings) if name != self.side_setting]
         groups: dict[object, list[SweepCase]] = {}
         for case, each in zip(self.cases, settings, strict=True):
@@ -511,7 +509,7 @@ class SweepPlan:
             yield f"skipped: {describe_skipped_scans(self.without_scans)}"
         if self.side_setting:
             yield describe_sides(self.side_setting, (case.redacted_settings[self.side_setting] for case in self.cases))
-        yield from map(WarningLine, filter(None, (*self.warnings, self._side_warning(), self.plugin_warning)))
+        yield from map(WarningLine, filter(None, (*self.warnings, self.plugin_warning)))
         writers = Counter(file for case in self.cases for file in measurement_output_files(case.job))
         if shared := dict.fromkeys(
             file.file_description for file, count in writers.items() if count * self.options.repeat > 1
@@ -590,7 +588,12 @@ def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions, side: 
     if (options.gate.conditions or options.needs_comparisons) and not side:
         raise UsageError("--fail-on, --markdown and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
     operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
-    options.gate.check_is_possible(operations, is_interleaved=options.interleave, is_capacity=options.capacity)
+    if options.gate.conditions:
+        check_gate_sees_all_servers([case.redacted_settings for case in cases], side)
+    ranks = MIN_OPERATIONS_BY_RANK if options.interleave else sorted({*PERCENTILES, *options.gate.percentiles})
+    metrics = [Metric(TOTAL), *(Metric(name) for name in STORE_METRIC_NAMES if options.interleave)]
+    metrics += (Metric(kind, rank) for kind in sorted(operations) for rank in ranks)
+    options.gate.check_applies([Metric(CAPACITY_METRIC_NAME)] if options.capacity else metrics)
 
 
 def _reject_workload_object(source: object) -> None:

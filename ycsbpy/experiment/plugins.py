@@ -26,8 +26,8 @@ from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plugin_process import CannotIsolateError, call_where_driver_runs
-from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.scenario.module_isolation import ScenarioModules
+from ycsbpy.wording import format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -11,8 +11,7 @@ from ycsbpy.errors import RunError
 from ycsbpy.jobs.execute import most_severe_error
 from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.problems import ProblemKind, has_problem
-from ycsbpy.report.comparison.work import Work
-from ycsbpy.report.named_document import TURNS_ENTRY, NamedReport
+from ycsbpy.report.run_extract import TURNS_ENTRY, extract_run
 from ycsbpy.report.sweep.turn_totals import Latencies, TurnTotals
 from ycsbpy.runner.stop import MEASURED
 
@@ -58,9 +57,8 @@ def report_of_side(result: SideResult, history: SideHistory) -> Document:
     """Return the report to save. Raises ``YcsbpyError`` if the run has failed."""
     document = result.document
     operations = count_operations(document)
-    phase, named = document.phases[-1], NamedReport("", document)
+    phase, run = document.phases[-1], extract_run("", document)
     ended, load = phase.accounting, phase.client_load
-    kinds = sorted(named.successful_operation_names) if named.has_metrics else []
     is_delayed = has_problem(document.headlines, ProblemKind.DELAYED_BY_PYTHON)
     totals = TurnTotals(
         started_wall_ns=phase.started_wall_ns,
@@ -69,11 +67,11 @@ def report_of_side(result: SideResult, history: SideHistory) -> Document:
         clients=phase.clients,
         operations=operations,
         errors=ended.failed + ended.unknown,
-        latencies={kind: _latencies_of(phase.series[kind]) for kind in kinds},
+        latencies={kind: _latencies_of(phase.series[kind]) for kind in run.kinds},
         cpu_ns=result.usage.cpu_ns,
         written_bytes=result.usage.written_bytes,
         is_limited_by_client=is_delayed or (load is not None and load.is_limit),
-        work=Work.from_report(named),
+        work=run.work,
         was_sweep_late=result.was_sweep_late,
         **history._asdict(),
     )

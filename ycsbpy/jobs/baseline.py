@@ -4,32 +4,28 @@ from __future__ import annotations
 
 import os
 from dataclasses import dataclass
+from itertools import chain, count
 from typing import TYPE_CHECKING
 
+from ycsbpy.comparison.compare import compare
+from ycsbpy.comparison.gate import NO_GATE, Gate
+from ycsbpy.comparison.result import runs_of
+from ycsbpy.comparison.sides import check_gate_applies, compare_each_workload
 from ycsbpy.conclusion.report import conclude, with_later_problems
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.diagnosis import FEW_CLIENTS
-from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
-from ycsbpy.report.compare_documents import (
-    NamedReport,
-    RegressionThreshold,
-    check_regression_thresholds,
-    compare_run_reports,
-)
-from ycsbpy.report.comparison.run_selection import (
-    parse_fail_on_conditions,
-    report_path_for_failed_run,
-    select_baseline_runs,
-)
+from ycsbpy.measure.problems import ProblemCause, ProblemKind, has_problem, make_problem
 from ycsbpy.report.export.comparison_formats import format_comparison_text
+from ycsbpy.report.run_extract import extract_run
 from ycsbpy.report.storage.overwrite_checks import PathWithDescription, attach_description_to_paths, is_same_file
-from ycsbpy.report.storage.report_sources import read_reports, select_folder_paths
+from ycsbpy.report.storage.report_sources import read_runs, select_folder_paths
 from ycsbpy.statistics.comparison import PerformanceVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.report.compare_documents import Comparison
+    from ycsbpy.comparison.result import Comparison
+    from ycsbpy.comparison.run import Run
     from ycsbpy.report.document import Document
     from ycsbpy.report.storage.report_sources import ReportSources
 
@@ -40,74 +36,83 @@ __all__ = ["Baseline"]
 class Baseline:
     """The earlier benchmark reports to compare a run with, and the thresholds above which a slowdown fails the run."""
 
-    runs: tuple[NamedReport, ...]
-    fail_conditions: tuple[RegressionThreshold, ...] = ()
-    fail_if_inconclusive: bool = False
+    runs: tuple[Run, ...]
+    gate: Gate = NO_GATE
     report_files: tuple[PathWithDescription, ...] = ()
     """All report files that were read, including those excluded from the comparison."""
     report_folders: tuple[str, ...] = ()
 
+    @property
+    def fail_conditions(self) -> bool:
+        return bool(self.gate.conditions)
+
     @classmethod
-    def read(cls, paths: ReportSources, fail_on: str | Sequence[str], *, fail_inconclusive: bool = False) -> Baseline:
+    def read(cls, paths: ReportSources, fail_on: str | Sequence[str], *, fail_inconclusive: bool = True) -> Baseline:
         """Read the earlier reports. Raises ``UsageError`` if they have no results to compare with, or if a condition in
         ``fail_on`` is invalid."""
-        reports = list(read_reports(paths, "baseline"))
-        old, conditions = select_baseline_runs(reports), parse_fail_on_conditions(fail_on)
-        # Validate the conditions before the run.
-        compare_run_reports(old, old[-1:], conditions, fail_inconclusive=fail_inconclusive)
-        files = attach_description_to_paths("the baseline", *(report.name for report in reports))
-        return cls(tuple(old), conditions, fail_inconclusive, tuple(files), select_folder_paths(paths))
+        gate = Gate.parse(fail_on, fail_inconclusive=fail_inconclusive)
+        runs = tuple(read_runs(paths, "baseline", percentiles=gate.percentiles))
+        # Find a mistake before the run, by comparing the latest run of each workload with itself.
+        latest = {run.kinds: run for run in sorted(runs, key=lambda run: run.started_s)}
+        trials = [compare([run], [run], gate) for run in latest.values()]
+        if not gate.conditions and not any(trial.rows for trial in trials):
+            raise UsageError(trials[0].obstacles[0].text if trials else "the baseline has no report")
+        check_gate_applies(gate, trials)
+        files = attach_description_to_paths("the baseline", *(run.file for run in runs))
+        return cls(runs, gate, tuple(files), select_folder_paths(paths))
 
     def compare(self, document: Document) -> tuple[Document, list[str]]:
         """Compare a run's report with the baseline.
 
-        Return the report, with a problem added for each violated ``--fail-on`` condition, and the comparison as lines
-        of text.
+        Return the report, with the reasons why it has not passed the gate, and the comparison as lines of text.
         """
-        new = [NamedReport("this run", document)]
+        new = extract_run("this run", document, self.gate.percentiles)
         try:
-            comparison = compare_run_reports(
-                self.runs, new, self.fail_conditions, fail_inconclusive=self.fail_if_inconclusive
-            )
+            comparison = compare_each_workload(self.runs, [new], self.gate)
         except UsageError as error:
-            # A condition that cannot be evaluated counts as violated.
-            exit_code = ObjectiveMissed.exit_code if self.fail_conditions else 0
-            problems, lines = [make_problem(ProblemKind.NOT_COMPARED, str(error), exit_code)], []
-        else:
-            problems, lines = (
-                check_regression_thresholds(comparison, self.fail_conditions),
-                format_comparison_text(comparison),
-            )
-            if _advises_more_clients(document) and self._was_faster_without_more_clients(document, comparison):
-                document = conclude(document, was_baseline_faster=True)
-        return with_later_problems(document, *problems), lines
+            exit_code = ObjectiveMissed.exit_code if self.gate.conditions else 0
+            return with_later_problems(document, make_problem(ProblemKind.NOT_COMPARED, str(error), exit_code)), []
+        problems = [problem for problem in comparison.problems if problem not in comparison.failed]  # it has those
+        if not self.gate.conditions:
+            problems = [make_problem(ProblemKind.NOT_COMPARED, problem.text) for problem in comparison.obstacles]
+        if not comparison.rows:
+            return with_later_problems(document, *problems), []
+        if _advises_more_clients(document) and _was_faster_without_more_clients(new, comparison):
+            document = conclude(document, was_baseline_faster=True)
+        return with_later_problems(document, *problems), format_comparison_text(comparison)
 
     def keep_failed_run_out_of_baseline(self, document: Document, json_file: str) -> tuple[Document, str]:
-        """Keep a failed run's report out of the reference reports that later runs are compared with.
+        """Keep the report of a run that has not passed out of those that later runs are compared with.
 
-        Otherwise the next, equally bad run would pass. If ``json_file`` would overwrite a reference report or add to
-        their folder, a failed run gets another path and a warning. Return the report and the path to save it at.
+        Otherwise the next, equally bad run would pass. That holds for an inconclusive run too, even if it is allowed.
+        If ``json_file`` would overwrite a reference report or add to their folder, such a run gets another path and a
+        warning. Return the report and the path to save it at.
         """
-        if not document.exit_code or not json_file or not self._is_baseline_path(json_file):
+        has_passed = not document.exit_code and not has_problem(document.problems, ProblemKind.INCONCLUSIVE)
+        if has_passed or not json_file or not self._is_baseline_path(json_file):
             return document, json_file
-        beside = report_path_for_failed_run(json_file)
-        kept = make_problem(
-            ProblemKind.BASELINE_KEPT, f"this run has failed, so it is saved as {beside} instead of {json_file}"
-        )
-        return with_later_problems(document, kept), beside
-
-    def _was_faster_without_more_clients(self, document: Document, comparison: Comparison) -> bool:
-        """Whether the baseline contradicts the advice to use more clients."""
-        is_slower = bool(comparison.behind) or any(
-            row.change.speed is PerformanceVerdict.SLOWER for row in comparison.rows
-        )
-        return is_slower and all(each.measured_phase.clients <= document.phases[-1].clients for each in self.runs)
+        beside = _path_for_failed_run(json_file)
+        text = f"this run has not passed, so it is saved as {beside} instead of {json_file}"
+        return with_later_problems(document, make_problem(ProblemKind.BASELINE_KEPT, text)), beside
 
     def _is_baseline_path(self, path: str) -> bool:
         if any(is_same_file(file.path, path) for file in self.report_files):
             return True
         written = os.path.realpath(os.path.expanduser(path))  # noqa: PTH111  it raises nothing
         return os.path.dirname(written) in map(os.path.realpath, self.report_folders)  # noqa: PTH120
+
+
+def _path_for_failed_run(path: str) -> str:
+    """Return an unused path beside the baseline, such as ``old.failed.json``, which later comparisons skip."""
+    stem = path.removesuffix(".gz").removesuffix(".json")
+    names = chain([f"{stem}.failed.json"], (f"{stem}.failed-{number}.json" for number in count(2)))
+    return next(name for name in names if not os.path.lexists(os.path.expanduser(name)))  # noqa: PTH111
+
+
+def _was_faster_without_more_clients(new: Run, comparison: Comparison) -> bool:
+    """Whether the baseline contradicts the advice to use more clients."""
+    is_slower = bool(comparison.behind) or any(row.change.speed is PerformanceVerdict.SLOWER for row in comparison.rows)
+    return is_slower and all(run.client_size.clients <= new.client_size.clients for run in runs_of(comparison)[0])
 
 
 def _advises_more_clients(document: Document) -> bool:

@@ -1,7 +1,7 @@
 """Lets each counter declare how to merge its values from two load generators, and whether it describes work.
 
 Runs that did different work are not ranked: a query that returns fewer rows is quicker, but the database is no faster.
-``report/comparison/work.py`` compares all counters that are declared so.
+``comparison/work.py`` compares all counters that are declared so.
 """
 
 from __future__ import annotations

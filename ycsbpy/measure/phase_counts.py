@@ -47,6 +47,20 @@ def _share_of_empty_reads(counts: PhaseCounts, _ended: Accounting) -> Ratio:
     return Ratio(counts.empty_reads, max(reads, counts.empty_reads))
 
 
+def _rows_per_scan(counts: PhaseCounts, _ended: Accounting) -> Ratio:
+    scans = counts.by_kind.get(OpKind.SCAN.name, Accounting()).ok
+    return Ratio() if counts.scanned_rows is None else Ratio(counts.scanned_rows, scans)
+
+
+def _bytes_per_read(counts: PhaseCounts, _ended: Accounting) -> Ratio:
+    reads = {kind: ended.ok for kind, ended in counts.by_kind.items() if "READ" in kind}
+    records = sum(ok * counts.batch if kind.startswith("BATCH") else ok for kind, ok in reads.items())
+    return Ratio() if counts.read_bytes is None else Ratio(counts.read_bytes, records)
+
+
+# The factors are those of scenarios. Only values count here, so no encoding of a server needs a tolerance.
+_SCANNED_ROWS = WorkCounter("rows per scan", _rows_per_scan, tolerance=0.5, factor=1.5)
+_READ_BYTES = WorkCounter("bytes per read", _bytes_per_read, tolerance=0.5, factor=3)
 EMPTY_READS = WorkCounter("of the reads returned an empty record", _share_of_empty_reads, tolerance=0.02, since=(0, 14))
 
 
@@ -110,8 +124,8 @@ class PhaseCounts:
     integrity_missing: int = make_summed_field(default=0, work=False)
     integrity_example: str = make_first_nonempty_field("", work=False)
     empty_reads: int = make_summed_field(default=0, work=EMPTY_READS)
-    scanned_rows: int | None = make_mergeable_field(_sum_if_known, default=0, work=False)
-    read_bytes: int | None = make_mergeable_field(_sum_if_known, default=0, work=False)
+    scanned_rows: int | None = make_mergeable_field(_sum_if_known, default=0, work=_SCANNED_ROWS)
+    read_bytes: int | None = make_mergeable_field(_sum_if_known, default=0, work=_READ_BYTES)
     attempts: Attempts | None = make_optional_mergeable_field(operator.add, work=False)
     times: _TimesByKind = make_mergeable_field(_sum_request_stage_times, default_factory=dict, work=False)
     calls: Mapping[str, CallCounts] = make_summed_dict_field(work=True)

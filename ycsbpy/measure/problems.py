@@ -11,7 +11,15 @@ from enum import StrEnum, auto
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.masking import sanitize_for_output
-from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, ObjectiveMissed, RunError, YcsbpyError
+from ycsbpy.errors import (
+    ClusterError,
+    DataIntegrityError,
+    Inconclusive,
+    Interrupted,
+    ObjectiveMissed,
+    RunError,
+    YcsbpyError,
+)
 from ycsbpy.measure.diagnosis import KEYS_EVICTED_RULE_ID, SERVER_RESTARTED_RULE_ID
 
 if TYPE_CHECKING:
@@ -140,9 +148,9 @@ class ProblemKind(StrEnum):
     DIFFERENT_PATHS = "different_paths", "Some variants ran in the native engine, and others in Python."
     # reports and their comparison
     GOT_SLOWER = "got_slower", "A --fail-on regression is proven, or the run missed its target rate.", "Regression"
-    NOT_COMPARED = "not_compared", "The run cannot be compared with its baseline."
+    NOT_COMPARED = "not_compared", "The new runs cannot be compared with the old ones, as after different work."
     INCONCLUSIVE = "inconclusive", "A --fail-on regression cannot be ruled out."
-    BASELINE_KEPT = "baseline_kept", "The run failed, so it was saved beside its baseline, not over it."
+    BASELINE_KEPT = "baseline_kept", "The run did not pass, so it was saved beside its baseline, not over it."
     FILE_NOT_WRITTEN = "file_not_written", "An output file could not be written."
     OLD_REPORT = "old_report", "The report has schema 1, which lacks some metrics."
     NO_TIME_LINE = "no_time_line", "Reports of schema 1 were merged, so the result has no time line."
@@ -179,7 +187,7 @@ PROBLEM_KIND_BY_DIAGNOSIS = {
 BUSY_MACHINE_TITLE = ProblemKind.BUSY_MACHINE.heading
 """The title shown when the client and the servers share a machine that has no idle CPU core."""
 
-_ERRORS_BY_SEVERITY = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)
+_ERRORS_BY_SEVERITY = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed, Inconclusive)
 """The errors that a run can end with, the worst first."""
 
 

@@ -144,15 +144,14 @@ def _format_setting_across_stores(values: Iterable[str]) -> str:
     return ", ".join(value if len(counts) == 1 else f"{value} on {counts[value]}" for value in sorted(counts))
 
 
-def diff_stores(old: Sequence[Store], new: Sequence[Store]) -> list[tuple[str, str, str]]:
-    """Return the differences between two clusters' stores, as (name, old value, new value).
+def diff_stores(before: Mapping[str, str], after: Mapping[str, str]) -> list[tuple[str, str, str]]:
+    """Return the differences between two results of ``summarize_stores``, as (name, old value, new value).
 
     Settings that only one version has, or that only one cluster reported, are ignored.
     """
-    if not old or not new:
+    if not before or not after:
         return []
-    before, after = summarize_stores(old), summarize_stores(new)
-    names = [name for name in before | after if name.startswith("label ") or (name in before and name in after)]
+    names = [name for name in {**before, **after} if name.startswith("label ") or (name in before and name in after)]
     pairs = ((name, before.get(name, "unset"), after.get(name, "unset")) for name in names)
     return [(name, was, now) for name, was, now in pairs if was != now]
 

@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cached_property
 from statistics import fmean
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.report.comparison.rows import (
+from ycsbpy.comparison.estimators import Pairs
+from ycsbpy.comparison.levels import ERROR_BUDGET
+from ycsbpy.comparison.rows import (
     CPU_METRIC_NAME,
     MIN_WRITTEN_BYTES,
     WRITTEN_METRIC_NAME,
     describe_change_of_count,
     format_value_of_row,
 )
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.report.export.comparison_formats import comparison_conclusions, format_comparison_text
 from ycsbpy.report.export.function_formats import (
     describe_left_out_pairs,
@@ -23,13 +25,12 @@ from ycsbpy.report.export.function_formats import (
     functions_markdown,
     list_function_notes,
 )
-from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.formatting.text_table import wrap_text
 from ycsbpy.report.sweep.comparability import pair_with_baseline_server
 from ycsbpy.report.sweep.function_changes import compare_functions
-from ycsbpy.report.sweep.turn_comparison import compare_sides, is_client_limited, list_pairs
-from ycsbpy.report.sweep.turn_notes import InterleavedRow, list_notes, list_warnings
+from ycsbpy.report.sweep.turn_notes import InterleavedRow, Pair, list_notes, list_warnings
 from ycsbpy.report.sweep.turn_totals import read_side, totals_of
+from ycsbpy.report.sweep.variant_pairs import runs_that_took_turns
 from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
@@ -37,20 +38,18 @@ from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdi
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ycsbpy.comparison.gate import Gate
+    from ycsbpy.comparison.result import Comparison
+    from ycsbpy.comparison.rows import ComparisonRow
+    from ycsbpy.comparison.run import Run
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.report.compare_documents import Comparison
-    from ycsbpy.report.comparison.rows import ComparisonRow
-    from ycsbpy.report.named_document import NamedReport
+    from ycsbpy.report.document import Document
     from ycsbpy.report.sweep.function_changes import FunctionChange
-    from ycsbpy.report.sweep.variants import SweepRunResult
 
 __all__ = ["InterleavedResult"]
 
 _EXPORTED_COLUMNS = {THROUGHPUT_METRIC_KEY: "rate", CPU_METRIC_NAME: "cpu_ns", WRITTEN_METRIC_NAME: "written_bytes"}
 """The metrics other than latencies, with their columns. These come first, where 0.12.0 had them."""
-_ERROR_BUDGET = 0.05
-"""The accepted probability that a sweep of equal builds proves any change. All metrics of all rows share it. The
-functions share another budget of this size."""
 _PROVEN = (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER)
 
 
@@ -59,28 +58,27 @@ class InterleavedResult(SweepResult):
     """A ``SweepResult`` with ``rate``, each kind's p50 and p99, and the store's ``cpu`` and ``written``."""
 
     @staticmethod
-    def _read_run(named: NamedReport) -> SweepRunResult:
-        return read_side(named)
+    def _read_run(name: str, document: Document, gate: Gate) -> Run:  # noqa: ARG004  turns have fixed percentiles
+        return read_side(name, document)
+
+    @cached_property
+    def _estimator(self) -> Pairs:
+        return Pairs(comparisons=len(pair_with_baseline_server(self.variants)))
 
     @cached_property
     def _paired_rows(self) -> list[InterleavedRow]:
-        sides = pair_with_baseline_server(self.variants, self._side_setting)
-        return [self._compare_row(old, new, _ERROR_BUDGET / len(sides)) for old, new in sides]
-
-    def _compare_row(self, old: SweepVariant, new: SweepVariant, error_budget: float) -> InterleavedRow:
-        pairs = list_pairs(old, new)
-        metrics = list(compare_sides(pairs, error_budget, self._gate.conditions))
-        comparison = self._gate.build_comparison(old, new, self._side_setting, metrics)
-        samples = [(pair.old.samples, pair.new.samples) for pair in pairs if pair.old.samples and pair.new.samples]
-        return InterleavedRow(old, new, pairs, comparison, samples, compare_functions(new.name, samples, error_budget))
+        rows = []
+        for old, new, comparison in self._pairs:
+            before, after = (filter(None, map(totals_of, side)) for side in runs_that_took_turns(old, new))
+            pairs = list(map(Pair, before, after))
+            samples = [(one.old.samples, one.new.samples) for one in pairs if one.old.samples and one.new.samples]
+            functions = compare_functions(new.name, samples, ERROR_BUDGET / len(self._pairs))  # a budget of their own
+            rows.append(InterleavedRow(old, new, pairs, comparison, samples, functions))
+        return rows
 
     @property
     def functions(self) -> tuple[FunctionChange, ...]:
         return tuple(one for row in self._paired_rows if row.functions for one in row.functions.proven)
-
-    @cached_property
-    def comparisons(self) -> tuple[Comparison, ...]:
-        return tuple(row.comparison for row in self._paired_rows)
 
     @property
     def best(self) -> list[SweepVariant]:
@@ -115,7 +113,7 @@ class InterleavedResult(SweepResult):
         parts = [[line for each in self.problems for line in wrap_text(f"{'✗' if each.exit_code else '!'} {each}")]]
         for row in self._paired_rows:
             if row.comparison.rows:
-                lines = format_comparison_text(replace(row.comparison, warnings=()))
+                lines = format_comparison_text(row.comparison)
                 parts.append([*wrap_text(self._row_title(row.comparison)), *lines])
             if row.functions:
                 parts.append(format_functions_text(row.functions))
@@ -139,12 +137,6 @@ class InterleavedResult(SweepResult):
         for text in filter(None, map(describe_left_out_pairs, self._paired_rows)):
             yield make_problem(ProblemKind.WARNING, text)
         yield from super()._comparability_warnings()
-
-    def _client_limit_warnings(self) -> Iterator[Problem]:
-        runs = {each.name: list(filter(None, map(totals_of, each.points))) for each in self.variants}
-        if names := format_truncated_list(name for name in runs if is_client_limited(runs[name])):
-            text = f"{names}: equal throughput and latencies prove nothing, and pass no gate; see the store's cpu"
-            yield make_problem(ProblemKind.LIMITED_BY_THE_CLIENT, text)
 
     def _build_rows_for_export(self, *, runs: bool) -> list[dict[str, object]]:
         compared = {} if runs else {row.new.name: row.comparison for row in self._paired_rows}

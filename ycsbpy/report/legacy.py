@@ -28,7 +28,6 @@ __all__ = [
     "infer_failures_in_legacy_report",
     "mark_recoveries_in_legacy_report",
     "unused_settings_in_legacy_report",
-    "warn_about_legacy_redis_writes",
 ]
 
 _OLD_REPORT_WARNING = make_problem(
@@ -106,21 +105,6 @@ def mark_recoveries_in_legacy_report(events: Sequence[ClusterEvent]) -> tuple[Cl
     """Set ``ClusterEvent.is_recovery``, which reports from before ycsbpy 0.12.0 lack."""
     texts = ("all replicas are complete", "PD responds again", "PD answers again")
     return tuple(replace(event, is_recovery=True) if event.text in texts else event for event in events)
-
-
-def warn_about_legacy_redis_writes(drivers: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
-    """Yield a warning if the compared runs mix ycsbpy's old and current ways of writing to Redis.
-
-    Earlier releases wrote with Lua scripts, so their results are not comparable. ``drivers`` maps each run's name to
-    the driver information in its report.
-    """
-    on_hiredis = [name for name, driver in drivers.items() if driver.get("client", "").startswith("hiredis ")]
-    older = [name for name in on_hiredis if "writes" not in drivers[name]]
-    if older and len(older) < len(drivers):
-        yield (
-            f"{', '.join(older)}: an earlier ycsbpy wrote to Redis with Lua scripts, and by default on one shared "
-            "connection; that changes the results, so repeat the old runs"
-        )
 
 
 def unused_settings_in_legacy_report(warnings: Sequence[str]) -> dict[str, str]:

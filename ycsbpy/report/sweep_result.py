@@ -7,70 +7,59 @@ import re
 from collections import Counter
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import starmap
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
-from ycsbpy.config.settings import INGEST_PROPERTIES
+from ycsbpy.comparison.caveats import describe_changed_scenarios, list_caveats, unequal_clients_warning
+from ycsbpy.comparison.compare import compare
+from ycsbpy.comparison.estimators import IndependentRuns
+from ycsbpy.comparison.gate import NO_GATE, Gate
+from ycsbpy.comparison.notes import describe_batches, describe_min_detectable_regression, too_few_runs_warning
+from ycsbpy.comparison.result import combine
+from ycsbpy.comparison.rows import OVERALL_METRICS, format_percent_change
+from ycsbpy.comparison.run import Run
+from ycsbpy.comparison.settings import differing_settings
+from ycsbpy.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.config.values import printable
 from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
-from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison.rows import OVERALL_METRICS, RegressionThreshold, format_percent_change
-from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings, dataset_mismatch_warnings
-from ycsbpy.report.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.report.document import read_document
 from ycsbpy.report.export.comparison_formats import comparison_markdown, describe_regression_checks, escape_markdown
 from ycsbpy.report.formatting.call_counts import compute_hit_ratio_and_data_rates, format_hit_ratio_and_data_rates
-from ycsbpy.report.formatting.caveats import (
-    describe_batches,
-    describe_min_detectable_regression,
-    format_truncated_list,
-    native_vs_python_client_warning,
-    too_few_runs_warning,
-    unequal_loads_warning,
-    unequal_tls_warning,
-)
 from ycsbpy.report.formatting.durability import (
     describe_durability,
-    differing_server_settings,
-    durability_mismatch_warning,
 )
 from ycsbpy.report.formatting.spreadsheet import format_csv
 from ycsbpy.report.formatting.store_cost import mean_store_cost, store_cost_table
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
-from ycsbpy.report.named_document import NamedReport, differing_settings
+from ycsbpy.report.run_extract import extract_run
 from ycsbpy.report.sweep.comparability import (
-    compare_clients,
-    compare_work,
     describe_sides,
-    describe_uncompared_servers,
     find_equivalent_variants,
     group_by_workload_and_size,
     has_one_load_each,
-    pair_with_baseline_server,
     server_choice,
     side_setting_of,
 )
-from ycsbpy.report.sweep.gate import Gate, compare_rows, find_gate_problems
 from ycsbpy.report.sweep.server_comparison import (
     ServerComparison,
-    compare_servers,
+    list_server_changes,
     server_comparison_table,
     server_comparison_title,
     summarize_server_comparisons,
 )
 from ycsbpy.report.sweep.state import describe_skipped_scans
+from ycsbpy.report.sweep.variant_pairs import compare_with_first_server, pool_noise
 from ycsbpy.report.sweep.variants import (
     CHECKOUT_SETTING_NAME,
     SERVER_COLUMN_NAME,
-    SweepRunResult,
     SweepVariant,
     format_metric,
-    get_run_environment,
+    named_runs,
     rate_unit,
     variant_name,
 )
@@ -79,17 +68,20 @@ from ycsbpy.report.sweep.winner import (
     WinnerDecision,
     pick_winners,
     ranking_metric,
-    select_client_limited_variants,
 )
-from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict, compare
-from ycsbpy.wording import format_count, format_latency, format_rate
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
+from ycsbpy.wording import format_count, format_latency, format_rate, format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Sequence
 
-    from ycsbpy.report.compare_documents import Comparison
+    from ycsbpy.comparison.estimators import Pairs
+    from ycsbpy.comparison.result import Comparison
+    from ycsbpy.measure.call_counts import CallCounts
+    from ycsbpy.report.document import Document
     from ycsbpy.report.sweep.function_changes import FunctionChange
     from ycsbpy.report.sweep.state import SweepState
+    from ycsbpy.report.sweep.variant_pairs import VariantPair
 
 __all__ = [
     "SweepResult",
@@ -115,40 +107,33 @@ class SweepResult:
     variants: tuple[SweepVariant, ...]
     is_sweep: bool = True
     """Whether one ``ycsbpy sweep`` command made all the runs. False for a collection of independent reports."""
-    _gate: Gate = field(default=Gate(), kw_only=True)
+    _gate: Gate = field(default=NO_GATE, kw_only=True)
     _without_scans: tuple[str, ...] = field(default=(), kw_only=True)
     """The databases on which ``--suite`` has skipped workload E."""
     _written_side_setting: str = field(default="", kw_only=True)
     """The user's name for the setting that gives the sides, if its column has another."""
-    _side_warning: str = field(default="", kw_only=True)
-    """Which varied servers the gate does not compare, in the user's names."""
 
     @classmethod
     def read(cls, folder: Path, state: SweepState) -> Self:
         """Read the reports of a sweep, which may be unfinished."""
-        variants = []
+        gate, variants = Gate.parse(state.fail_on, fail_inconclusive=state.fail_inconclusive), []
+        read = partial(cls._read_run, gate=gate)
         for planned in state.variants:
             points = [
                 point
                 for file in planned.files
-                if (point := _read_run_report(folder / file, state.failures.get(file), cls._read_run))
+                if (point := _read_run_report(folder / file, state.failures.get(file), read))
             ]
             missing = len(planned.files) - len(points)
             variants.append(SweepVariant(planned.values, tuple(points), missing, _side_setting=state.side_setting))
-        values = [variant.values for variant in variants]
-        return cls(
-            tuple(variants),
-            _gate=Gate(tuple(map(RegressionThreshold.parse, state.fail_on)), state.fail_inconclusive),
-            _without_scans=state.without_scans,
-            _side_warning=describe_uncompared_servers(values, state.side_setting) if state.fail_on else "",
-        )
+        return cls(tuple(variants), _gate=gate, _without_scans=state.without_scans)
 
     @staticmethod
-    def _read_run(named: NamedReport) -> SweepRunResult:
-        return SweepRunResult.from_report(named)
+    def _read_run(name: str, document: Document, gate: Gate) -> Run:
+        return extract_run(name, document, gate.percentiles).without_failed_figures()
 
     @property
-    def points(self) -> list[SweepRunResult]:
+    def points(self) -> list[Run]:
         """The results of all individual runs in the sweep."""
         return [point for variant in self.variants for point in variant.points]
 
@@ -172,7 +157,19 @@ class SweepResult:
     @cached_property
     def comparisons(self) -> tuple[Comparison, ...]:
         """The comparison of each server or build with the first, for each combination of the other settings."""
-        return tuple(compare_rows(self.variants, self._gate))
+        return tuple(pair.comparison for pair in self._pairs)
+
+    @cached_property
+    def _estimator(self) -> IndependentRuns | Pairs:
+        return pool_noise(self.variants)
+
+    @cached_property
+    def _pairs(self) -> list[VariantPair]:
+        return list(compare_with_first_server(self.variants, self._gate, self._estimator))
+
+    @cached_property
+    def _all_rows(self) -> Comparison:
+        return combine({pair.new.name: pair.comparison for pair in self._pairs}, self._gate)
 
     @property
     def functions(self) -> tuple[FunctionChange, ...]:
@@ -189,7 +186,7 @@ class SweepResult:
         return "\n\n".join(filter(None, parts))
 
     def _row_markdown(self, comparison: Comparison) -> str:
-        return comparison_markdown(replace(comparison, warnings=()))
+        return comparison_markdown(comparison)
 
     @cached_property
     def _side_setting(self) -> str:
@@ -201,17 +198,14 @@ class SweepResult:
         shared = {name: text for name, text in new.values.items() if name != self._side_setting}
         return variant_name(shared) if shared and len(self.comparisons) > 1 else ""
 
-    def _gate_problems(self) -> Iterator[Problem]:
-        if self._gate.conditions:
-            yield from find_gate_problems(self.comparisons, self._gate)
-        if self._side_warning:
-            yield make_problem(ProblemKind.WARNING, self._side_warning)
+    def _gate_problems(self) -> list[Problem]:
+        """Return why the gate has not passed, apart from failed and missing runs, which are problems already."""
+        of_runs = (ProblemKind.FAILED, ProblemKind.UNFINISHED)
+        return [one for one in self._all_rows.problems if one.kind not in of_runs] if self._gate.conditions else []
 
     def _describe_gates(self) -> list[tuple[str, str]]:
         """Return the sentence and the result for each condition of ``--fail-on``, which is the worst of all rows."""
-        comparisons = self.comparisons if self._gate.conditions else ()
-        by_condition = zip(*map(describe_regression_checks, comparisons), strict=True)
-        return [min(rows, key=lambda one: ("failed", "inconclusive", "passed").index(one[1])) for rows in by_condition]
+        return list(describe_regression_checks(self._all_rows))
 
     def _describe_builds(self) -> list[str]:
         """Return which sides are compared, and for each what its runs say about the server's version or build."""
@@ -219,7 +213,7 @@ class SweepResult:
             return []
         versions: dict[str, dict[str, None]] = {}
         for variant in self.variants:
-            found = filter(None, (get_run_environment(point).server_version for point in variant.points))
+            found = filter(None, (point.server_version for point in variant.points))
             versions.setdefault(variant.values[self._side_setting], {}).update(dict.fromkeys(found))
         builds = [f"{side}: {printable('; '.join(texts), 400)}" for side, texts in versions.items() if texts]
         return [describe_sides(self._written_side_setting or self._side_setting, versions), *builds]
@@ -243,7 +237,7 @@ class SweepResult:
         """
         if self.is_trend:
             return list(self._compare_last_run_with_earlier())
-        counts = list(summarize_server_comparisons(self._changes_vs_baseline_server))
+        counts = list(summarize_server_comparisons(self._server_changes))
         # The table already shows tests without a winner.
         is_in_table = bool(counts) and len(self._winners_per_workload) > 1
         return [*counts, *(each.text for each in self._winners_per_workload if each.best or not is_in_table)]
@@ -251,20 +245,19 @@ class SweepResult:
     @cached_property
     def notes(self) -> list[str]:
         """Caveats and advice for reading the result, such as the smallest change that the runs could detect."""
-        notes = [SINGLE_LOAD_NOTE for each in self._changes_vs_baseline_server if each.may_come_from_load]
+        notes = [SINGLE_LOAD_NOTE for each in self._server_changes if each.may_come_from_load]
         notes = list(dict.fromkeys(notes + [note for each in self._winners_per_workload for note in each.notes]))
         if len(
             group_by_workload_and_size([row for row in self.rows if row.figures])
         ) == 1 and not find_equivalent_variants(self.rows):
-            notes += filter(
-                None, [describe_largest_change([_sum_database_calls(row) for row in self.rows], min_factor=1.5)]
-            )
+            calls = [DatabaseCallTotals.from_runs(f"with {row.name}", row.points) for row in self.rows]
+            notes += filter(None, [describe_largest_change(calls, min_factor=1.5)])
         runs = [count for row in self.rows if (count := len(row.estimates(THROUGHPUT_METRIC_KEY)))]
         if runs and (detectable := self._describe_min_detectable_regression(min(runs))):
             notes.append(detectable)
         if runs and (assumed := too_few_runs_warning(min(runs))):
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
-        if batches := describe_batches(get_run_environment(point).work.batch_size for point in self.points):
+        if batches := describe_batches(point.work.batch_size for point in self.points):
             notes.append(batches)
         return notes
 
@@ -284,12 +277,13 @@ class SweepResult:
         )
 
     @cached_property
-    def _changes_vs_baseline_server(self) -> list[ServerComparison]:
-        return compare_servers(self.variants)
+    def _server_changes(self) -> list[ServerComparison]:
+        return list_server_changes(self._pairs, self._side_setting)
 
     @cached_property
     def _winners_per_workload(self) -> list[WinnerDecision]:
-        return list(pick_winners(self.variants))
+        assert isinstance(self._estimator, IndependentRuns)
+        return list(pick_winners(self.variants, self._gate, self._estimator))
 
     def table(self) -> list[list[str]]:
         """Return the result table as rows of text, starting with the header."""
@@ -324,7 +318,7 @@ class SweepResult:
             texts += self._describe_choice_of_sides()
         texts += [f"note: {note}" for note in self.notes]
         parts = [[line for text in texts for line in wrap_text(text)]]
-        if changes := self._changes_vs_baseline_server:
+        if changes := self._server_changes:
             parts.append(
                 [
                     *wrap_text(server_comparison_title(changes)),
@@ -348,14 +342,10 @@ class SweepResult:
 
     def _describe_min_detectable_regression(self, runs: int) -> str:
         is_paced = ranking_metric(self.rows) != THROUGHPUT_METRIC_KEY  # then the throughput is just the target
-        if not self._changes_vs_baseline_server:
+        if not self._server_changes:
             changes = [change for each in self._winners_per_workload for change in each.inconclusive_comparisons]
             return describe_min_detectable_regression(changes, runs, "p99" if is_paced else "")
-        rows = [
-            each
-            for each in self._changes_vs_baseline_server
-            if each.is_headline_metric and (each.metric == "p95") == is_paced
-        ]
+        rows = [each for each in self._server_changes if each.is_headline_metric and (each.metric == "p95") == is_paced]
         return describe_min_detectable_regression(
             [each.metric_change for each in rows if each.metric_change],
             runs,
@@ -391,30 +381,11 @@ class SweepResult:
 
     def _comparability_warnings(self) -> Iterator[Problem]:
         """Yield a warning for each difference that makes comparing the runs unfair."""
-        for text in (*self._mixed_server_warnings(), *self._scenario_change_warnings(), *self._unequal_pair_warnings()):
+        yield from list_caveats([run for row in self.rows for run in named_runs(row)], self.variants[0].values)
+        for text in (*self._mixed_server_warnings(), *self._unequal_pair_warnings()):
             yield make_problem(ProblemKind.UNEQUAL_RUNS, text)
         for reason in dict.fromkeys(find_equivalent_variants(self.rows).values()):
             yield make_problem(ProblemKind.SAME_WORK, f"{reason}, so the differences between its values are noise")
-        yield from self._client_limit_warnings()
-        if crowded := [row.name for row in self.rows if row.limit_rule == "other_programs"]:
-            names = "all variants" if len(crowded) == len(self.rows) else format_truncated_list(crowded)
-            text = "the server ran on the client's machine, which had no core left, so it can do better"
-            yield make_problem(ProblemKind.BUSY_MACHINE, f"{names}: {text}")
-        infos = [(row.name, get_run_environment(point)) for row in self.rows for point in row.points]
-        loads = unequal_loads_warning((name, each.is_table_ingested) for name, each in infos if each.operation_count)
-        if loads and not any(name in self.variants[0].values for name in INGEST_PROPERTIES):
-            yield make_problem(ProblemKind.UNEQUAL_RUNS, loads)
-        tls = unequal_tls_warning((name, each.tls) for name, each in infos)
-        if tls and not any("ssl" in name or "tls" in name for name in self.variants[0].values):
-            yield make_problem(ProblemKind.UNEQUAL_RUNS, tls)
-        setups = [(name, each.server_settings) for name, each in infos if each.has_writes]
-        databases = {point.subject.database for point in self.points if point.subject and point.figures}
-        if unequal := durability_mismatch_warning(setups, databases=len(databases)):
-            yield make_problem(ProblemKind.UNEQUAL_WRITES, unequal)
-        if settings := differing_server_settings([each.server_settings for _, each in infos]):
-            listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
-            yield make_problem(ProblemKind.UNEQUAL_SERVERS, f"they differ in {listed}")
-        yield from self._native_vs_python_client_warnings()
         differing_names = differing_settings([point.settings for point in self.points]) if self.is_sweep else []
         for setting, variables in (
             ("recordcount", ["recordcount"]),
@@ -422,18 +393,10 @@ class SweepResult:
         ):
             if setting in differing_names and {*variables, "file"}.isdisjoint(self.variants[0].values):
                 yield make_problem(ProblemKind.UNEQUAL_RUNS, f"they differ in {setting}, which was not to vary")
-        if self.is_sweep and len({point._ycsbpy_build_id for point in self.points} - {()}) > 1:  # noqa: SLF001
+        if self.is_sweep and len({point.ycsbpy_build for point in self.points} - {""}) > 1:
             yield make_problem(
                 ProblemKind.UNEQUAL_RUNS, "several versions of ycsbpy made them; another --out repeats them all"
             )
-        if any(point.is_embedded for point in self.points):
-            yield make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones")
-
-    def _client_limit_warnings(self) -> Iterator[Problem]:
-        if limited := select_client_limited_variants(self.rows):
-            names = format_truncated_list(row.name for row in limited)
-            text = "the database may do better; give the client more cores or a machine of its own"
-            yield make_problem(ProblemKind.LIMITED_BY_THE_CLIENT, f"{names}: {text}")
 
     def _mixed_server_warnings(self) -> Iterator[str]:
         """Yield the versions or builds of each server that has had several, although it was to stay the same."""
@@ -441,46 +404,37 @@ class SweepResult:
         for row in self.rows:
             groups.setdefault(server_choice(row.values) if self.is_sweep else row.name, []).append(row)
         for rows in groups.values():
-            runs = [get_run_environment(point) for row in rows for point in row.points if point.figures]
+            runs = [point for row in rows for point in row.points if point.figures]
             versions = {run.build or run.server_version: run.server_version for run in runs if run.server_version}
             if len(versions) > 1:
                 names = format_truncated_list(row.name for row in rows)
                 listed = "; ".join(map(printable, versions.values()))
                 yield f"{names}: the runs report several versions of the server, which was not to vary: {listed}"
 
-    def _native_vs_python_client_warnings(self) -> Iterator[Problem]:
-        for rivals in group_by_workload_and_size([row for row in self.rows if row.figures]):
-            if paths := native_vs_python_client_warning(
-                (row.name, get_run_environment(point).client_implementation) for row in rivals for point in row.points
-            ):
-                yield make_problem(ProblemKind.DIFFERENT_PATHS, paths)
-
     def _unequal_pair_warnings(self) -> Iterator[str]:
         """Yield how the work and the clients of two servers differ, each for the first such row."""
-        sides = pair_with_baseline_server(self.variants, self._side_setting)
-        pairs = [(old, new) for old, new in sides if old.figures and new.figures]
-        for check in (compare_work, compare_clients):
-            if texts := [f"{new.name}: {found}" for old, new in pairs if (found := check(old, new))]:
+        work = {new.name: one.work_difference for _, new, one in self._pairs if not (one.conditions and one.obstacles)}
+        clients = {
+            new.name: unequal_clients_warning([run.client_size for run in (*old.points, *new.points)])
+            for old, new, _ in self._pairs
+        }
+        for found in (work, clients):
+            if texts := [f"{name}: {text}" for name, text in found.items() if text]:
                 yield texts[0] + (f" (also {format_count(len(texts) - 1, 'other row')})" if texts[1:] else "")
-
-    def _scenario_change_warnings(self) -> list[str]:
-        settings = [point.settings for point in self.points]
-        return changed_statement_warnings(settings) + dataset_mismatch_warnings(
-            settings, varied=self.variants[0].values
-        )
 
     def _compare_last_run_with_earlier(self) -> Iterator[str]:
         points = [point for point in self.points if point.figures][-_TREND_BASELINE_RUNS - 1 :]
         if len(points) < 2 or not self.points[-1].figures:
             return
-        words = []
-        for name in (THROUGHPUT_METRIC_KEY, "p99"):
-            *old, new = (point.figures[name] for point in points)
-            change = compare(old, [new], 0.025, more_is_faster=name == THROUGHPUT_METRIC_KEY)
-            if change.speed in (PerformanceVerdict.FASTER, PerformanceVerdict.SLOWER):
-                words.append(f"{change.speed.value} ({name} {format_percent_change(change.change)})")
-        if difference := compare_work(SweepVariant({}, tuple(points[:-1])), SweepVariant({}, (points[-1],))):
-            words = [str(difference)]
+        comparison = compare(points[:-1], points[-1:])
+        proven = (PerformanceVerdict.FASTER, PerformanceVerdict.SLOWER)
+        words = [
+            f"{row.change.speed.value} ({row.name} {format_percent_change(row.change.change)})"
+            for row in comparison.rows
+            if row.change.speed in proven
+        ]
+        if comparison.work_difference:
+            words = [str(comparison.work_difference)]
         yield f"The last run against the {len(points) - 1} before it: {', '.join(words) or 'no change is proven'}"
 
     @cached_property
@@ -500,8 +454,6 @@ class SweepResult:
         for record in records:
             if "baseline" in record and len(self.variants[0].values) > 1:
                 record["side_setting"] = self._side_setting
-            if self._side_warning:
-                record["warning"] = "; ".join(map(str, filter(None, [record.get("warning"), self._side_warning])))
         return records
 
     def _build_rows_for_export(self, *, runs: bool) -> list[dict[str, object]]:
@@ -519,8 +471,9 @@ class SweepResult:
                     "started": _run_start_time(point).isoformat("T", "seconds"),
                 }
             records.append(record | _variant_to_export_row(row))
-        changes = [] if runs else [each for each in self._changes_vs_baseline_server if each.metric != "tpmc"]
-        reasons, scenario_changes = find_equivalent_variants(self.variants), self._scenario_change_warnings()
+        changes = [] if runs else [each for each in self._server_changes if each.metric != "tpmc"]
+        reasons = find_equivalent_variants(self.variants)
+        scenario_changes = list(describe_changed_scenarios(self.points, self.variants[0].values))
         reasons |= {
             each.new_server_results.name: "the change may come from the load; use --reload always"
             for each in changes
@@ -552,12 +505,12 @@ def build_overall_metrics_table(result: SweepResult, metrics: Sequence[str] = OV
 def build_store_cost_table(result: SweepResult) -> list[list[str]]:
     """Return the header and rows of a table with what each variant cost the TiKV stores; empty without figures."""
     _, *labels = (cells[0] for cells in result.table())
-    batch = max((get_run_environment(point).work.batch_size for point in result.points), default=1)
+    batch = max((point.work.batch_size for point in result.points), default=1)
     return store_cost_table(list(zip(labels, map(_mean_store_cost, result.rows), strict=True)), batch)
 
 
 def _mean_store_cost(row: SweepVariant) -> dict[str, float]:
-    return mean_store_cost([get_run_environment(point).store_cost for point in row.points if point.figures])
+    return mean_store_cost([point.store_cost for point in row.points if point.figures])
 
 
 def replace_urls_with_server_names(result: SweepResult) -> SweepResult:
@@ -621,29 +574,18 @@ def _summarize_bottlenecks(rows: Sequence[SweepVariant]) -> str:
     return text and f"Limited by: {text}"
 
 
-def _sum_database_calls(row: SweepVariant) -> DatabaseCallTotals:
-    runs = [get_run_environment(point) for point in row.points if point.figures]
-    calls, _ = _sum_calls_and_duration(row)
-    blocking = max((run.bottleneck_command for run in runs), default="")
-    return DatabaseCallTotals(f"with {row.name}", calls, sum(run.operation_count for run in runs), blocking)
-
-
 def _sum_calls_and_duration(row: SweepVariant) -> tuple[CallCounts, float]:
-    runs = [get_run_environment(point) for point in row.points if point.figures]
-    return sum((run.database_call_counts for run in runs if run.database_call_counts), CallCounts()), sum(
-        run.duration_s for run in runs
-    )
+    seconds = sum(point.duration_s for point in row.points if point.figures)
+    return DatabaseCallTotals.from_runs("", row.points).call_counts, seconds
 
 
-def _read_run_report(
-    path: Path, failure: Problem | None, read: Callable[[NamedReport], SweepRunResult]
-) -> SweepRunResult | None:
+def _read_run_report(path: Path, failure: Problem | None, read: Callable[[str, Document], Run]) -> Run | None:
     if not path.exists():
-        return SweepRunResult(str(path), failure) if failure else None
+        return Run(str(path), failure) if failure else None
     try:
-        return read(NamedReport(str(path), read_document(str(path))))
+        return read(str(path), read_document(str(path)))
     except UsageError as error:
-        return SweepRunResult(
+        return Run(
             str(path),
             make_problem(ProblemKind.NOT_READABLE, f"{error}; delete it to repeat the run", RunError.exit_code),
         )
@@ -653,7 +595,7 @@ def _parse_number(text: str) -> float:
     return int(text) if text.isdecimal() else float(text)
 
 
-def _run_start_time(point: SweepRunResult) -> datetime:
+def _run_start_time(point: Run) -> datetime:
     return datetime.fromtimestamp(point.started_s, UTC)
 
 
@@ -681,9 +623,7 @@ def _variant_to_export_row(row: SweepVariant) -> dict[str, object]:
     record |= _metric_columns(row, [name for name in row.figures if name not in OVERALL_METRICS])
     record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
     if writes := "; ".join(
-        filter(
-            None, dict.fromkeys(describe_durability(get_run_environment(each).server_settings) for each in row.points)
-        )
+        filter(None, dict.fromkeys(describe_durability(each.server_settings) for each in row.points))
     ):
         record["writes"] = writes
     return record | {

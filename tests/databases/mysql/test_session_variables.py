@@ -3,11 +3,11 @@
 import pytest
 
 from ycsbpy import make_config
+from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.databases.mysql.variables import session_variables
 from ycsbpy.drivers.database_names import parse_database_name_or_url
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import PropertyError
-from ycsbpy.report.named_document import differing_settings
 
 
 def literals(properties):

@@ -7,10 +7,11 @@ import pytest
 from status_ports import status_ports
 
 from ycsbpy import make_config
+from ycsbpy.comparison.caveats import unequal_clients_warning
+from ycsbpy.comparison.run import ClientSize
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv.client_size import StoreSize, choose_connections, choose_threads
 from ycsbpy.databases.tikv.store_size import fetch_store_size
-from ycsbpy.report.formatting.caveats import ClientSize, unequal_clients_warning
 
 GRPC_THREADS_BY_CORES = {2: 5, 8: 5, 32: 14}
 """TiKV's defaults since 8.5.4."""

@@ -12,9 +12,10 @@ import reportkit
 from browser import needs_browser
 from devtools import Tab, opened
 
+from ycsbpy.comparison.result import Comparison
+from ycsbpy.comparison.rows import ComparisonRow
 from ycsbpy.experiment.library import sweep
 from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
-from ycsbpy.report.compare_documents import Comparison, ComparisonRow
 from ycsbpy.report.page.comparison_report import comparison_report
 from ycsbpy.report.page.run_report import write_html_report
 from ycsbpy.report.page.template import render_standalone_page

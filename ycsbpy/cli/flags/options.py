@@ -559,12 +559,25 @@ def regression_threshold_option(command: Callable[..., None]) -> Callable[..., N
         "--fail-on",
         multiple=True,
         metavar="CHANGE",
-        help="Exit with code 5 on a proven regression: 'p99 +5%', 'READ.p99 +5%' or 'rate -5%'. Can be repeated.",
+        is_eager=True,  # --fail-inconclusive looks at it
+        help="Fail unless the runs prove that this limit holds: 'p99 +50%', 'READ.p50 +20%' or 'rate -20%'. Can be "
+        "repeated.",
     )(command)
 
 
+def _check_has_gate(context: click.Context, parameter: click.Parameter, fails: bool) -> bool:
+    is_typed = context.get_parameter_source(str(parameter.name)) is click.core.ParameterSource.COMMANDLINE
+    if is_typed and not context.params.get("fail_on"):
+        flag = "--fail-inconclusive" if fails else "--allow-inconclusive"
+        raise UsageError(f"{flag} needs a condition; add for example --fail-on 'rate -20%'")
+    return fails
+
+
 fail_inconclusive_option = click.option(
-    "--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a regression cannot be ruled out."
+    "--fail-inconclusive/--allow-inconclusive",
+    default=True,
+    callback=_check_has_gate,
+    help="Whether too little evidence for --fail-on gives exit code 6, or 0. [default: fail]",
 )
 markdown_option = click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
 junit_option = output_file_option("JUnit XML", "--junit", "junit_file", text="Write the result as JUnit XML, for CI.")

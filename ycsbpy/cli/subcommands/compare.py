@@ -55,7 +55,12 @@ def _repeat_flag_before_each_file(arguments: Sequence[str]) -> Iterator[str]:
 @click.option(
     "--new", multiple=True, metavar="FILE…", help="Reports of the new build, or their folder.", type=FILE_NAME_TYPE
 )
-@click.option("--last", type=click.IntRange(1), metavar="N", help="Use only the N latest old reports. [default: all]")
+@click.option(
+    "--last",
+    type=click.IntRange(1),
+    metavar="N",
+    help="Use only the N latest old reports of each workload. [default: all]",
+)
 @regression_threshold_option
 @fail_inconclusive_option
 @markdown_option
@@ -70,7 +75,7 @@ def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], 
 
     \b
     ycsbpy compare old.json new.json
-    ycsbpy compare --old a*.json --new b*.json --fail-on 'p99 +5%'
+    ycsbpy compare --old a*.json --new b*.json --fail-on 'rate -20%'
     """
     if len(files) == 2 and not old and not new:
         old, new = files[:1], files[1:]

@@ -13,6 +13,7 @@ from ycsbpy.cli.flags.options import (
     BenchArguments,
     add_acked_writes_log_option,
     bench_options,
+    fail_inconclusive_option,
     output_file_option,
     pre_split_option,
     regression_threshold_option,
@@ -37,7 +38,7 @@ def regression_check_options(command: Callable[..., None]) -> Callable[..., None
     @click.option("--baseline", multiple=True, metavar="FILE", type=FILE_NAME_TYPE,
                   help="Compare the result with this earlier report, as compare does. Can be repeated.")  # fmt: skip
     @regression_threshold_option
-    @click.option("--fail-inconclusive", is_flag=True, help="Also fail if a --fail-on regression cannot be ruled out.")
+    @fail_inconclusive_option
     @output_file_option("JUnit XML", "--junit", text="Write SLO results and problems as JUnit XML.")
     @wraps(command)
     def wrapped(
@@ -50,7 +51,7 @@ def regression_check_options(command: Callable[..., None]) -> Callable[..., None
     ) -> None:
         from ycsbpy.jobs.finalize import read_baseline
 
-        earlier = read_baseline(baseline or None, fail_on, fail_inconclusive=fail_inconclusive)
+        earlier = read_baseline(baseline or None, fail_on, fail_inconclusive=fail_inconclusive and bool(fail_on))
         command(*arguments, baseline=earlier, junit_file=junit or "", **rest)
 
     return wrapped

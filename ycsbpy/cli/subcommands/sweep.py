@@ -25,6 +25,7 @@ from ycsbpy.cli.flags.options import (
 )
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.signals import exit_immediately
+from ycsbpy.comparison.gate import Gate
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.experiment.data_plan import SweepDatasetPlanner
 from ycsbpy.experiment.execute import run_sweep
@@ -33,8 +34,6 @@ from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import ScriptError, select_user_script_errors
-from ycsbpy.report.comparison.run_selection import parse_fail_on_conditions
-from ycsbpy.report.sweep.gate import Gate
 from ycsbpy.report.sweep.state import CSV_FILE, FUNCTIONS_FILE, HTML_REPORT_FILE
 from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
@@ -197,7 +196,7 @@ def sweep(
         flags = {**arguments.flags, **flags}
         return replace(arguments, database=database, property_files=tuple(files), flags=flags).config(tolerates)
 
-    gate = Gate(parse_fail_on_conditions(options.pop("fail_on")), options.pop("fail_inconclusive"))
+    gate = Gate.parse(options.pop("fail_on"), fail_inconclusive=options.pop("fail_inconclusive"))
     options["repeat"] = options["repeat"] or SweepOptions.default_repeat(gate, interleave=options["interleave"])
     options["needs_comparisons"] = markdown or bool(junit_file)
     shared = SweepOptions(arguments.database, go_ycsb=arguments.go_ycsb_checkout, gate=gate, **options)

@@ -17,7 +17,7 @@ from ycsbpy.databases.tikv.pd_directory import PdDirectory, accepts_connections
 from ycsbpy.databases.tikv.region_client import connect
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import metapb_pb2 as metapb
-from ycsbpy.report.formatting.caveats import format_truncated_list
+from ycsbpy.wording import format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

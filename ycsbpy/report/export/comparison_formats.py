@@ -7,33 +7,38 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.config.values import printable
-from ycsbpy.measure.dataclass_json import to_json_value
-from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison.rows import (
+from ycsbpy.comparison.result import runs_of
+from ycsbpy.comparison.rows import (
     WRITTEN_METRIC_NAME,
     PeriodRow,
     describe_change_of_count,
-    format_max_plausible_change_of_rows,
+    format_max_plausible_change,
     format_row_change,
     format_row_interval,
     format_row_verdict,
     format_value_of_row,
 )
+from ycsbpy.config.values import printable
+from ycsbpy.measure.dataclass_json import to_json_value
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
+from ycsbpy.report.formatting.store_cost import describe_store_cost_change, mean_store_cost
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
+from ycsbpy.wording import format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.report.compare_documents import Comparison
-    from ycsbpy.report.comparison.rows import ComparisonRow
+    from ycsbpy.comparison.result import Comparison
+    from ycsbpy.comparison.rows import ComparisonRow
 
 __all__ = [
+    "WORST_VERDICT_FIRST",
     "comparison_column_titles",
     "comparison_conclusions",
     "comparison_json",
     "comparison_markdown",
+    "comparison_notes",
     "comparison_rows",
     "describe_regression_checks",
     "escape_markdown",
@@ -41,6 +46,13 @@ __all__ = [
     "format_comparison_text",
 ]
 
+WORST_VERDICT_FIRST = (
+    PerformanceVerdict.SLOWER,
+    PerformanceVerdict.DIFFERENT_WORK,
+    PerformanceVerdict.UNKNOWN,
+    PerformanceVerdict.FASTER,
+    PerformanceVerdict.SAME,
+)
 _MAX_COLUMN_TITLE_CHARS = 12
 _MARKDOWN_SYNTAX_PATTERN = re.compile(r"[\\`*_\[\]|~$#!]|^[-+=]|(?<=\d)[.)](?= )")
 _HTML_ESCAPES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;"})
@@ -63,6 +75,25 @@ class ComparisonConclusion(NamedTuple):
         return f"{self.summary} ({self.changed_metrics})" if self.changed_metrics else self.summary
 
 
+def comparison_notes(comparison: Comparison) -> list[str]:
+    """Return the notes below a comparison's table, beginning with what the work has cost TiKV's stores."""
+    old, new = runs_of(comparison)
+    batch = max((run.work.batch_size for run in (*old, *new)), default=1)
+    costs = _store_costs(comparison)
+    cost = "" if comparison.work_difference else describe_store_cost_change(costs["old"], costs["new"], batch)
+    return list(filter(None, [cost, *comparison.notes]))
+
+
+def _store_costs(comparison: Comparison) -> dict[str, dict[str, float]]:
+    old, new = (mean_store_cost([run.store_cost for run in side]) for side in runs_of(comparison))
+    return {"old": old, "new": new}
+
+
+def _summarize_workloads(comparison: Comparison) -> list[str]:
+    gates = (text for text, _ in describe_regression_checks(comparison))
+    return [*(conclusion.text for conclusion in comparison_conclusions(comparison)), *gates]
+
+
 def comparison_rows(comparison: Comparison) -> tuple[ComparisonRow, ...]:
     """Return all rows of a comparison's table: the periods, each kind of operation, and all kinds together."""
     return comparison.periods + comparison.rows + comparison.overall
@@ -70,14 +101,17 @@ def comparison_rows(comparison: Comparison) -> tuple[ComparisonRow, ...]:
 
 def format_comparison_text(comparison: Comparison) -> list[str]:
     """Format a comparison as lines of at most 80 characters."""
+    if comparison.workloads:
+        lines = [line for text in _summarize_workloads(comparison) for line in wrap_text(text)]
+        for name, part in comparison.workloads.items():
+            lines += ["", *wrap_text(f"{name}:"), *format_comparison_text(part)]
+        return lines
     above = [
         *(headline.text for headline in comparison_conclusions(comparison)),
+        *(text for text, _ in describe_regression_checks(comparison)),
         *(f"! {warning}" for warning in comparison.warnings),
     ]
-    below = [
-        *(text for text, _ in describe_regression_checks(comparison)),
-        *(f"note: {note}" for note in comparison.notes),
-    ]
+    below = [f"note: {note}" for note in comparison_notes(comparison)]
     if max(map(len, comparison.labels)) > _MAX_COLUMN_TITLE_CHARS:
         above += [f"{side}: {label}" for side, label in zip(("old", "new"), comparison.labels, strict=True) if label]
         comparison = replace(comparison, labels=("", ""))
@@ -92,16 +126,23 @@ def format_comparison_text(comparison: Comparison) -> list[str]:
 
 def comparison_markdown(comparison: Comparison) -> str:
     """Format a comparison as Markdown with a table. Names, labels and error messages are escaped."""
+    if comparison.workloads:
+        parts = ["\n".join(f"- {escape_markdown(text)}" for text in _summarize_workloads(comparison))]
+        for name, part in comparison.workloads.items():
+            parts += [f"### {escape_markdown(name)}", comparison_markdown(part)]
+        return "\n\n".join(parts)
     rows = [
         f"| {' | '.join(map(escape_markdown, comparison_column_titles(comparison)))} |",
         "| --- | ---: | ---: | ---: | --- | --- |",
     ]
     for name, *metrics in map(format_comparison_row, comparison_rows(comparison)):
         rows.append(f"| {' | '.join((escape_markdown(name), *metrics))} |")
-    below = [*(text for text, _ in describe_regression_checks(comparison)), *comparison.notes]
-    warnings, notes = ([f"- {escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
+    above = [*(text for text, _ in describe_regression_checks(comparison)), *comparison.warnings]
+    warnings, notes = ([f"- {escape_markdown(one)}" for one in each] for each in (above, comparison_notes(comparison)))
     sentences = escape_markdown("; ".join(headline.text for headline in comparison_conclusions(comparison)))
-    return "\n\n".join("\n".join(part) for part in ([f"**{sentences}**"], warnings, rows, notes) if part)
+    return "\n\n".join(
+        "\n".join(part) for part in ([f"**{sentences}**"], warnings, rows if comparison.rows else [], notes) if part
+    )
 
 
 def comparison_json(comparison: Comparison) -> dict[str, Any]:
@@ -119,14 +160,16 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
         "figures": [_metric_change_to_json(row) for row in comparison.rows],
         "overall": [_metric_change_to_json(row) for row in comparison.overall],
         "periods": [_metric_change_to_json(row) for row in comparison.periods],
-        "store_cost": dict(comparison._store_costs),  # noqa: SLF001  ours
+        "store_cost": _store_costs(comparison),
+        "gates": {str(condition): comparison.result_of(condition) for condition in comparison.conditions},
         "checks": [
             {"condition": str(check.condition), "figure": check.row.name, "result": check.result}
             for check in comparison.checks
         ],
         "problems": to_json_value(comparison.problems),
         "warnings": list(comparison.warnings),
-        "notes": list(comparison.notes),
+        "notes": comparison_notes(comparison),
+        "workloads": {name: comparison_json(part) for name, part in comparison.workloads.items()},
     }
 
 
@@ -145,8 +188,17 @@ def _metric_change_to_json(row: ComparisonRow) -> dict[str, Any]:
 
 def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclusion]:
     """Yield sentences on what failed, got slower or got faster in the new runs, each with its verdict."""
+    if comparison.workloads:
+        firsts = {name: next(comparison_conclusions(part)) for name, part in comparison.workloads.items()}
+        for name in sorted(firsts, key=lambda name: WORST_VERDICT_FIRST.index(firsts[name].verdict)):
+            yield firsts[name]._replace(summary=f"{name}: {firsts[name].summary}")
+        return
     worse = [*comparison.failed, *comparison.behind]
     yield from (ComparisonConclusion(str(problem), PerformanceVerdict.SLOWER) for problem in worse)
+    if comparison.conditions or not comparison.rows:
+        yield from (ComparisonConclusion(str(one), PerformanceVerdict.DIFFERENT_WORK) for one in comparison.obstacles)
+    if not comparison.rows:
+        return
     new = comparison.new
     _, new_label = comparison.labels
     names = new_label or (", ".join(new) if len(new) < 3 else f"{len(new)} new runs")
@@ -160,7 +212,7 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
     for speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER):
         if not rows[speed]:  # otherwise the overall rows would only repeat the change
             rows[speed] = [row for row in comparison.overall if row.change.speed is speed]
-        if metrics := ", ".join(f"{row.name} {format_row_change(row)}" for row in rows[speed]):
+        if metrics := format_truncated_list((f"{row.name} {format_row_change(row)}" for row in rows[speed]), 12):
             yield ComparisonConclusion(f"{names}: {speed.value}", speed, metrics)
     if worse or periods or rows[PerformanceVerdict.SLOWER] or rows[PerformanceVerdict.FASTER]:
         return
@@ -170,7 +222,7 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
         )
     else:
         yield ComparisonConclusion(
-            f"{names}: no difference above {format_max_plausible_change_of_rows(of_speed)}",
+            f"{names}: no difference above {format_max_plausible_change(of_speed)}",
             PerformanceVerdict.SAME,
             "".join(f"but {row.name} is {word}" for row in comparison.rows if (word := describe_change_of_count(row))),
         )
@@ -191,10 +243,7 @@ def describe_regression_checks(comparison: Comparison) -> Iterator[tuple[str, st
     their statuses.
     """
     for condition in comparison.conditions:
-        results = {check.result for check in comparison.checks if check.condition == condition}
-        if comparison.failed or comparison.behind:
-            results.add("failed")
-        result = next((each for each in ("failed", "inconclusive", "passed") if each in results), "inconclusive")
+        result = comparison.result_of(condition)
         yield f"gate '{condition}': {result}", result
 
 

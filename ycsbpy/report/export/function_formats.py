@@ -7,15 +7,13 @@ from dataclasses import astuple, fields
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.export.comparison_formats import escape_markdown
-from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.formatting.spreadsheet import format_csv
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.report.sweep.function_changes import FunctionChange
 from ycsbpy.report.sweep.function_samples import CLIENT, KERNEL
 from ycsbpy.report.sweep.state import FUNCTIONS_FILE
-from ycsbpy.report.sweep.variants import get_run_environment
 from ycsbpy.statistics.paired_runs import MIN_PAIRS
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_count, format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -102,6 +100,6 @@ def list_function_notes(rows: Sequence[InterleavedRow]) -> Iterator[str]:
     names = dict.fromkeys(name for functions in compared for name in functions.tested_names)
     if files := format_truncated_list(name for name in names if name.startswith("[")):
         yield f"code without symbols counts as one function for each file: {files}"
-    has_only_bindings = all(get_run_environment(run).build for row in rows for run in row.new.points)
+    has_only_bindings = all(run.build for row in rows for run in row.new.points)
     if _INTERPRETER in names and not has_only_bindings:
         yield "only native functions show, so code in Python counts as the functions of its interpreter"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Literal, NamedTuple
 from xml.etree import ElementTree as ET
 
+from ycsbpy.comparison.rows import CLIENT_LIMITED, format_row_verdict
 from ycsbpy.config.values import printable
-from ycsbpy.report.comparison.rows import describe_change_of_count, format_change_verdict
 from ycsbpy.report.export.comparison_formats import format_comparison_row
 from ycsbpy.report.files import write_file
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
@@ -14,8 +14,8 @@ from ycsbpy.report.formatting.capacity_curve import describe_capacity
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
+    from ycsbpy.comparison.result import Comparison
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.document import Document
 
 __all__ = ["comparison_junit", "sweep_junit", "write_junit"]
@@ -57,10 +57,19 @@ def comparison_junit(comparison: Comparison) -> str:
     - With ``--fail-on``, there is a test for each condition and each metric that it applies to.
     - Without ``--fail-on``, there is a test for each metric, which fails if the new runs are slower.
 
-    An inconclusive test is marked as skipped. ``--fail-inconclusive`` marks it as failed instead.
+    A gate's inconclusive test fails, unless ``--allow-inconclusive`` makes it a skipped one, like those without a gate.
     """
-    cases = [_problems_to_test_case("new runs", (*comparison.failed, *comparison.behind))]
-    return _render_xml("ycsbpy.compare", [*cases, *_metrics_to_test_cases(comparison)], 0.0)
+    cases: list[_JunitCase] = []
+    for name, part in comparison.workloads.items() or [("", comparison)]:
+        own = [_problems_to_test_case("new runs", _problems_beside_metrics(part)), *_metrics_to_test_cases(part)]
+        cases += (case._replace(name=f"{name}: {case.name}" if name else case.name) for case in own)
+    return _render_xml("ycsbpy.compare", cases, 0.0)
+
+
+def _problems_beside_metrics(comparison: Comparison) -> list[Problem]:
+    problems = [*comparison.failed, *comparison.behind, *(comparison.obstacles if comparison.conditions else ())]
+    has_check = {check.condition for check in comparison.checks}
+    return problems if problems or has_check == set(comparison.conditions) else list(comparison.problems)
 
 
 def sweep_junit(problems: Iterable[Problem], comparisons: Sequence[Comparison], sides: Iterable[str] = ()) -> str:
@@ -68,7 +77,8 @@ def sweep_junit(problems: Iterable[Problem], comparisons: Sequence[Comparison], 
 
     The text of the first test ends with ``sides``, which say what was compared.
     """
-    runs = _problems_to_test_case("runs", (*problems, *(one for each in comparisons for one in each.behind)))
+    of_rows = (one for each in comparisons if each.rows for one in _problems_beside_metrics(each))
+    runs = _problems_to_test_case("runs", (*problems, *of_rows))
     cases = [runs._replace(result_message="; ".join(filter(None, (runs.result_message, *sides))))]
     for comparison in comparisons:
         cases += (
@@ -79,13 +89,13 @@ def sweep_junit(problems: Iterable[Problem], comparisons: Sequence[Comparison], 
 
 def _metrics_to_test_cases(comparison: Comparison) -> list[_JunitCase]:
     outcomes: dict[str, _Outcome] = {"failed": "failure", "slower": "failure"}
-    outcomes["inconclusive"] = outcomes["different work"] = "failure" if comparison.fail_inconclusive else "skipped"
+    outcomes["different work"] = outcomes[CLIENT_LIMITED] = "skipped"  # only without a gate
+    outcomes["inconclusive"] = "failure" if comparison.conditions and comparison.fail_inconclusive else "skipped"
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
     cases = []
     rows = [*(row for row in comparison.periods if row.figure == "during.downtime"), *comparison.rows]
-    tests = tests or [
-        (row.name, row, describe_change_of_count(row) or format_change_verdict(row.change)) for row in rows
-    ]
+    if not comparison.conditions:
+        tests = [(row.name, row, format_row_verdict(row)) for row in rows]
     for name, row, result in tests:
         _, old, new, _, interval, _ = format_comparison_row(row)
         text = f"{result}: from {old} to {new}"

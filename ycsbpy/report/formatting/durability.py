@@ -1,4 +1,4 @@
-"""Describes a server's write durability, and how the servers of several runs differ."""
+"""Describes a server's write durability."""
 
 from __future__ import annotations
 
@@ -7,10 +7,9 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.ops import READING_KINDS
-from ycsbpy.report.formatting.caveats import format_truncated_list
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Mapping
 
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
@@ -19,8 +18,6 @@ __all__ = [
     "describe_durability",
     "describe_table_layout",
     "describe_write_acknowledgement",
-    "differing_server_settings",
-    "durability_mismatch_warning",
     "find_database_setup",
     "format_settings",
     "get_server_settings",
@@ -85,50 +82,3 @@ def describe_table_layout(setup: DatabaseSetup | None) -> str:
 
 def format_settings(settings: Mapping[str, str]) -> str:
     return sanitize_for_output(", ".join(f"{name}={value}" for name, value in settings.items()))
-
-
-def durability_mismatch_warning(runs: Iterable[tuple[str, DatabaseSetup | None]], *, databases: int = 1) -> str:
-    """Return a warning if the named runs differ in write durability, or may differ; otherwise empty.
-
-    They may differ if it is known for only some runs, or for none although they used several ``databases``.
-    """
-    names: dict[str, list[str]] = {}
-    known, unknown = [], []
-    for name, setup in runs:
-        if setup is not None and describe_durability(setup):
-            names.setdefault(describe_write_acknowledgement(setup), []).append(name)
-            known.append(setup)
-        else:
-            unknown.append(name)
-    syncs, copies = {each.syncs for each in known}, {each.copies for each in known}
-    leaders = {_only_leader_syncs_to_disk(each) for each in known if each.syncs and each.copies > 1}
-    may_differ = unknown and (known or databases > 1)
-    if len(syncs) < 2 and len(copies) < 2 and len(leaders) < 2 and not may_differ:
-        return ""
-    if not known:
-        return f"it is not known when a write is acknowledged ({format_truncated_list(unknown)})"
-    parts = [f"{text} ({format_truncated_list(names[text])})" for text in sorted(names)]
-    if unknown:
-        parts.append(f"it is not known when ({format_truncated_list(unknown)})")
-    return f"a write is acknowledged {'; '.join(parts)}"
-
-
-def _quote_table_layout_for_message(layout: str) -> str:
-    """Put quotes around a description of a table's sharding or indexes, so that it can be in a comma-separated list."""
-    return f'"{layout}"' if layout else "none named"
-
-
-def differing_server_settings(setups: Sequence[DatabaseSetup | None]) -> dict[str, list[str]]:
-    """Return the settings that differ between servers, with their values.
-
-    Each setting is compared only among the servers that report it.
-    """
-    values: dict[str, dict[str, None]] = {}
-    for setup in filter(None, setups):
-        for name, value in {**setup.write_settings, **setup.settings}.items():
-            values.setdefault(name, {})[value] = None
-        if setup.layout is not None:
-            values.setdefault("the table's layout", {})[
-                _quote_table_layout_for_message(describe_table_layout(setup))
-            ] = None
-    return {name: list(found) for name, found in values.items() if len(found) > 1}

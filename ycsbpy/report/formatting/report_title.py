@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
+from ycsbpy.comparison.run import ReportTitle
 from ycsbpy.config.values import printable
 from ycsbpy.report.document import is_table_ingested
 from ycsbpy.wording import format_count
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["ReportTitle", "format_report_title", "join_names"]
+__all__ = ["describe_subject", "format_report_title", "join_names"]
 
 _MAX_NAMES_SHOWN = 6
 _MAX_CHARS_PER_TITLE_PART = 60
@@ -33,25 +34,16 @@ Reports do not store the workload's file name, so the workload is recognised by 
 """
 
 
-class ReportTitle(NamedTuple):
-    """The parts of a report's title: ``work`` ("workload A"), ``database`` ("TiKV") and ``clients`` ("64 clients")."""
-
-    work: str
-    database: str
-    clients: str
-    workload_name: str = ""
-    """The workload's name, such as ``A``. Empty for a data load, a trace, a scenario or a custom operation mix."""
-
-    @classmethod
-    def from_document(cls, document: Document) -> ReportTitle:
-        texts = (*_describe_workload(document), _describe_database(document))
-        work, workload_name, database = (printable(text, _MAX_CHARS_PER_TITLE_PART) for text in texts)
-        clients = document.everything.get("threadcount", "")
-        if document.command == "load" and is_table_ingested(document):
-            return cls("an ingest", database, "")
-        if document.capacity is not None or not clients.isdecimal():  # a capacity search varies the clients
-            return cls(work, database, "", workload_name)
-        return cls(work, database, format_count(int(clients), "client"), workload_name)
+def describe_subject(document: Document) -> ReportTitle:
+    """Return what a report has measured."""
+    texts = (*_describe_workload(document), _describe_database(document))
+    work, workload_name, database = (printable(text, _MAX_CHARS_PER_TITLE_PART) for text in texts)
+    clients = document.everything.get("threadcount", "")
+    if document.command == "load" and is_table_ingested(document):
+        return ReportTitle("an ingest", database, "")
+    if document.capacity is not None or not clients.isdecimal():  # a capacity search varies the clients
+        return ReportTitle(work, database, "", workload_name)
+    return ReportTitle(work, database, format_count(int(clients), "client"), workload_name)
 
 
 def format_report_title(subjects: Iterable[ReportTitle]) -> str:

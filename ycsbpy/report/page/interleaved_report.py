@@ -5,9 +5,9 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
+from ycsbpy.comparison.rows import CPU_METRIC_NAME, WRITTEN_METRIC_NAME
 from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
-from ycsbpy.report.comparison.rows import CPU_METRIC_NAME, WRITTEN_METRIC_NAME
-from ycsbpy.report.export.comparison_formats import comparison_conclusions
+from ycsbpy.report.export.comparison_formats import WORST_VERDICT_FIRST, comparison_conclusions
 from ycsbpy.report.export.function_formats import describe_functions, format_function_row
 from ycsbpy.report.formatting.report_title import format_report_title
 from ycsbpy.report.page.comparison_report import render_comparison_table
@@ -20,7 +20,7 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.report.compare_documents import Comparison
+    from ycsbpy.comparison.result import Comparison
     from ycsbpy.report.interleaved_result import InterleavedResult
     from ycsbpy.report.sweep.function_changes import FunctionComparison
     from ycsbpy.report.sweep.turn_notes import InterleavedRow
@@ -32,13 +32,6 @@ _METRIC_TITLES = {
     CPU_METRIC_NAME: "The store's CPU time per operation",
     WRITTEN_METRIC_NAME: "The page cache that the store has dirtied per operation",
 }
-_WORST_FIRST = (
-    PerformanceVerdict.SLOWER,
-    PerformanceVerdict.DIFFERENT_WORK,
-    PerformanceVerdict.UNKNOWN,
-    PerformanceVerdict.FASTER,
-    PerformanceVerdict.SAME,
-)
 _CHART_CAPTION = "Each bar is one pair, new against old. The verdicts rest on all of them together."
 
 
@@ -77,7 +70,7 @@ def interleaved_report(result: InterleavedResult) -> str:
 def _summarize_rows(comparisons: Sequence[Comparison]) -> str:
     """Return the worst verdict of several rows, as in ``pr: slower in 1 of 4 rows``."""
     verdicts = [next(comparison_conclusions(one)).verdict for one in comparisons]
-    worst = min(verdicts, key=_WORST_FIRST.index)
+    worst = min(verdicts, key=WORST_VERDICT_FIRST.index)
     return f"{comparisons[0].labels[1]}: {worst.value} in {verdicts.count(worst)} of {len(verdicts)} rows"
 
 

@@ -20,11 +20,12 @@ from ycsbpy.report.formatting.call_counts import (
     format_statement_table,
 )
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
+from ycsbpy.report.formatting.client_environment import describe_client_environment
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import describe_benchmark_setup, format_overall_metrics, phase_details
 from ycsbpy.report.formatting.durability import format_settings, get_server_settings
 from ycsbpy.report.formatting.impacts import describe_first_recovery, describe_probes_of_only_impact, impacts_to_show
-from ycsbpy.report.formatting.report_title import ReportTitle, format_report_title
+from ycsbpy.report.formatting.report_title import describe_subject, format_report_title
 from ycsbpy.report.formatting.stages import build_rate_stage_table
 from ycsbpy.report.page.capacity_chart import render_capacity_section
 from ycsbpy.report.page.diagnosis_sections import (
@@ -39,7 +40,6 @@ from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import render_standalone_page
 from ycsbpy.report.page.time_charts import IMPORTANT_EVENT_KINDS, impact_chart, time_series_chart
-from ycsbpy.report.sweep.run_info import describe_client_environment
 from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, format_rate
 
 if TYPE_CHECKING:
@@ -73,7 +73,7 @@ _SLOW_STORE_FACTOR = 2.0
 def render_run_report(document: Document) -> str:
     """Render a run's result as a complete HTML page."""
     kind, title = _choose_heading(document)
-    subject = format_report_title([ReportTitle.from_document(document)])
+    subject = format_report_title([describe_subject(document)])
     parts = [
         _render_server_and_date(document),
         render_heading(subject, title, kind),

@@ -7,10 +7,10 @@ from datetime import UTC, datetime
 from html import escape
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.errors import Inconclusive
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.report.chart import BARS_WIDTH, ChartLine, ChartPanel, render_chart
-from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.durability import (
     describe_durability,
@@ -24,12 +24,11 @@ from ycsbpy.report.page.comparison_report import CSS_CLASS_BY_RESULT
 from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import render_standalone_page
-from ycsbpy.report.sweep.server_comparison import compare_servers, server_comparison_table, server_comparison_title
+from ycsbpy.report.sweep.server_comparison import server_comparison_table, server_comparison_title
 from ycsbpy.report.sweep.variants import (
     SERVER_COLUMN_NAME,
     WORKLOAD_SETTING_NAME,
     SweepVariant,
-    get_run_environment,
     rate_unit,
     variant_name,
 )
@@ -41,7 +40,7 @@ from ycsbpy.report.sweep_result import (
     replace_urls_with_server_names,
 )
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_count, format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -87,7 +86,9 @@ def sweep_report(result: SweepResult) -> str:
     if failed := sum(bool(point.failure) for point in result.points):
         headline = f"{failed} of {format_count(len(result.points), 'run')} failed"
     elif result.exit_code:
-        headline = "Unfinished sweep" if any(variant.missing for variant in result.variants) else "The gate failed"
+        headline = (
+            "Unfinished sweep" if any(variant.missing for variant in result.variants) else _name_gate_result(result)
+        )
     elif len(verdicts) == 1 and len(verdicts[0]) <= _MAX_TITLE_CHARS:
         headline, verdicts = verdicts[0], []
     elif len(verdicts) == 1:  # the whole verdict follows in small print
@@ -101,7 +102,7 @@ def sweep_report(result: SweepResult) -> str:
         *(f"<p>{escape(text)}</p>" for text in (*verdicts, *result._describe_choice_of_sides())),  # noqa: SLF001  ours
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
-    if changes := compare_servers(result.variants):
+    if changes := result._server_changes:  # noqa: SLF001  ours
         parts.append(
             f"<h2>{escape(server_comparison_title(changes))}</h2>\n"
             f"{_render_text_table(server_comparison_table(changes), 'comparison')}"
@@ -130,6 +131,10 @@ def sweep_report(result: SweepResult) -> str:
             parts.append(_render_trend_section(result.variants))
     parts.append(render_environment_section(result))
     return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
+
+
+def _name_gate_result(result: SweepResult) -> str:
+    return "The gate is inconclusive" if result.exit_code == Inconclusive.exit_code else "The gate failed"
 
 
 def _choose_heading_class(result: SweepResult) -> str:
@@ -294,7 +299,7 @@ def _render_durability_section(rows: Sequence[SweepVariant]) -> str:
     for row in rows:
         for point in row.points:
             if point.figures and point.subject is not None:
-                setup = get_run_environment(point).server_settings or DatabaseSetup()
+                setup = point.server_settings or DatabaseSetup()
                 writes = (
                     describe_write_acknowledgement(setup) if describe_durability(setup) else _UNKNOWN_DURABILITY_TEXT
                 )
@@ -316,7 +321,7 @@ def _render_bottlenecks_section(rows: Sequence[SweepVariant]) -> str:
     for row in rows:
         for point in [point for point in row.points if point.limit == row.limit][-1:]:
             text = point.why
-            if gap := get_run_environment(point).incomplete_diagnosis_reason:
+            if gap := point.incomplete_diagnosis_reason:
                 text = f"{text} Not measured: {gap}.".strip()
             if text:
                 names.setdefault(text, []).append(row.name)
@@ -336,12 +341,12 @@ def render_environment_section(result: SweepResult) -> str:
     ends = (f"{datetime.fromtimestamp(point.started_s, UTC):%Y-%m-%d %H:%M}" for point in (points[0], points[-1]))
     found: dict[str, dict[str, None]] = {title: {} for title in (ReportLineTitle.COMMAND, ReportLineTitle.SERVER)}
     for point in points:
-        for title, text in get_run_environment(point).environment_details:
+        for title, text in point.environment_details:
             if title == ReportLineTitle.CLUSTER:
                 found[ReportLineTitle.SERVER][f"TiKV: {text}"] = None
             elif (
                 title in (ReportLineTitle.DRIVER, ReportLineTitle.CLIENT_LIBRARY)
-                and get_run_environment(point).client_implementation.engine == "native"
+                and point.client_implementation.engine == "native"
             ):
                 # The library only prepared the table.
                 found.setdefault(ReportLineTitle.DRIVER, {})["ycsbpy's native engine"] = None
@@ -353,6 +358,6 @@ def render_environment_section(result: SweepResult) -> str:
             pairs.append((title, "; ".join(filter(None, texts))))
         elif title != ReportLineTitle.COMMAND or len(texts) <= _MAX_COMMANDS_SHOWN:
             pairs += [(title, text) for text in texts]
-    first, *others = (get_run_environment(point).properties for point in points)
+    first, *others = (point.properties for point in points)
     shared = {name: text for name, text in first.items() if all(other.get(name) == text for other in others)}
     return setup_section(pairs, shared, "no explicit setting is common to all runs")

@@ -6,23 +6,37 @@ import os
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.summary import Summary
 from ycsbpy.report.document import Document, read_document
-from ycsbpy.report.named_document import TURNS_ENTRY, NamedReport
+from ycsbpy.report.run_extract import TURNS_ENTRY, extract_run
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator
 
-__all__ = ["ReportSource", "ReportSources", "read_reports", "select_folder_paths"]
+    from ycsbpy.comparison.run import Run
+
+__all__ = ["NamedReport", "ReportSource", "ReportSources", "read_reports", "read_runs", "select_folder_paths"]
 
 ReportSource = str | os.PathLike[str] | Document | Summary
 ReportSources = ReportSource | Sequence[ReportSource]
 
 _REPORT_SIGNATURE_PATTERN = re.compile(rb'"tool":\s*"ycsbpy"')
+
+
+class NamedReport(NamedTuple):
+    """A report and the name of its file."""
+
+    name: str
+    document: Document
+
+
+def read_runs(sources: ReportSources, name: str = "run", *, percentiles: Collection[float] = ()) -> Iterator[Run]:
+    """Yield the run of each report that ``read_reports`` finds, with these percentiles besides the usual ones."""
+    return (extract_run(*report, percentiles) for report in read_reports(sources, name))
 
 
 def read_reports(sources: ReportSources, name: str = "run") -> Iterator[NamedReport]:

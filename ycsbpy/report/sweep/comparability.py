@@ -5,48 +5,33 @@ They must run the same workload on the same amount of data, and differ in a sett
 
 from __future__ import annotations
 
-import math
-from functools import cached_property
-from statistics import mode
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison.work import WorkDifference, find_work_difference
-from ycsbpy.report.formatting.caveats import format_truncated_list, unequal_clients_warning
-from ycsbpy.report.named_document import differing_settings
+from ycsbpy.comparison.settings import differing_settings
+from ycsbpy.errors import UsageError
+from ycsbpy.wording import format_truncated_list
 from ycsbpy.report.sweep.variants import (
     CHECKOUT_SETTING_NAME,
     SERVER_COLUMN_NAME,
-    SIGNIFICANCE_LEVEL,
     WORKLOAD_SETTING_NAME,
-    get_run_environment,
     variant_name,
 )
 from ycsbpy.statistics.comparison import (
     THROUGHPUT_METRIC_KEY,
-    THROUGHPUT_P_VALUE_THRESHOLD,
-    MetricChange,
-    MetricWithUncertainty,
-    PooledRunToRunVariance,
-    compare,
 )
-from ycsbpy.statistics.pairing import remove_drift
 from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy.report.sweep.variants import SweepVariant
+    from ycsbpy.statistics.comparison import MetricChange
 
 __all__ = [
     "ADDRESS_PROPERTY_SUFFIXES",
-    "VariantComparer",
-    "bonferroni_significance_level",
+    "check_gate_sees_all_servers",
     "choose_side_setting",
-    "compare_clients",
-    "compare_work",
     "describe_sides",
-    "describe_uncompared_servers",
     "find_equivalent_variants",
     "find_side_setting",
     "find_varied_server_setting",
@@ -60,14 +45,13 @@ __all__ = [
     "throughput_metric_name",
 ]
 
-_LATENCY_SIGNIFICANCE_LEVEL = 0.005
 _MAX_EFFECT_OF_LOAD = 0.05
 ADDRESS_PROPERTY_SUFFIXES = (".host", ".hostaddr", ".port", ".socket", ".url", ".addr", ".instances", ".endpoints")
 
 
 def group_by_workload_and_size(variants: Sequence[SweepVariant]) -> list[list[SweepVariant]]:
     """Group the tested configurations, so that each group was set to run the same workload on the same data."""
-    settings = [get_run_environment(variant.points[-1]).work.settings for variant in variants]
+    settings = [variant.points[-1].work.settings for variant in variants]
     names = differing_settings(settings)
     groups: dict[object, list[SweepVariant]] = {}
     for variant, each in zip(variants, settings, strict=True):
@@ -75,17 +59,9 @@ def group_by_workload_and_size(variants: Sequence[SweepVariant]) -> list[list[Sw
     return list(groups.values())
 
 
-def compare_work(old: SweepVariant, new: SweepVariant) -> WorkDifference | None:
-    return find_work_difference(*([get_run_environment(run).work for run in side.points] for side in (old, new)))
-
-
-def compare_clients(old: SweepVariant, new: SweepVariant) -> str:
-    return unequal_clients_warning([get_run_environment(run).client_size for run in (*old.points, *new.points)])
-
-
 def has_one_load_each(old: SweepVariant, new: SweepVariant) -> bool:
     """Whether each variant made all its runs on one load, and not on the same load as the other."""
-    first, second = ({get_run_environment(run).table for run in side.points} - {""} for side in (old, new))
+    first, second = ({run.table for run in side.points} - {""} for side in (old, new))
     server = find_varied_server_setting([old.values, new.values])
     return len(first) == len(second) == 1 and (first != second or (bool(server) and not server.startswith("env.")))
 
@@ -101,15 +77,13 @@ def find_equivalent_variants(variants: Sequence[SweepVariant]) -> dict[str, str]
     Return a mapping from each such configuration's name to an explanation.
     """
     points = {variant.name: (variant, point) for variant in variants for point in variant.points if point.figures}
-    reasons = {
-        name: text for _, point in points.values() for name, text in get_run_environment(point).unused_settings.items()
-    }
+    reasons = {name: text for _, point in points.values() for name, text in point.unused_settings.items()}
     groups: dict[object, dict[str, dict[str, str]]] = {}
     for variant, point in points.values():
-        info, settings = get_run_environment(point), {**variant.values, **point.settings}
+        settings = {**variant.values, **point.settings}
         settings.pop("file", None)  # the properties in the file are among the settings
         # A run reports an unused setting only if the user set it. For defaults, rely on the other runs.
-        ignored = info.unused_settings.keys() | (reasons.keys() - info.properties.keys())
+        ignored = point.unused_settings.keys() | (reasons.keys() - point.properties.keys())
         effective = frozenset(item for item in settings.items() if item[0] not in ignored)
         groups.setdefault((point.subject and point.subject.database, effective), {})[variant.name] = settings
     found: dict[str, str] = {}
@@ -144,15 +118,16 @@ def describe_sides(setting: str, values: Iterable[str]) -> str:
     return f"comparing by {setting}: {format_truncated_list(others)} against {baseline}"
 
 
-def describe_uncompared_servers(values: Sequence[Mapping[str, str]], side: str) -> str:
-    """Return a warning for a gate if a varied address or database only adds rows; empty if none does."""
-    name = next((name for name in differing_settings(values) if _is_address(name) and name != side), "")
-    if not name:
-        return ""
-    order = list(values[0])
-    can_lead = side != CHECKOUT_SETTING_NAME and order.index(name) > order.index(side)
-    advice = f"put {format_command('--vary', name)} first" if can_lead else f"do not vary {side}"
-    return f"the gates compare the values of {side}, not those of {name}; to compare those, {advice}"
+def check_gate_sees_all_servers(values: Sequence[Mapping[str, str]], side: str) -> None:
+    """Raise ``UsageError`` if a varied address or database only adds rows, so that a gate would never compare it."""
+    if name := next((name for name in differing_settings(values) if _is_address(name) and name != side), ""):
+        order = list(values[0])
+        can_lead = side != CHECKOUT_SETTING_NAME and order.index(name) > order.index(side)
+        advice = f"put {format_command('--vary', name)} first" if can_lead else f"do not vary {side}"
+        raise UsageError(
+            f"--fail-on would compare the values of {side}, not those of {name}; to compare those, {advice}, and "
+            f"otherwise run a sweep for each {name}"
+        )
 
 
 def find_varied_server_setting(values: Sequence[Mapping[str, str]]) -> str:
@@ -202,66 +177,6 @@ def pair_values(values: Sequence[Mapping[str, str]], variable: str) -> list[tupl
     by_name, baseline = {variant_name(each): index for index, each in enumerate(values)}, values[0][variable]
     pairs = [(by_name.get(variant_name({**each, variable: baseline}), new), new) for new, each in enumerate(values)]
     return [(old, new) for old, new in pairs if old != new]
-
-
-def bonferroni_significance_level(variants: Sequence[SweepVariant], metric: str) -> float:
-    """Return the p-value threshold for a difference in ``metric`` between two servers.
-
-    The threshold is divided by the number of such comparisons among ``variants`` (Bonferroni's correction).
-    """
-    level = THROUGHPUT_P_VALUE_THRESHOLD if metric in (THROUGHPUT_METRIC_KEY, "tpmc") else _LATENCY_SIGNIFICANCE_LEVEL
-    return level / pairs if (pairs := len(pair_with_baseline_server(variants))) else SIGNIFICANCE_LEVEL
-
-
-class VariantComparer:
-    """Tests one metric for differences between a sweep's variants, with the noise pooled over all of them.
-
-    Variants that ran back to back in every round are compared without the drift that they shared.
-    """
-
-    def __init__(self, variants: Sequence[SweepVariant], metric: str) -> None:
-        self._metric, self._server = metric, side_setting_of(variants)
-        self._variants = [each for each in variants if not each.failures]
-        self._paired: dict[str, list[MetricWithUncertainty]] = {}
-        if blocks := self._find_blocks():
-            runs, freedom = remove_drift([[each.estimates(metric) for each in block] for block in blocks])
-            for block, sides in zip(blocks, runs, strict=True):
-                self._paired.update(zip((each.name for each in block), sides, strict=True))
-            self._paired_noise = self._pool(self._paired, freedom)
-
-    def compare(self, old: SweepVariant, new: SweepVariant, level: float) -> MetricChange:
-        if {old.name, new.name} <= self._paired.keys() and _block_ids(old) == _block_ids(new):
-            sides, noise = [self._paired[old.name], self._paired[new.name]], self._paired_noise
-        else:
-            sides, noise = [old.estimates(self._metric), new.estimates(self._metric)], self._noise
-        if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict
-            sides = [[run._replace(at_least=False) for run in side] for side in sides]
-        is_rate = self._metric == THROUGHPUT_METRIC_KEY or self._metric in THROUGHPUT_TITLES
-        return compare(sides[0], sides[1], level, more_is_faster=is_rate, shared=noise)
-
-    @cached_property
-    def _noise(self) -> PooledRunToRunVariance:
-        return self._pool({each.name: each.estimates(self._metric) for each in self._variants})
-
-    def _find_blocks(self) -> list[list[SweepVariant]]:
-        blocks: dict[tuple[str, ...], list[SweepVariant]] = {}
-        for variant in self._variants:
-            ids = _block_ids(variant)
-            if all(ids) and sum(math.isfinite(run.error) for run in variant.estimates(self._metric)) == len(ids) > 1:
-                blocks.setdefault(ids, []).append(variant)
-        shapes = {ids: (len(ids), len(block)) for ids, block in blocks.items() if len(block) > 1}
-        usual = mode(shapes.values()) if shapes else None
-        return [blocks[ids] for ids in shapes if shapes[ids] == usual]
-
-    def _pool(self, runs: Mapping[str, list[MetricWithUncertainty]], freedom: float = 1.0) -> PooledRunToRunVariance:
-        rows: dict[str, list[list[MetricWithUncertainty]]] = {}
-        for each in self._variants:
-            rows.setdefault(variant_name({**each.values, self._server: ""}), []).append(runs.get(each.name, []))
-        return PooledRunToRunVariance(rows.values(), freedom)
-
-
-def _block_ids(variant: SweepVariant) -> tuple[str, ...]:
-    return tuple(get_run_environment(run).block for run in variant.points)
 
 
 def throughput_metric_name(variants: Sequence[SweepVariant]) -> str:

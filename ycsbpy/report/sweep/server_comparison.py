@@ -1,52 +1,38 @@
-"""Compares the servers in a sweep. The first server is the baseline, and only runs with otherwise equal settings are
-compared."""
+"""Shows how the servers of a sweep compare with the first: in throughput and p95, for each test."""
 
 from __future__ import annotations
 
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison.rows import (
-    CLIENT_LIMITED,
-    format_change_verdict,
-    format_confidence_interval,
+from ycsbpy.comparison.rows import (
     format_max_plausible_change,
     format_percent_change,
+    format_row_interval,
+    format_row_verdict,
+    name_of_verdict,
 )
-from ycsbpy.report.named_document import differing_settings
-from ycsbpy.report.sweep.comparability import (
-    VariantComparer,
-    bonferroni_significance_level,
-    compare_work,
-    find_equivalent_variants,
-    may_come_from_load,
-    pair_with_baseline_server,
-    side_setting_of,
-    throughput_metric_name,
-)
-from ycsbpy.report.sweep.variants import SweepVariant, format_metric, variant_name
-from ycsbpy.report.sweep.winner import select_client_limited_variants
-from ycsbpy.statistics.comparison import (
-    THROUGHPUT_METRIC_KEY,
-    MetricChange,
-    PerformanceVerdict,
-)
+from ycsbpy.comparison.settings import differing_settings
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
+from ycsbpy.report.sweep.comparability import find_equivalent_variants, may_come_from_load, throughput_metric_name
+from ycsbpy.report.sweep.variants import format_metric, variant_name
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ycsbpy.comparison.rows import ComparisonRow
+    from ycsbpy.report.sweep.variant_pairs import VariantPair
+    from ycsbpy.report.sweep.variants import SweepVariant
+    from ycsbpy.statistics.comparison import MetricChange
+
 __all__ = [
-    "NO_EFFECT",
     "ServerComparison",
-    "compare_servers",
-    "compare_variants",
+    "list_server_changes",
     "server_comparison_table",
     "server_comparison_title",
     "summarize_server_comparisons",
 ]
-
-NO_EFFECT = "no effect"
 
 
 class ServerComparison(NamedTuple):
@@ -54,7 +40,7 @@ class ServerComparison(NamedTuple):
 
     - ``varied_setting``: the name of the sweep setting in which ``old_server_results`` and ``new_server_results``
       differ.
-    - ``metric_change``: the measured change; ``None`` if the runs cannot be compared.
+    - ``row``: the measured change; ``None`` if the runs cannot be compared.
     - ``verdict``: the conclusion in words, or the reason why the runs cannot be compared.
     """
 
@@ -62,8 +48,12 @@ class ServerComparison(NamedTuple):
     old_server_results: SweepVariant
     new_server_results: SweepVariant
     metric: str
-    metric_change: MetricChange | None
+    row: ComparisonRow | None
     verdict: str
+
+    @property
+    def metric_change(self) -> MetricChange | None:
+        return self.row.change if self.row else None
 
     @property
     def is_headline_metric(self) -> bool:
@@ -77,38 +67,25 @@ class ServerComparison(NamedTuple):
         return change is not None and self.verdict == change.speed.value and may_come_from_load(*sides, change)
 
 
-def compare_servers(variants: Sequence[SweepVariant]) -> list[ServerComparison]:
-    """Compare each server's throughput and p95 with the first server's; empty if only one server was tested."""
-    variable, pairs = side_setting_of(variants), pair_with_baseline_server(variants)
-    with_tpmc = [pair for pair in pairs if throughput_metric_name(pair) == "tpmc"]
-    changes = []
-    for metric, compared in ((THROUGHPUT_METRIC_KEY, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
-        if compared:
-            level, comparer = bonferroni_significance_level(variants, metric), VariantComparer(variants, metric)
-            for old, new in compared:
-                changes.append(
-                    ServerComparison(variable, old, new, metric, *compare_variants(old, new, metric, level, comparer))
-                )
-    return changes
+def list_server_changes(pairs: Sequence[VariantPair], side_setting: str) -> list[ServerComparison]:
+    """Return the throughput and the p95 of each pair of servers; empty if only one server was tested."""
+    with_tpmc = [pair for pair in pairs if throughput_metric_name([pair.old, pair.new]) == "tpmc"]
+    with_p95 = [pair for pair in pairs if not any(point.capacity for point in (*pair.old.points, *pair.new.points))]
+    return [
+        ServerComparison(side_setting, pair.old, pair.new, metric, *_row_and_verdict(pair, metric))
+        for metric, compared in ((THROUGHPUT_METRIC_KEY, pairs), ("tpmc", with_tpmc), ("p95", with_p95))
+        for pair in compared
+    ]
 
 
-def compare_variants(
-    old: SweepVariant, new: SweepVariant, metric: str, level: float, comparer: VariantComparer
-) -> tuple[MetricChange | None, str]:
-    """Return the change of a metric, if the variants can be compared, and the verdict in words."""
-    if old.failures or new.failures:
-        return None, "failed"
-    if metric not in old.figures or metric not in new.figures:
-        return None, "not run"
-    if compare_work(old, new):
+def _row_and_verdict(pair: VariantPair, metric: str) -> tuple[ComparisonRow | None, str]:
+    old, new, comparison = pair
+    row = next(iter(comparison.rows), None) if metric == THROUGHPUT_METRIC_KEY else comparison.row(metric)
+    if row is None:
+        return None, "failed" if old.failures or new.failures else "not run"
+    if comparison.work_difference:
         return None, PerformanceVerdict.DIFFERENT_WORK.value
-    if find_equivalent_variants([old, new]):
-        return None, NO_EFFECT
-    change, limited = comparer.compare(old, new, level), select_client_limited_variants([old, new])
-    winner = {PerformanceVerdict.FASTER: new, PerformanceVerdict.SLOWER: old}.get(change.speed)
-    if any(variant is not winner for variant in limited):
-        return change, CLIENT_LIMITED
-    return change, change.speed.value
+    return (None, "no effect") if find_equivalent_variants([old, new]) else (row, name_of_verdict(row))
 
 
 def server_comparison_title(changes: Sequence[ServerComparison]) -> str:
@@ -144,10 +121,8 @@ def summarize_server_comparisons(changes: Sequence[ServerComparison]) -> Iterato
     for title, rows in _group_by_metric(changes).items():
         if len(rows) > 1:
             counts = Counter(row.verdict + "*" * row.may_come_from_load for row in rows)
-            if same := [
-                row.metric_change for row in rows if row.metric_change and row.verdict == PerformanceVerdict.SAME.value
-            ]:
-                counts[f"within ±{format_max_plausible_change(*same)}"] = counts.pop(PerformanceVerdict.SAME.value)
+            if same := [each.row for each in rows if each.row and each.verdict == PerformanceVerdict.SAME.value]:
+                counts[f"within ±{format_max_plausible_change(same)}"] = counts.pop(PerformanceVerdict.SAME.value)
             worst_first = sorted(
                 counts, key=lambda verdict: (verdict != "failed", PerformanceVerdict.SLOWER.value not in verdict)
             )
@@ -177,16 +152,15 @@ def server_comparison_table(changes: Sequence[ServerComparison]) -> list[list[st
 
 
 def _format_comparison_cells(row: ServerComparison) -> list[str]:
-    if (change := row.metric_change) is None:
+    if row.row is None:
         sides = (side.figures.get(row.metric) for side in (row.old_server_results, row.new_server_results))
         return [*(format_metric(row.metric, each.value) if each else "-" for each in sides), "", "", row.verdict]
+    change = row.row.change
     return [
         *(format_metric(row.metric, value) for value in (change.old, change.new)),
         f"{change.change:+z.1%}" if abs(change.change) < 0.1 else format_percent_change(change.change),
-        format_confidence_interval(change),
-        format_change_verdict(change) + "*" * row.may_come_from_load
-        if row.verdict == change.speed.value
-        else row.verdict,
+        format_row_interval(row.row),
+        format_row_verdict(row.row) + "*" * row.may_come_from_load,
     ]
 
 

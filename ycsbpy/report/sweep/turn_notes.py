@@ -5,28 +5,34 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.comparison.notes import describe_batches
+from ycsbpy.comparison.rows import WRITTEN_METRIC_NAME
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.report.comparison.rows import WRITTEN_METRIC_NAME
-from ycsbpy.report.formatting.caveats import describe_batches, format_truncated_list
 from ycsbpy.report.sweep.turn_totals import MIN_OPERATIONS_BY_RANK
 from ycsbpy.statistics.comparison import PerformanceVerdict
 from ycsbpy.statistics.paired_runs import MIN_PAIRS
-from ycsbpy.wording import format_count, format_seconds
+from ycsbpy.wording import format_count, format_seconds, format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
+    from ycsbpy.comparison.result import Comparison
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.sweep.function_changes import FunctionComparison
     from ycsbpy.report.sweep.function_samples import FunctionSamples
-    from ycsbpy.report.sweep.turn_comparison import Pair
     from ycsbpy.report.sweep.turn_totals import TurnTotals
     from ycsbpy.report.sweep.variants import SweepVariant
 
-__all__ = ["InterleavedRow", "list_notes", "list_warnings"]
+__all__ = ["InterleavedRow", "Pair", "list_notes", "list_warnings"]
 
 _MAX_UNNAMED_GAP_S = 1.0
+
+
+class Pair(NamedTuple):
+    """The totals of two runs that took turns with each other."""
+
+    old: TurnTotals
+    new: TurnTotals
 
 
 class InterleavedRow(NamedTuple):

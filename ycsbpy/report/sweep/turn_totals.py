@@ -6,14 +6,13 @@ import math
 from dataclasses import dataclass, field, fields, replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.comparison.rows import CPU_METRIC_NAME, MIN_WRITTEN_BYTES, WRITTEN_METRIC_NAME
+from ycsbpy.comparison.run import ClientSize, Run
+from ycsbpy.comparison.work import Work  # noqa: TC001  the annotations are read
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.dataclass_json import from_json_value
-from ycsbpy.report.comparison.rows import CPU_METRIC_NAME, MIN_WRITTEN_BYTES, WRITTEN_METRIC_NAME
-from ycsbpy.report.comparison.work import Work  # noqa: TC001  the annotations are read
-from ycsbpy.report.named_document import TURNS_ENTRY, NamedReport
+from ycsbpy.report.run_extract import TURNS_ENTRY, extract_run
 from ycsbpy.report.sweep.function_samples import FunctionSamples  # noqa: TC001  the annotations are read
-from ycsbpy.report.sweep.run_info import describe_server_version
-from ycsbpy.report.sweep.variants import SweepRunResult, get_run_environment
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, MetricWithUncertainty
 
 if TYPE_CHECKING:
@@ -108,41 +107,43 @@ class TurnTotals:
         return not self.whole_seconds
 
 
-@dataclass(frozen=True, slots=True)
-class _SideRunResult(SweepRunResult):
-    """The result of a run that took turns, with its totals."""
+@dataclass(frozen=True, slots=True, repr=False)
+class _SideRun(Run):
+    """A run that took turns, with its totals."""
 
-    _totals: TurnTotals = field(repr=False, kw_only=True)
+    totals: TurnTotals = field(kw_only=True)
 
 
-def totals_of(run: SweepRunResult) -> TurnTotals | None:
+def totals_of(run: Run) -> TurnTotals | None:
     """Return the totals of a run that took turns; ``None`` if it has failed."""
-    return run._totals if isinstance(run, _SideRunResult) and run.figures else None  # noqa: SLF001  this module
+    return run.totals if isinstance(run, _SideRun) and run.figures else None
 
 
-def read_side(named: NamedReport) -> SweepRunResult:
-    """Return the result of a side from its saved report. Raises ``UsageError`` if that is damaged."""
-    document = named.document
+def read_side(name: str, document: Document) -> Run:
+    """Return the run of a side from its saved report. Raises ``UsageError`` if that is damaged."""
     try:
         totals = TurnTotals.read(document)
     except ValueError as error:
-        raise UsageError(f"{named.name}: is no report of an interleaved run: {error}") from error
-    point, failure = SweepRunResult.from_report(named), named.failure
-    metrics = {} if failure else totals.metrics
-    environment = replace(
-        get_run_environment(point),
-        is_limited_by_client=totals.is_limited_by_client,
-        work=totals.work,
-        block=document.environment.get("sweep_block", ""),
-        server_version=describe_server_version(document),
-        build=document.driver.get("build", ""),
-    )
-    point = replace(
-        point,
-        failure=failure if failure or metrics else point.failure,
-        figures={name: MetricWithUncertainty(math.log(value), 0.0) for name, value in metrics.items()},
+        raise UsageError(f"{name}: is no report of an interleaved run: {error}") from error
+    run = extract_run(name, document)
+    if document.exit_code or not totals.metrics:
+        return run
+    too_few = {f"{kind}.p{rank:g}" for kind, rank in totals.percentiles if not totals.has_enough(kind, rank)}
+    run = replace(
+        run,
+        failure=None,
+        failure_beside_outages=None,
+        figures={
+            metric: MetricWithUncertainty(math.log(value), math.inf if metric in too_few else 0.0)
+            for metric, value in totals.metrics.items()
+        },
+        kinds=tuple(totals.latencies),
         started_s=totals.started_wall_ns / 1e9,
         errors=totals.errors,
-        _run_info=environment,
+        operation_count=totals.operations + totals.errors,
+        whole_rate=totals.whole_rate,
+        work=totals.work,
+        client_size=ClientSize(totals.clients),
+        is_limited_by_client=totals.is_limited_by_client,
     )
-    return _SideRunResult(**{one.name: getattr(point, one.name) for one in fields(point)}, _totals=totals)
+    return _SideRun(**{one.name: getattr(run, one.name) for one in fields(run)}, totals=totals)

@@ -3,33 +3,35 @@
 from __future__ import annotations
 
 import re
-from functools import cache, partial
+from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.report.comparison.rows import format_percent_change
-from ycsbpy.report.formatting.caveats import format_truncated_list
-from ycsbpy.report.named_document import differing_settings
+from ycsbpy.comparison.compare import compare
+from ycsbpy.comparison.levels import comparisons_of_ranking
+from ycsbpy.comparison.rows import format_percent_change
+from ycsbpy.comparison.settings import differing_settings
+from ycsbpy.comparison.work import find_work_difference
 from ycsbpy.report.sweep.comparability import (
-    VariantComparer,
-    bonferroni_significance_level,
-    compare_work,
     find_equivalent_variants,
     group_by_workload_and_size,
     may_come_from_load,
     pair_with_baseline_server,
     throughput_metric_name,
 )
-from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, SweepVariant, get_run_environment, variant_name
-from ycsbpy.statistics.comparison import (
-    THROUGHPUT_METRIC_KEY,
-    MetricChange,
-    PerformanceVerdict,
-)
+from ycsbpy.report.sweep.variants import SweepVariant, named_runs, variant_name
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, MetricChange, PerformanceVerdict
+from ycsbpy.wording import format_truncated_list
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
-__all__ = ["SINGLE_LOAD_NOTE", "WinnerDecision", "pick_winners", "ranking_metric", "select_client_limited_variants"]
+    from ycsbpy.comparison.estimators import IndependentRuns
+    from ycsbpy.comparison.gate import Gate
+    from ycsbpy.comparison.result import Comparison
+    from ycsbpy.comparison.run import Run
+
+__all__ = ["SINGLE_LOAD_NOTE", "WinnerDecision", "pick_winners", "ranking_metric"]
 
 SINGLE_LOAD_NOTE = (
     "a change with * may come from the load, because each side was loaded only once; "
@@ -58,7 +60,7 @@ class WinnerDecision(NamedTuple):
         return f"{self.summary} ({self.detail})" if self.detail else self.summary
 
 
-def pick_winners(variants: Sequence[SweepVariant]) -> Iterator[WinnerDecision]:
+def pick_winners(variants: Sequence[SweepVariant], gate: Gate, estimator: IndependentRuns) -> Iterator[WinnerDecision]:
     """Pick the fastest configuration for each workload and data size.
 
     Configurations are ranked by throughput, or by p99 latency if all have the same target rate. Those with a failed run
@@ -71,21 +73,19 @@ def pick_winners(variants: Sequence[SweepVariant]) -> Iterator[WinnerDecision]:
         yield WinnerDecision(None, f"No best {title}: the variants are different tests or data sizes")
     varied = differing_settings([variant.values for variant in measured])
     contests = [candidates for candidates in contests if len(candidates) > 1]
-    comparer_of = cache(partial(VariantComparer, variants))
     for candidates in contests:
         within = differing_settings([variant.values for variant in candidates])
         workload_settings = {
             name: value for name, value in candidates[0].values.items() if name in varied and name not in within
         }
-        # Any variant of any test could be ahead by chance.
-        level = 2 * SIGNIFICANCE_LEVEL / len(candidates) / len(contests)
         metric = throughput_metric_name(candidates) if ranking_metric(candidates) == THROUGHPUT_METRIC_KEY else "p99"
-        # A winner must not contradict the table of servers.
-        level = min(level, bonferroni_significance_level(variants, metric))
+        # A winner must not contradict the table of servers, so it gets that gate, and at most that share of the budget.
+        shares = max(estimator.comparisons, comparisons_of_ranking(len(candidates), len(contests)))
+        judge = partial(compare, gate=gate, estimator=replace(estimator, comparisons=shares), only=metric)
         reasons = _explain_excess_failures(candidates)
         sound = [each for each in candidates if each.name not in reasons]
         if len(sound) > 1:
-            decision = _pick_fastest_variant(sound, workload_settings, metric, level, comparer_of(metric))
+            decision = _pick_fastest_variant(sound, workload_settings, metric, judge)
         else:
             decision = _judge_only_sound_variant(sound[0], candidates, workload_settings, metric)
         left_out = (f"{name} is left out of the ranking: {reason}" for name, reason in reasons.items())
@@ -100,34 +100,34 @@ def _explain_excess_failures(candidates: Sequence[SweepVariant]) -> dict[str, st
     soundest = min(candidates, key=_failed_share)
     reasons = {}
     for variant in candidates:
-        difference = compare_work(soundest, variant)
+        difference = find_work_difference(*([run.work for run in side.points] for side in (soundest, variant)))
         if difference is not None and difference.at_fault == "new":
             reasons[variant.name] = difference.reason
     return reasons
 
 
 def _failed_share(variant: SweepVariant) -> float:
-    operations = sum(get_run_environment(point).operation_count for point in variant.points)
+    operations = sum(point.operation_count for point in variant.points)
     return sum(point.errors for point in variant.points) / max(1, operations)
 
 
 def ranking_metric(variants: Sequence[SweepVariant]) -> str:
-    """Return the metric by which to rank a sweep's results: throughput, or p99 if all had the same target rate."""
-    targets = {point.target for variant in variants for point in variant.points if point.figures}
-    return "p99" if len(targets) == 1 and None not in targets else THROUGHPUT_METRIC_KEY
+    """Return the metric that ranks variants: throughput, or p99 at one target rate that some have reached."""
+    runs = [point for variant in variants for point in variant.points if point.figures]
+    has_one_target = len({run.target for run in runs}) == 1 and any(run.target for run in runs)
+    return "p99" if has_one_target and not all(run.has_missed_target for run in runs) else THROUGHPUT_METRIC_KEY
 
 
-def select_client_limited_variants(variants: Sequence[SweepVariant]) -> list[SweepVariant]:
+def _limited_by_client(variants: Sequence[SweepVariant]) -> list[SweepVariant]:
     """Return the tested configurations for which the client was the bottleneck in at least one run."""
-    return [each for each in variants if any(get_run_environment(point).is_limited_by_client for point in each.points)]
+    return [each for each in variants if any(point.is_limited_by_client for point in each.points)]
 
 
 def _pick_fastest_variant(
     candidates: Sequence[SweepVariant],
     workload_settings: Mapping[str, str],
     metric: str,
-    level: float,
-    comparer: VariantComparer,
+    judge: Callable[[Sequence[Run], Sequence[Run]], Comparison],
 ) -> WinnerDecision:
     name = partial(_short_name, workload_settings)
     title = _metric_title(metric)
@@ -135,11 +135,16 @@ def _pick_fastest_variant(
     by_rate = metric != "p99"
     bound = "a lower bound" if by_rate else "an upper bound"
     first, *others = sorted(candidates, key=lambda variant: variant.figures[metric].value, reverse=by_rate)
-    unequal = (f"{name(first)} and {name(each)} did {found}" for each in others if (found := compare_work(each, first)))
+    comparisons = [judge(named_runs(each), named_runs(first)) for each in others]
+    unequal = (
+        f"{name(first)} and {name(each)} did {one.work_difference}"
+        for each, one in zip(others, comparisons, strict=True)
+        if one.work_difference
+    )
     if reason := next(unequal, "") or find_equivalent_variants(candidates).get(first.name):
         return WinnerDecision(None, f"No best {subject}: {reason}")
-    if select_client_limited_variants(others):  # any of them could be ahead with a faster client
-        limited = select_client_limited_variants(candidates)
+    if _limited_by_client(others):  # any of them could be ahead with a faster client
+        limited = _limited_by_client(candidates)
         if len(limited) == len(candidates):
             return WinnerDecision(
                 None, f"No best {subject}: the client limited all variants, so each {title} is {bound}"
@@ -149,26 +154,33 @@ def _pick_fastest_variant(
     if unbounded := [each for each in others if any(run.at_least for run in each.estimates(metric))]:
         text = f"a search that ends below the database's limit gives {bound}"
         return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, unbounded)))
-    changes = [comparer.compare(each, first, level) for each in others]
+    changes = [(one.rows + one.overall)[0].change for one in comparisons]
     best = name(first)
     if _distinct_fsync_enabled_values(first) == {False} and any(
         True in _distinct_fsync_enabled_values(each) for each in others
     ):
         best += ", which does not wait for syncs"
-    if select_client_limited_variants([first]):
+    if _limited_by_client([first]):
         best += f"; the client limited it, so its {title} is {bound}"
-    if close := [
-        each for each, change in zip(others, changes, strict=True) if change.speed is not PerformanceVerdict.FASTER
-    ]:
+    # The service times of a variant that has missed the target rate say nothing against one that has kept up.
+    behind = [] if by_rate or _has_missed_target(first) else list(filter(_has_missed_target, others))
+    undecided = [each for each, one in zip(others, changes, strict=True) if one.speed is not PerformanceVerdict.FASTER]
+    if close := [each for each in undecided if each not in behind]:
         names = format_truncated_list(map(name, [first, *close]))
         return WinnerDecision(None, f"Best {subject}: too close to call", names, inconclusive_comparisons=changes)
     lead = f"{format_percent_change(changes[0].change)} against {name(others[0])}"
     if (first, others[0]) in pair_with_baseline_server(candidates):  # in the direction of the table of servers
         lead = f"{name(others[0])}: {format_percent_change(changes[0].old / changes[0].new - 1)}"
+    if others[0] in behind:
+        lead = f"{name(others[0])} missed the target"
     notes = tuple(_suggest_wider_sweep_ranges(first, candidates))
     if may_come_from_load(others[0], first, changes[0]):
         lead, notes = f"{lead}*", (SINGLE_LOAD_NOTE, *notes)
     return WinnerDecision(first, f"Best {subject}: {best}", lead, notes)
+
+
+def _has_missed_target(variant: SweepVariant) -> bool:
+    return all(point.has_missed_target for point in variant.points)
 
 
 def _judge_only_sound_variant(
@@ -207,11 +219,7 @@ def _distinct_fsync_enabled_values(variant: SweepVariant) -> set[bool | None]:
 
     ``True`` means that writes waited for a sync, ``False`` that they did not, and ``None`` that the mode is unknown.
     """
-    return {
-        info.server_settings.syncs
-        for info in map(get_run_environment, variant.points)
-        if info.server_settings and info.has_writes
-    }
+    return {run.server_settings.syncs for run in variant.points if run.server_settings and run.has_writes}
 
 
 def _suggest_wider_sweep_ranges(best: SweepVariant, candidates: Sequence[SweepVariant]) -> Iterator[str]:

@@ -9,18 +9,19 @@ from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
+from comparekit import run_of
 from serverkit import arguments, invoke
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
 
 import ycsbpy
 from ycsbpy.cli.app import app
+from ycsbpy.comparison.work import find_work_difference
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.redis import catalog as redis_catalog
 from ycsbpy.databases.tikv.deletion import open_key_deleter
 from ycsbpy.errors import UsageError
-from ycsbpy.report.comparison.work import Work, find_work_difference
 from ycsbpy.report.document import read_document
-from ycsbpy.report.named_document import NamedReport
+from ycsbpy.report.storage.report_sources import NamedReport
 
 HASHED_KEY = "user1234567890123456789"
 SERVERS = {"mysql": MariaDB, "pg": PostgreSQL, "redis": Redis, "redis-string": Redis, "etcd": Etcd, "mongodb": MongoDB}
@@ -305,7 +306,7 @@ def test_a_comparison_knows_the_records_of_an_earlier_load(place, table, tmp_pat
         load(place, table)
         invoke(place, f"run -P workloade --json {tmp_path}/r.json {flags}", table=table, operationcount=20)
         document = read_document(f"{tmp_path}/r.json")
-        return document.environment["table_size"], Work.from_report(NamedReport("r", document))
+        return document.environment["table_size"], run_of(NamedReport("r", document)).work
 
     small, old = work()
     load(place, table, recordcount=50)

@@ -184,7 +184,7 @@ def test_compare_says_that_writes_cost_different_things(server, loaded, tmp_path
         invoke(server, f"run --json {file}", table=loaded.name, operationcount=50, **UPDATES, **{"mongodb.url": url})
     warnings = " ".join(ycsbpy.compare(*files).warnings)
     assert f"after a sync, on one server ({files[0]}); before a sync, on one server ({files[1]})" in warnings
-    assert "the servers differ in journal: true, false" in warnings
+    assert "journal (true, false)" in warnings
 
 
 @on(PgBouncer)

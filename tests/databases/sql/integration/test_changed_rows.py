@@ -1,14 +1,15 @@
 """A scenario's statements count the rows that they change, so that runs which change fewer are not faster."""
 
 import pytest
+from comparekit import run_of
 from mysql_family import MySQL
 from scenariokit import perform
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
 import ycsbpy
-from ycsbpy.report.comparison.work import Work, find_work_difference
-from ycsbpy.report.named_document import NamedReport
+from ycsbpy.comparison.work import find_work_difference
+from ycsbpy.report.storage.report_sources import NamedReport
 
 
 @pytest.fixture
@@ -29,7 +30,7 @@ def test_fewer_changed_rows_are_different_work(server, filled, transaction):
 
         summary, _ = perform(server, update, transaction=transaction, operationcount=20)
         assert summary.calls["single"].rows_changed == 20 * rows
-        return [Work.from_report(NamedReport("run", summary._report))]
+        return [run_of(NamedReport("run", summary._report)).work]
 
     usual = work_of(300)
     assert [find_work_difference(usual, work_of(rows)) is None for rows in (290, 3, 0)] == [True, False, False]

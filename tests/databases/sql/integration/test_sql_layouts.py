@@ -89,10 +89,10 @@ def test_a_comparison_and_a_sweep_say_that_layouts_differ(server, table, tmp_pat
     for end, file in zip("ab", files, strict=True):
         load(server, table + end, save=file)
     layouts = '"4 partitions by key", none named'
-    assert f"the servers differ in the table's layout: {layouts}" in ycsbpy.compare(*files).warnings
+    assert f"the table's layout ({layouts})" in " ".join(ycsbpy.compare(*files).warnings)
     earlier = tmp_path / "earlier.json"  # of a release that did not look at layouts
     earlier.write_text((tmp_path / "a.json").read_text().replace('"layout"', '"unknown"'))
     assert "layout" not in " ".join(ycsbpy.compare(str(earlier), files[0]).warnings)
     sweep = f"sweep -P workloadc --vary table={table}a,{table}b --out {tmp_path}/sweep"
     told = invoke(server, sweep, recordcount=6, fieldcount=1, operationcount=10).output
-    assert f"they differ in the table's layout ({layouts})" in " ".join(told.split())
+    assert f"the table's layout ({layouts})" in " ".join(told.split())

@@ -5,6 +5,7 @@ import re
 
 import pytest
 from click.testing import CliRunner
+from comparekit import server_changes
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 from slow_proxy import Proxy
@@ -12,8 +13,6 @@ from slow_proxy import Proxy
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.errors import UsageError
-from ycsbpy.report.sweep.server_comparison import compare_servers
-from ycsbpy.report.sweep.variants import get_run_environment
 
 pytestmark = on(MariaDB, PostgreSQL)
 only_one = pytest.mark.in_ci_with(server=[MariaDB])
@@ -147,7 +146,7 @@ def test_a_second_run_with_the_same_seed_writes_other_values(urls, engine, value
 
 
 def verdicts_of(result):
-    return {each.verdict for each in compare_servers(result.variants)}
+    return {each.verdict for each in server_changes(result.variants)}
 
 
 def test_a_server_that_rejects_updates_does_not_win(urls, tmp_path):
@@ -190,5 +189,5 @@ def test_hosts_run_back_to_back_with_equal_clients(server, urls, workload, limit
     )
     runs = sorted(result.points, key=lambda point: point.started_s)
     assert [run.settings[f"{server.database}.host"] for run in runs] == hosts + hosts[::-1]
-    sizes = [get_run_environment(run).client_size for run in runs]
+    sizes = [run.client_size for run in runs]
     assert sizes[0] == sizes[1] != sizes[2] == sizes[3]

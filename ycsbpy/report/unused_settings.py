@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["unused_settings"]
-
 
 def unused_settings(document: Document) -> dict[str, str]:
     """Return the settings that had no effect on a run, each with the reason."""

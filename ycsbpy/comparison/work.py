@@ -2,44 +2,27 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from ycsbpy.config.properties import names_with_role
-from ycsbpy.config.property_class import Role
-from ycsbpy.measure.count_types import FAILURES, Accounting
-from ycsbpy.measure.dataclass_json import dataclass_from_json, dataclass_to_json, from_json_value, to_json_value
-from ycsbpy.measure.merge_rules import Ratio, declared_work
-from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.series_names import split_series_name
-from ycsbpy.measure.windows import added
-from ycsbpy.ops import TOTAL
-from ycsbpy.report.comparison.ratios import (
+from ycsbpy.comparison.ratios import (
     pooled_ratio,
     unequal_amounts,
     unequal_mix,
     unequal_shortfalls,
-    variance_of_blocks,
 )
-from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings, list_params_affecting_workload
-from ycsbpy.report.comparison.unused_settings import unused_settings
-from ycsbpy.report.formatting.caveats import format_truncated_list
-from ycsbpy.report.named_document import differing_settings
-from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
+from ycsbpy.comparison.settings import differing_settings, scenarios_with_changed_statements
+from ycsbpy.measure.count_types import FAILURES
+from ycsbpy.measure.dataclass_json import dataclass_from_json, dataclass_to_json, from_json_value, to_json_value
+from ycsbpy.measure.merge_rules import Ratio
+from ycsbpy.ops import TOTAL
+from ycsbpy.wording import format_truncated_list
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ycsbpy.measure.merge_rules import WorkCounter
-    from ycsbpy.measure.windows import Window
-    from ycsbpy.report.document import Document
-    from ycsbpy.report.named_document import NamedReport
 
-__all__ = ["Work", "WorkDifference", "find_work_difference"]
-
-_DATA_PROPERTIES = {"workload", *names_with_role(Role.KEYS, Role.RECORDS, Role.LOAD)}
 _MIX_TOLERANCE = 0.01
 _RECORDS_LEFT_TOLERANCE = 0.02
 _KIND_TOLERANCE = 0.4
@@ -48,7 +31,7 @@ _RARE_KIND_SHARE = 0.1
 """The amounts of a kind of operation that is rarer than this may differ by twice the usual factor."""
 
 
-class _Check(NamedTuple):
+class WorkCheck(NamedTuple):
     """The comparison of a ``WorkCounter`` for one kind of operation, or for ``TOTAL``."""
 
     text: str
@@ -57,7 +40,7 @@ class _Check(NamedTuple):
     kind: str
 
     @classmethod
-    def of(cls, counter: WorkCounter, kind: str) -> _Check:
+    def of(cls, counter: WorkCounter, kind: str) -> WorkCheck:
         return cls(counter.text, counter.tolerance, counter.factor, kind)
 
 
@@ -74,35 +57,9 @@ class Work:
     scenario_checksum: str = ""
     batch_size: int = 1
     mix: Mapping[str, Ratio] = field(default_factory=dict)
-    ratios: Mapping[_Check, Ratio] = field(default_factory=dict)
+    ratios: Mapping[WorkCheck, Ratio] = field(default_factory=dict)
     records_left: Ratio = field(default_factory=Ratio)
     table_size: int = 0
-
-    @classmethod
-    def from_report(cls, named: NamedReport) -> Work:
-        document, unused = named.document, unused_settings(named.document)
-        names = _DATA_PROPERTIES.union(
-            list_params_affecting_workload(document), () if document.command == "load" else names_with_role(Role.WORK)
-        )
-        settings = {"command": document.command} | {
-            name: text
-            for name, text in named.settings.items()
-            if (name in names or name.startswith("weight.")) and name not in unused
-        }
-        if not named.has_metrics:  # a run whose reads all missed still has a speed if it took turns
-            return cls(settings, ratios=_measure_run(document) if document.phases else {})
-        run = named.measured_phase
-        blocks = [_count_outcomes(window) for window in named.downsampled_time_series]
-        mix = _shares_of_kinds(run.by_kind)
-        return cls(
-            settings,
-            scenario_checksum=named.settings.get(CHECKSUM_PROPERTY, ""),
-            batch_size=run.batch,
-            mix=_with_block_variance(mix, [_shares_of_kinds(dict.fromkeys(mix, Accounting()) | one) for one in blocks]),
-            ratios=_with_block_variance(_measure_run(document), [_measure_kinds(one, one) for one in blocks]),
-            records_left=Ratio(*document.environment.get("records_left", ())[:2]),
-            table_size=document.environment.get("table_size", 0),
-        )
 
     def to_json(self) -> dict[str, Any]:
         return dataclass_to_json(self, ratios=to_json_value(list(self.ratios.items())))
@@ -119,71 +76,13 @@ class Work:
             cls,
             data,
             mix={kind: read_ratio(values) for kind, values in from_json_value(dict[str, Any], data["mix"]).items()},
-            ratios={_Check(*check): read_ratio(values) for check, values in ratios},
+            ratios={WorkCheck(*check): read_ratio(values) for check, values in ratios},
             records_left=read_ratio(data["records_left"]),
         )
 
     def without_failures(self) -> Work:
         """Return the work without the share of failed operations, which is a result if an outage is measured."""
         return replace(self, ratios={check: one for check, one in self.ratios.items() if check.text != FAILURES.text})
-
-
-def _measure_run(document: Document) -> dict[_Check, Ratio]:
-    """Evaluate all counters of a run that describe work, and that its release of ycsbpy had."""
-    run = document.phases[-1]
-    version = str(document.environment.get("versions", {}).get("ycsbpy", ""))
-    release = tuple(map(int, re.findall(r"\d{1,9}", version)))
-    ended = {TOTAL: run.accounting, **run.by_kind}
-    for kind, records in run.records_by_kind.items():  # the size of a load's batches is no part of its work
-        ended[kind] = replace(ended.get(kind, Accounting()), ok=records)
-    ratios: dict[_Check, Ratio] = {}
-    is_binding = "checkout" in document.driver  # its empty reads have always been counted
-    for name, declared in declared_work(PhaseCounts).items():
-        if declared is True:
-            counts = getattr(run, name)
-            by_kind = counts if isinstance(counts, Mapping) else {TOTAL: counts}
-            ratios = _measure_kinds(by_kind, ended, release) | ratios
-        elif is_binding or not release or release >= declared.since:
-            ratios[_Check.of(declared, TOTAL)] = declared.ratio(run, run.accounting)
-    return ratios
-
-
-def _measure_kinds(
-    by_kind: Mapping[str, Any], ended: Mapping[str, Accounting], release: tuple[int, ...] = ()
-) -> dict[_Check, Ratio]:
-    """Evaluate the counters of each kind of operation. Shares are also summed over all kinds."""
-    ratios: dict[_Check, Ratio] = {}
-    for kind, counts in by_kind.items():
-        for counter in dict.fromkeys(declared_work(counts).values()):
-            if release and release < counter.since:
-                continue
-            ratio = counter.ratio(counts, ended.get(kind, Accounting()))
-            if not counter.factor:
-                total = ratios.get(_Check.of(counter, TOTAL), Ratio())
-                ratios[_Check.of(counter, TOTAL)] = Ratio(total.part + ratio.part, total.whole + ratio.whole)
-            ratios[_Check.of(counter, kind)] = ratio
-    return ratios
-
-
-def _count_outcomes(window: Window) -> dict[str, Accounting]:
-    """Count the operations of a block by kind and outcome, from series such as ``READ`` and ``READ-FAILED``."""
-    counts = []
-    for name, series in window.series.items():
-        kind, outcome = split_series_name(name)
-        counts.append({kind: Accounting(**{outcome.lower() or "ok": series.count})})
-    return added(counts)
-
-
-def _shares_of_kinds(by_kind: Mapping[str, Accounting]) -> dict[str, Ratio]:
-    total = sum(ended.done for ended in by_kind.values())
-    return {kind: Ratio(ended.done, total) for kind, ended in by_kind.items()}
-
-
-def _with_block_variance(ratios: Mapping[Any, Ratio], blocks: Sequence[Mapping[Any, Ratio]]) -> dict[Any, Ratio]:
-    return {
-        key: ratio._replace(block_variance=variance_of_blocks([block[key] for block in blocks if key in block]))
-        for key, ratio in ratios.items()
-    }
 
 
 class WorkDifference(NamedTuple):
@@ -206,7 +105,7 @@ def find_work_difference(old: Sequence[Work], new: Sequence[Work]) -> WorkDiffer
         return WorkDifference(f"unequal {format_truncated_list(names)}")
     if len(sizes := sorted({run.table_size for run in runs} - {0})) > 1:
         return WorkDifference(f"the tables had {sizes[0]:,} and {sizes[-1]:,} records")
-    if changed_statement_warnings([{CHECKSUM_PROPERTY: run.scenario_checksum} for run in runs]):
+    if scenarios_with_changed_statements({run.scenario_checksum for run in runs}):
         return WorkDifference("the runs sent different statements")
     before, after = ([run.records_left for run in side if run.records_left.whole > 0] for side in (old, new))
     if before and after and unequal_mix(before, after, _RECORDS_LEFT_TOLERANCE):
@@ -224,7 +123,8 @@ def _compare_counters(old: Sequence[Work], new: Sequence[Work]) -> Iterator[Work
             continue
         where = "" if check.kind == TOTAL else f" in {check.kind}"
         if check.factor:
-            is_rare = pooled_ratio([run.mix.get(check.kind, Ratio()) for run in runs]) < _RARE_KIND_SHARE
+            share = pooled_ratio([run.mix.get(check.kind, Ratio()) for run in runs])
+            is_rare = check.kind != TOTAL and share < _RARE_KIND_SHARE
             if unequal_amounts(before, after, check.tolerance, check.factor * (2 if is_rare else 1)):
                 values = f"{pooled_ratio(after):,.1f} against {pooled_ratio(before):,.1f}"
                 yield WorkDifference(f"{values} {check.text}{where}")
@@ -236,7 +136,7 @@ def _compare_counters(old: Sequence[Work], new: Sequence[Work]) -> Iterator[Work
                 yield WorkDifference(reason)
 
 
-def _known_ratios(side: Sequence[Work], check: _Check) -> list[Ratio]:
+def _known_ratios(side: Sequence[Work], check: WorkCheck) -> list[Ratio]:
     return [run.ratios[check] for run in side if check in run.ratios and run.ratios[check].whole > 0]
 
 

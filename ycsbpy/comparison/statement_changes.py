@@ -6,19 +6,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import CallCounts, timed_calls
-from ycsbpy.measure.diagnosis import get_most_time_consuming_call
 from ycsbpy.measure.statement_groups import sum_across_numbered_tables
 from ycsbpy.measure.statement_names import to_legacy_statement_name
 from ycsbpy.measure.windows import added
 from ycsbpy.wording import format_latency
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Sequence
 
+    from ycsbpy.comparison.run import Run
     from ycsbpy.measure.call_counts import StatementCounts
-    from ycsbpy.measure.summary import Summary
-
-__all__ = ["DatabaseCallTotals", "describe_largest_change", "find_bottleneck_command"]
 
 _MIN_REPORTED_CHANGE_FRACTION = 0.1
 """A change in a statement's time is reported only if it is at least this fraction of the total time in database
@@ -39,13 +36,11 @@ class DatabaseCallTotals(NamedTuple):
     bottleneck_command: str = ""
 
     @classmethod
-    def from_runs(cls, name: str, runs: Iterable[Summary]) -> DatabaseCallTotals:
-        calls, operations, blocking = CallCounts(), 0, ""
-        for run in runs:
-            calls = sum(run.calls.values(), calls)
-            operations += run.accounting.done
-            blocking = blocking or find_bottleneck_command(run)
-        return cls(name, calls, operations, blocking)
+    def from_runs(cls, name: str, runs: Sequence[Run]) -> DatabaseCallTotals:
+        measured = [run for run in runs if run.figures]
+        calls = sum((run.database_call_counts for run in measured if run.database_call_counts), CallCounts())
+        blocking = max((run.bottleneck_command for run in measured), default="")
+        return cls(name, calls, sum(run.operation_count for run in measured), blocking)
 
     @property
     def timings_by_statement(self) -> dict[str, StatementCounts]:
@@ -64,12 +59,6 @@ class DatabaseCallTotals(NamedTuple):
         return {
             text: counts.sum_ns / self.workload_operation_count for text, counts in self.timings_by_statement.items()
         }
-
-
-def find_bottleneck_command(run: Summary) -> str:
-    """Return the command that server-side timing identified as the bottleneck; empty if there is none."""
-    subject = get_most_time_consuming_call(run.diagnosis) if run.diagnosis else None
-    return subject.text if subject and subject.server_share else ""
 
 
 def describe_largest_change(sides: Sequence[DatabaseCallTotals], *, min_factor: float) -> str:

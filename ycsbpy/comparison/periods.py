@@ -11,23 +11,20 @@ from statistics import fmean, variance
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.comparison.levels import LEVEL_OF_PERIODS
+from ycsbpy.comparison.rows import PeriodRow
 from ycsbpy.config.shell_commands import program_of
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.report.comparison.rows import PeriodRow
 from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, MetricChange, PerformanceVerdict
 from ycsbpy.statistics.student_t import critical_value
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ycsbpy.comparison.run import Run
     from ycsbpy.measure.impacts import Impact
-    from ycsbpy.report.named_document import NamedReport
 
-__all__ = ["compare_periods", "failure_beside_outages", "period_warnings", "unrecovered_runs"]
-
-_SIGNIFICANCE_LEVEL = 0.01
-"""It is strict, because each command has eight figures."""
 _DOWNTIME_ERROR_NS = 0.6 * NS_PER_SECOND
 """How far two measurements of the same downtime can differ."""
 _FIGURES = (
@@ -37,9 +34,9 @@ _FIGURES = (
 )
 
 
-def compare_periods(old: Sequence[NamedReport], new: Sequence[NamedReport]) -> Iterator[PeriodRow]:
+def compare_periods(old: Sequence[Run], new: Sequence[Run]) -> Iterator[PeriodRow]:
     """Yield a row for each figure that all runs have. Commands are paired in their order."""
-    impacts = [_compared_impacts(each) for each in (*old, *new)]
+    impacts = [compared_impacts(each.impacts) for each in (*old, *new)]
     if len(set(map(len, impacts))) > 1:
         return
     for number, same in enumerate(zip(*impacts, strict=True), 1):
@@ -50,9 +47,9 @@ def compare_periods(old: Sequence[NamedReport], new: Sequence[NamedReport]) -> I
                 yield _compare(name, figure, values[: len(old)], values[len(old) :])
 
 
-def period_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
+def period_warnings(runs: Sequence[Run]) -> Iterator[str]:
     """Yield the reasons why the runs' periods are not compared, or may differ for another cause."""
-    impacts = [_compared_impacts(each) for each in runs]
+    impacts = [compared_impacts(each.impacts) for each in runs]
     if len(set(map(len, impacts))) > 1:
         counts = ", ".join(dict.fromkeys(str(len(each)) for each in impacts))
         yield f"the runs differ in their number of commands or outages ({counts}), so their periods are not compared"
@@ -63,28 +60,17 @@ def period_warnings(runs: Sequence[NamedReport]) -> Iterator[str]:
             yield f"the runs differ in the command: {', '.join(programs)}"
 
 
-def unrecovered_runs(old: Sequence[NamedReport], new: Sequence[NamedReport]) -> Iterator[Problem]:
+def unrecovered_runs(old: Sequence[Run], new: Sequence[Run]) -> Iterator[Problem]:
     """Yield a regression for each new run that ended within "during", unless an old run did so too."""
-    if all(impact.has_ended for run in old for impact in _compared_impacts(run)):
+    if all(impact.has_ended for run in old for impact in compared_impacts(run.impacts)):
         for run in new:
-            if not all(impact.has_ended for impact in _compared_impacts(run)):
-                text = f"{run.name} had not recovered when it ended"
+            if not all(impact.has_ended for impact in compared_impacts(run.impacts)):
+                text = f"{run.file} had not recovered when it ended"
                 yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
 
 
-def failure_beside_outages(run: NamedReport) -> Problem | None:
-    """Return the worst problem that made a run fail, apart from errors that all lie in the compared "during"."""
-    if not (impacts := _compared_impacts(run)):
-        return run.failure
-    ended = run.measured_phase.accounting
-    if sum(one.during.errors for one in impacts if one.during) < ended.failed + ended.unknown:
-        return run.failure
-    return run.failure_except(ProblemKind.OPERATIONS_FAILED, ProblemKind.OUTCOME_UNKNOWN)
-
-
-def _compared_impacts(run: NamedReport) -> list[Impact]:
+def compared_impacts(impacts: Sequence[Impact]) -> list[Impact]:
     """Return a run's commands, or else its outages and changes of stores."""
-    impacts = run.measured_phase.impacts if run.has_metrics and run.document.capacity is None else ()
     return [one for one in impacts if one.kind == "command"] or list(impacts)
 
 
@@ -125,4 +111,4 @@ def _margin_of_difference(old: Sequence[float], new: Sequence[float]) -> float:
     if not (total := sum(share for share, _ in shares)):
         return 0.0
     degrees_of_freedom = total**2 / sum(share**2 / count for share, count in shares)
-    return critical_value(_SIGNIFICANCE_LEVEL, max(1, int(degrees_of_freedom))) * math.sqrt(total)
+    return critical_value(LEVEL_OF_PERIODS, max(1, int(degrees_of_freedom))) * math.sqrt(total)

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.merge_rules import Ratio
 
-__all__ = ["pooled_ratio", "unequal_amounts", "unequal_mix", "unequal_shortfalls", "variance_of_blocks"]
-
 _MIN_Z_SCORE = 4
 _RUN_TO_RUN_STDDEV = 0.15
 """By how much a share of failures or misses is assumed to vary between equal runs, relative to that share."""

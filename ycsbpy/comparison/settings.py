@@ -1,0 +1,41 @@
+"""Finds the settings in which runs differ."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+
+
+def differing_values(settings: Sequence[Mapping[str, str]]) -> dict[str, list[str]]:
+    """Return the settings whose values differ between runs, with those values.
+
+    Each setting is compared only among the runs that have it, because older reports lack newer settings. But a session
+    variable of MySQL that a run did not set counts as ``DEFAULT``.
+    """
+    names = sorted({name for each in settings for name in each})
+    found = {}
+    for name in names:
+        unset = "DEFAULT" if name.startswith("mysql.session.") and name != "mysql.session.*" else None
+        values = [text for text in dict.fromkeys(each.get(name, unset) for each in settings) if text is not None]
+        if len(values) > 1:
+            found[name] = values
+    return found
+
+
+def differing_settings(settings: Sequence[Mapping[str, str]]) -> list[str]:
+    """Return the names of the settings whose values differ between runs."""
+    return list(differing_values(settings))
+
+
+def scenarios_with_changed_statements(checksums: Collection[str | None]) -> list[str]:
+    """Return the built-in scenarios of which some of these checksums are from before their SQL changed in 0.7.0."""
+    return [
+        scenario
+        for scenario, identity in BUILTIN_SCENARIO_VERSIONS.items()
+        if identity.legacy_script_checksum_v0_6
+        and {identity.script_checksum, identity.legacy_script_checksum_v0_6} <= set(checksums)
+    ]

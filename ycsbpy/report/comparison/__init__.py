@@ -1,1 +1,0 @@
-"""The parts of a comparison of runs: run selection, result rows, and checks for differences."""
