@@ -3,6 +3,9 @@
 from ycsbpy._native.channels import Rows
 from ycsbpy.commands.compare_reports import ComparisonResult
 from ycsbpy.commands.verify_data import Verification
+from ycsbpy.comparison.result import Comparison
+from ycsbpy.comparison.rows import ComparisonRow
+from ycsbpy.comparison.run import SweepRunResult
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.capacity import CapacitySearchResult
 from ycsbpy.measure.count_types import ErrorCount
@@ -16,10 +19,7 @@ from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.server_info import WriteCheck
 from ycsbpy.measure.target_rate.stage_metrics import RateStageMetrics
 from ycsbpy.measure.windows import Window
-from ycsbpy.comparison.result import Comparison
-from ycsbpy.comparison.rows import ComparisonRow
 from ycsbpy.report.sweep.function_changes import FunctionChange
-from ycsbpy.comparison.run import SweepRunResult
 from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.statistics.comparison import MetricChange
 from ycsbpy.tables.actions.drop import Dropped

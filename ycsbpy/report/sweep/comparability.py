@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.errors import UsageError
-from ycsbpy.wording import format_truncated_list
 from ycsbpy.report.sweep.variants import (
     CHECKOUT_SETTING_NAME,
     SERVER_COLUMN_NAME,
@@ -19,7 +18,7 @@ from ycsbpy.report.sweep.variants import (
 from ycsbpy.statistics.comparison import (
     THROUGHPUT_METRIC_KEY,
 )
-from ycsbpy.wording import format_command
+from ycsbpy.wording import format_command, format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
