@@ -147,6 +147,8 @@ class Property:
             return ENDLESS
         if self.name == "target" and text.strip().endswith("%"):
             raise ValueError("is a rate per second, not a share; ycsbpy capacity finds the highest one")
+        if self.name == "scanlengthdistribution" and text.strip().lower() == "constant":
+            raise ValueError("is not one of its choices; for one length, set minscanlength and maxscanlength to it")
         return parse_value(self.kind, text, Bounds(self.choices, self.minimum, self.maximum))
 
     @property

@@ -22,6 +22,8 @@ _PROPERTY_SYNONYMS = {
     "target": ("rate", "qps", "rps", "tps", "throughput", "ratelimiting"),
     "maxexecutiontime": ("time", "runtime", "seconds", "testtime", "maxtime"),
     "fieldlength": ("valuesize", "fieldsize", "datasize"),
+    "maxkeylength": ("keylength", "keysize", "keylen"),
+    "maxscanlength": ("scanlength", "scansize"),
     "updateproportion": ("writeproportion",),
     "requestdistribution": ("distribution", "randtype"),
     "tikv.pd": ("endpoint", "endpoints", "address", "addresses", "host", "hosts", "pdaddr", "pdaddress"),
@@ -99,6 +101,8 @@ def hint_for_property(name: str, table: Mapping[str, Property], extra: Sequence[
         return f"; write --{name}"
     if hint := _hint_for_driver_property(name.lower(), table, extra):
         return hint
+    if any(entry.section is Section.DRIVER for entry in extra) and not name.lower().startswith("tikv."):
+        table = {known: entry for known, entry in table.items() if not known.startswith("tikv.")}
     if meant := guess_property(name, table):
         return f'; did you mean "{meant}"?'
     known = [entry.name for entry in table.values() if not entry.name.endswith(".*")]
@@ -136,7 +140,8 @@ def guess_property(name: str, table: Mapping[str, Property]) -> str:
     spellings = [name, name.removeprefix("tikv.")]
     if name.startswith(("tikv.", "pd.")):  # tikv.pd.addresses, tikv.tls.ca
         spellings += [f"tikv.{word}" for word in _SEPARATOR_PATTERN.split(name)]
-    return next((meanings[spelling] for spelling in map(_strip_separators, spellings) if spelling in meanings), "")
+    guesses = (meanings.get(spelling, "") for spelling in map(_strip_separators, spellings))
+    return next((guess for guess in guesses if guess in table), "")
 
 
 def _hint_for_driver_property(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
