@@ -85,6 +85,16 @@ def test_reads_that_fail_are_told() -> None:
         asyncio.run(first_unused_record(Failing(), workload(), 0))
 
 
+@pytest.mark.parametrize(("inserts", "first"), [(50, 100), (900, 100), (901, 1100)])
+def test_inserts_use_free_numbers_before_another_range_if_they_fit(inserts: int, first: int) -> None:
+    loaded = {*range(100), *range(1000, 1100)}
+    driver, key = with_records(*loaded), workload().key
+    mix = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1}
+    summary = ycsbpy.run(driver=driver, operationcount=inserts, **VALUES, **mix)
+    assert set(driver.tables._table("usertable").rows) == set(map(key, loaded | {*range(first, first + inserts)}))
+    assert any("inserts begin at" in text for text in summary._report.warnings) == (first != 100)
+
+
 def test_a_second_run_inserts_behind_the_first() -> None:
     """It also reads the records that the first run inserted."""
     driver = MemoryDriver(MemoryTables(["field0"]))

@@ -6,11 +6,13 @@ Nothing is written here.
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import SystemClock
+from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.columns import ColumnCatalog
@@ -22,7 +24,7 @@ from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
 from ycsbpy.jobs.finalize import check_output_paths
 from ycsbpy.jobs.offline_checks import check_driver_supports_job, to_job_to_validate
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.ops import Phase
+from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.runner.driver_calls import get_custom_operation_handlers
 from ycsbpy.runner.phases import check_clients_connect
@@ -35,6 +37,7 @@ from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, with_record_range
+from ycsbpy.workload.registry import settings_of
 from ycsbpy.workload.table_override import inherit_table_override
 from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
@@ -277,7 +280,7 @@ async def _set_next_insert_key(running: RunningJob, driver: Driver | SyncDriver,
     job = running.job
     if not workload.appends_from or not job.settings.insert_from_found:
         return workload
-    free = await first_unused_record(driver, workload, workload.appends_from)
+    free = await first_unused_record(driver, workload, workload.appends_from, _max_insert_count(job))
     start_ns = job.settings.start_at_ns
     if not job.settings.shard.is_unsharded and start_ns is not None and SystemClock().wall_ns() >= start_ns:
         raise ClusterError(
@@ -291,6 +294,19 @@ async def _set_next_insert_key(running: RunningJob, driver: Driver | SyncDriver,
         "(insertfrom=recordcount writes over them)"
     )
     return inherit_table_override(workload, workload.with_inserts_from(free))
+
+
+def _max_insert_count(job: Job) -> int:
+    """Return how many records a run inserts at most, unless chance is extremely unkind."""
+    settings, core = job.settings, settings_of(job.workload)
+    operations = settings.operations
+    if operations is None and settings.target and settings.max_seconds:
+        operations = math.ceil(settings.target * settings.max_seconds)
+    if operations is None or settings.warmup_seconds or job.capacity_search is not None or core is None:
+        return MAX_RECORDS_OR_OPERATIONS
+    expected = operations * core.proportions[OpKind.INSERT] / sum(core.proportions)
+    deviation = math.sqrt(expected * settings.batch)
+    return min(operations, math.ceil(expected + 6 * (deviation + settings.batch)))
 
 
 def make_heartbeat_info(job: Job) -> WriterProcessInfo:

@@ -70,9 +70,11 @@ def make_key_generating_workload(manifest: Manifest, table: str) -> Workload:
     return make_workload(make_config({**values, "table": table, "recordcount": 1}), 0)
 
 
-async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
-    """Return the first record number from ``start`` on that is not in the table. Raises ``ClusterError`` if a read
-    fails."""
+async def first_unused_record(
+    driver: Driver | SyncDriver, workload: Workload, start: int, room: int = MAX_RECORDS_OR_OPERATIONS
+) -> int:
+    """Return the first record number from ``start`` on after which the table has no record, or none among the next
+    ``room`` numbers. Raises ``ClusterError`` if a read fails."""
     can_look_up = capabilities_of(driver).reports_misses
     # a stub server for tests returns every key, so the search would never end
     if can_look_up and await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):
@@ -84,12 +86,15 @@ async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, s
         free = max(start, results.end)
     if not can_look_up:
         return free
+    offsets = [ahead for ahead in PROBE_OFFSETS_PAST_LAST_RECORD if ahead < max(room, MAX_CONSECUTIVE_MISSING_RECORDS)]
+    if room < max(PROBE_OFFSETS_PAST_LAST_RECORD):
+        offsets.append(room - 1)
     while True:
         free = await _bisect_end_of_records(driver, workload, free)
-        existing = await records_exist(driver, workload, [free + ahead for ahead in PROBE_OFFSETS_PAST_LAST_RECORD])
+        existing = await records_exist(driver, workload, [free + ahead for ahead in offsets])
         if not any(existing):
             return free
-        free += max(ahead for ahead, exists in zip(PROBE_OFFSETS_PAST_LAST_RECORD, existing, strict=True) if exists) + 1
+        free += max(ahead for ahead, exists in zip(offsets, existing, strict=True) if exists) + 1
 
 
 async def _bisect_end_of_records(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
