@@ -3,7 +3,17 @@
 
 from cpython.tuple cimport PyTuple_GET_ITEM
 
+cdef object length_hint
+from operator import length_hint
+
 cdef int64_t YIELD_AFTER_NS = 1_000_000
+
+cdef enum:  # as in `ycsbpy.ops.OpKind`
+    READ_KIND = 0
+    SCAN_KIND = 3
+    READ_MODIFY_WRITE_KIND = 4
+    BATCH_READ_KIND = 6
+    BATCH_READ_MODIFY_WRITE_KIND = 9
 
 
 cdef class OperationDispenserBase:
@@ -94,6 +104,42 @@ cdef inline object status_code_of_result(result):
     return <object> PyTuple_GET_ITEM(result, 0)
 
 
+cdef uint64_t size_of_values(row):
+    """Return the bytes of a record's values. A plugin may return anything, so what has no size counts as 0."""
+    cdef uint64_t size = 0
+    try:
+        if type(row) is dict:
+            for value in (<dict> row).values():
+                size += PyBytes_GET_SIZE(value) if type(value) is bytes else length_hint(value)
+        else:
+            size = sum(map(length_hint, row.values()))
+    except Exception:
+        pass
+    return size
+
+
+@cython.final
+cdef class ReturnedData:
+    cdef readonly uint64_t scanned_rows
+    cdef readonly uint64_t read_bytes
+
+    cpdef int count(self, workload, operation, result) except -1:
+        cdef Py_ssize_t kind = operation_type_of(operation)
+        cdef uint64_t size = 0  # added in one step, because another thread may run during a call
+        if kind == READ_KIND or kind == READ_MODIFY_WRITE_KIND:
+            if (row := <object> PyTuple_GET_ITEM(result, 1)) is not None:
+                size = size_of_values(row)
+            self.read_bytes += size
+        elif kind == SCAN_KIND:
+            size = length_hint(<object> PyTuple_GET_ITEM(result, 2))
+            self.scanned_rows += size
+        elif kind == BATCH_READ_KIND or kind == BATCH_READ_MODIFY_WRITE_KIND:
+            for part in workload.results_in_batch(operation) if hasattr(workload, "results_in_batch") else ():
+                size += size_of_values(part.row)
+            self.read_bytes += size
+        return 0
+
+
 cdef class ClientLoop:
     cdef readonly object ended_ns
     cdef readonly set sleeping_clients
@@ -117,6 +163,7 @@ cdef class ClientLoop:
         from asyncio import CancelledError, current_task, sleep  # `ycsbpy --help` imports this module
 
         cdef OperationDispenserBase dispenser = self._shared.dispenser
+        cdef ReturnedData returned = self._shared.returned
         cdef _CoroutineAwaiter awaiter = _CoroutineAwaiter()
         cdef uint64_t operations_begun
         cdef bint is_cancelled = False
@@ -177,6 +224,8 @@ cdef class ClientLoop:
             end = self.ended_ns = now_ns()
             if checks or status_code_of_result(result):
                 result = self._check(workload, operation, result)
+            if not status_code_of_result(result):
+                returned.count(workload, operation, result)
             record(operation_type_of(operation), status_code_of_result(result), intended, start, end)
             self.notify_completed(phase, operation, result)
             if gate is not None:

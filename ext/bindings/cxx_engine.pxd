@@ -178,7 +178,10 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t recorded
         uint64_t errors
         uint64_t violations
+        uint64_t missing_records
         string violation
+        uint64_t scanned_rows
+        uint64_t read_bytes
         int64_t ended_ns
         int64_t worst_lag_ns
         uint64_t clients

@@ -76,6 +76,9 @@ cdef extern from "common/generators/workload_spec.hpp" namespace "ycsbpy" nogil:
     LengthDistribution parse_field_length_distribution "ycsbpy::names::parse_field_length_distribution"(
         string_view
     ) except +
+    cdef enum class Original(uint8_t):
+        pass
+    Original parse_original "ycsbpy::names::parse_original"(string_view) except +
     KeyOrder parse_key_order "ycsbpy::names::parse_key_order"(string_view) except +
 
     ctypedef struct NumericWorkloadSettings:
@@ -116,6 +119,8 @@ cdef extern from "common/generators/workload_spec.hpp" namespace "ycsbpy" nogil:
         string keyprefix
         KeyOrder key_order
         bool go_ycsb_values
+        Original original
+        uint64_t zipfian_slots
         double zipfian_exponent
         double absentreadfraction
         bool blindupdates

@@ -45,6 +45,7 @@ from cxx_generators cimport (
     kEmptyRow,
     kOpKinds,
     parse_key_order,
+    parse_original,
     parse_request_distribution,
     parse_scan_length_distribution,
     string_view,
@@ -194,6 +195,8 @@ cdef class OperationSource:
         uint64_t shards=1,
         uint64_t batchsize=1,
         cbool go_ycsb_values=False,
+        str original not None="",
+        uint64_t zipfian_slots=0,
         double zipfian_exponent=0.99,
         double absentreadfraction=0,
         cbool blindupdates=False,
@@ -224,6 +227,8 @@ cdef class OperationSource:
         spec.keyprefix = keyprefix.encode()
         spec.key_order = parse_key_order(as_string_view(insertorder.encode()))
         spec.go_ycsb_values = go_ycsb_values
+        spec.original = parse_original(as_string_view(original.encode()))
+        spec.zipfian_slots = zipfian_slots
         spec.zipfian_exponent = zipfian_exponent
         spec.absentreadfraction = absentreadfraction
         spec.blindupdates = blindupdates

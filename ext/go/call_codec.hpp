@@ -4,8 +4,9 @@
 //
 //   call:   size of the rest, verb, is_batch, is_verified, scan length, fields (count, texts; none means all),
 //           rows (count, then for each: key, values (count, then for each: name, value))
-//   reply:  duration in ns, error code, error message, and for a successful read or scan, for each row:
-//           the number of its values (0 without a record), then if is_verified, for each: name, value
+//   reply:  duration in ns, error code, error message, and after a successful scan the number of its rows. After a
+//           successful read, for each row: the number of its values (0 without a record), and if it has any, their
+//           total size, then if is_verified, for each: name, value
 #pragma once
 
 #include <cstddef>
@@ -84,8 +85,8 @@ class CallCodec {
         for (servers::Row& row : call.rows) {
             if (call.is_write()) {
                 call.mark_succeeded(row);
-            } else if (const std::uint64_t values = read_number(in); values != 0) {
-                apply_record(call, row, values, in);
+            } else if (const std::uint64_t count = read_number(in); count != 0) {
+                call.verb == servers::Verb::scan ? call.mark_scanned(row, count) : apply_record(call, row, count, in);
             } else if (_are_empty_reads_misses || targets_nonexistent_key(row.op->record)) {
                 call.mark_not_found(row);
             } else {
@@ -113,12 +114,13 @@ class CallCodec {
     }
 
     void apply_record(servers::DatabaseRequest& call, servers::Row& row, std::uint64_t values, servers::Reader& in) {
+        const std::uint64_t value_bytes = read_number(in);
         _values.resize(call.verifies_read_values() ? values : 0);
         for (auto& [name, value] : _values) {
             name = read_text(in);
             value = read_text(in);
         }
-        call.mark_record_found(row, [this](std::size_t field) -> std::optional<std::string_view> {
+        call.mark_record_found(row, value_bytes, [this](std::size_t field) -> std::optional<std::string_view> {
             for (const auto& [name, value] : _values) {
                 if (name == _names[field]) {
                     return value;

@@ -61,7 +61,7 @@ void mysql_reads() {
         return result_of(setup, begin, replies);
     };
     CHECK(read(my::rows(2, {kRight})) == "ok");
-    CHECK(read(my::rows(2, {})) == "failed: wrong_data");
+    CHECK(read(my::rows(2, {})) == "not_found");
     CHECK(read(my::rows(2, {{"user0:field0", "user0:field2"}})) == "failed: wrong_data");
     CHECK(read(my::rows(2, {{"user0:field0", {}}})) == "failed: wrong_data");
     CHECK(read(my::rows(2, {kRight}, my::error(1317))) == "failed: 1317/HY000");

@@ -243,7 +243,7 @@ def test_threads_send_batches_and_look_at_what_they_bring() -> None:
     assert loaded.accounting.ok == loaded.accounting.planned == 15
     run = asyncio.run(run_phase(PhasePlan(Phase.RUN, 1000, 5, batch_size=7), workload, driver, SystemClock()))
     assert sum(driver.sizes) == 1100
-    assert 0 < run.integrity_violations == run.by_kind["BATCH_READ"].failed
+    assert 0 < run.by_kind["BATCH_READ"].failed <= run.integrity_violations  # a batch may have a record twice
     assert "user" in run.integrity_example
     assert run.accounting.done == 143
 

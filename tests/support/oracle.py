@@ -140,6 +140,27 @@ def zipfian_rank(stream: Stream) -> int:
     return math.floor(ITEMS * pow100(ETA * u - ETA + 1))
 
 
+def _power(x: float, a: float) -> float:
+    return exp(a * log(x))
+
+
+@cache
+def zeta(n: int) -> float:
+    total = 0.0
+    for k in range(1, min(n, 32) + 1):
+        total += _power(k, -0.99)
+    return total if n <= 32 else (total - _power(32.5, 1 - 0.99) * 100) + _power(n + 0.5, 1 - 0.99) * 100
+
+
+def approximate_rank(stream: Stream, n: int, first_n: int) -> int:
+    """Draw a rank from 0 to n - 1, as the originals do."""
+    u = stream.unit()
+    if u * zeta(n) < ZETA2:
+        return int(u * zeta(n) >= 1)
+    eta = (1 - _power(2 / max(first_n, 3), 1 - 0.99)) / (1 - ZETA2 / zeta(n))
+    return math.floor(n * pow100(eta * u - eta + 1))
+
+
 def _big_h(x: float, a: float) -> float:
     if a == 1:
         return log(x)
@@ -252,6 +273,8 @@ class Oracle:
     shards: int = 1
     batchsize: int = 1
     go_ycsb_values: bool = False
+    original: str = ""
+    zipfian_slots: int = 0
     zipfian_exponent: float = 0.99
     absentreadfraction: float = 0.0
     blindupdates: bool = False
@@ -276,6 +299,7 @@ class Oracle:
         self.inserted = 0  # number of records that this run has assigned to inserts
         self.answered: dict[int, bool] = {}  # number of an insert of this run → whether it was acknowledged
         self.prefix = 0  # number of inserts of this run that have ended, without gaps
+        self.requests = 0  # number of keys that were chosen
         self.front = 0  # number of deletes
         self.own_numbers: list[int] = []  # number of each insert of this shard among all inserts
         self.counted_operations = 0
@@ -298,6 +322,8 @@ class Oracle:
 
     def places(self, m: int) -> int:
         """The number of positions over which popular records are distributed if ``m`` positions are live."""
+        if self.zipfian_slots:
+            return self.zipfian_slots
         places = self.places_at_first
         while places < m:
             places = places * 2
@@ -327,6 +353,8 @@ class Oracle:
         m = self.limit - self.front
         if m == 0:
             return self.front
+        if self.original and self.proportions[INSERT] and self.shards == 1:
+            i, self.requests = self.requests, self.requests + 1
         position = self.position_law(stream, m, i)
         again = 0
         while again < 100 and self._is_hole(position):
@@ -348,7 +376,8 @@ class Oracle:
 
     def _zipfian(self, stream: Stream, m: int, _i: int) -> int:
         places = self.places(m)
-        return self._at_a_place(m, places, lambda: fnv(zipfian_rank(stream)) % places)
+        order: Literal["little", "big"] = "big" if self.original == "go-ycsb" else "little"
+        return self._at_a_place(m, places, lambda: fnv(zipfian_rank(stream), order) % places)
 
     def _zipfian_exact(self, stream: Stream, m: int, _i: int) -> int:
         places = self.places(m)
@@ -371,6 +400,8 @@ class Oracle:
         return self.front + place % m
 
     def _latest(self, stream: Stream, m: int, _i: int) -> int:
+        if self.original and self.zipfian_exponent == 0.99:
+            return self.limit - 1 - approximate_rank(stream, m - 1, self.n0 - 1)
         return self.limit - exact_zipf(stream, m, self.zipfian_exponent)
 
     def _hotspot(self, stream: Stream, m: int, _i: int) -> int:
@@ -386,7 +417,7 @@ class Oracle:
         return self.limit - 1 - self.exponential.offset(stream, m)
 
     def _sequential(self, _stream: Stream, m: int, i: int) -> int:
-        return self.front + i % self._loaded(m)
+        return self.front + (i + (self.original == "go-ycsb")) % self._loaded(m)
 
     def key(self, record: int, *, absent: bool = False) -> bytes:
         if self.insertorder == "ordered":
@@ -452,12 +483,15 @@ class Oracle:
             return self._record(position)
         return self._record(self._position(stream, operation.number))
 
+    def _zipfian_length(self, stream: Stream, count: int) -> int:
+        return approximate_rank(stream, count, count) if self.original else exact_zipf(stream, count) - 1
+
     def _scan_length(self, stream: Stream) -> int:
         low, high = self.minscanlength, self.maxscanlength
         if low == high:
             return low
         if self.scanlengthdistribution == "zipfian":
-            return low - 1 + exact_zipf(stream, high - low + 1)
+            return low + self._zipfian_length(stream, high - low + 1)
         return low + stream.below(high - low + 1)
 
     def _read_fields(self, stream: Stream) -> Sequence[str] | None:
@@ -470,7 +504,7 @@ class Oracle:
         if self.fieldlengthdistribution == "uniform":
             return low + stream.below(high - low + 1)
         if self.fieldlengthdistribution == "zipfian":
-            return low - 1 + exact_zipf(stream, high - low + 1)
+            return low + self._zipfian_length(stream, high - low + 1)
         if self.fieldlengthdistribution == "histogram":
             x = stream.below(sum(self.fieldlengthhistogram))
             cumulative = 0

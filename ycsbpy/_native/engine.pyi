@@ -212,7 +212,9 @@ class LoadGeneratorBase:
         - ``begun``, ``recorded``: the numbers of operations started and measured.
         - ``dropped``: the number of operations skipped for being late.
         - ``requests``, ``errors``: the numbers of requests sent and of errors.
-        - ``violations``, ``violation``: the number of data integrity violations, and the first one's message.
+        - ``violations``, ``violation``: the number of reads with wrong data, and the first violation's message.
+        - ``missing_records``: the number of reads without a record that ``dataintegrity`` requires.
+        - ``scanned_rows``, ``read_bytes``: what the successful scans and reads have returned.
         - ``ended_ns``: when the last operation ended.
         - ``worst_lag_ns``: the longest delay of a scheduled start.
         - ``clients``: the number of clients, including those that were created on demand.

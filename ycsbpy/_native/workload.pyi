@@ -91,6 +91,8 @@ class OperationSource:
         shards: int = 1,
         batchsize: int = 1,
         go_ycsb_values: bool = False,
+        original: str = "",
+        zipfian_slots: int = 0,
         zipfian_exponent: float = 0.99,
         absentreadfraction: float = 0,
         blindupdates: bool = False,
@@ -108,6 +110,8 @@ class OperationSource:
         - `gaps`: sorted ranges of record numbers to skip, none below `insertstart`. `insertcount` excludes them.
         - `shard`, `shards`: this process's index, and the number of processes. Each process inserts different keys.
         - `go_ycsb_values`: whether `dataintegrity` uses go-ycsb's values instead of Java YCSB's.
+        - `original`: `ycsb` or `go-ycsb` to reproduce that tool's generators; see `drawing.md`.
+        - `zipfian_slots`: a fixed number of slots for `zipfian`, or 0.
         - `numbers`: all other numeric and boolean properties, such as `recordcount`; see `workload_spec.hpp`.
         """
 
@@ -506,6 +510,16 @@ class DirectlyResumedCoroutine(Coroutine[Any, Any, None]):
     def add_done_callback(self, callback: Callable[[Any], object], *, context: Context) -> None: ...
     def result(self) -> None: ...
     def cancel(self, msg: object = None) -> bool: ...
+
+@final
+class ReturnedData:
+    """Counts what the reads and scans of Python clients return, as the engine's client loop does for its own."""
+
+    scanned_rows: Final[int]
+    read_bytes: Final[int]
+
+    def count(self, workload: object, operation: Operation, result: object) -> int:
+        """Add a successful operation's ``Result``. Any thread may call this."""
 
 class ClientLoop:
     """The main loop of an asyncio benchmark client: generate the next operation, execute it, and record its latency.

@@ -262,17 +262,12 @@ def _find_data_verification_error(
 
 
 def _format_record_counts(document: Document, count: int) -> str:
-    """Summarize how many of ``count`` records were found, missing or unreadable.
-
-    A run that checks values (``dataintegrity``) has a single counter for missing and wrong records, so the text then
-    says "missing or wrong".
-    """
+    """Summarize how many of ``count`` records were found, wrong, missing or unreadable."""
     phase = document.phases[-1]
     ended, wrong = phase.accounting, phase.integrity_violations
     good = f"{ended.ok:,} of {format_count(count, 'record')} {'is' if count == 1 else 'are'}"
-    if wrong:
-        return f"{good} correct, {wrong:,} missing or wrong, {ended.failed - wrong:,} could not be read"
-    return f"{good} there, {ended.not_found:,} missing, {ended.failed:,} could not be read"
+    lacking = f"{ended.not_found:,} missing, {ended.failed - wrong:,} could not be read"
+    return f"{good} correct, {wrong:,} wrong, {lacking}" if wrong else f"{good} there, {lacking}"
 
 
 def check_all_records_read(document: Document, expected: int) -> int:

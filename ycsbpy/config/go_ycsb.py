@@ -23,7 +23,12 @@ __all__ = [
 PROGRAM_NAME = "go-ycsb"
 ANY_PROPERTY_NAME = "go.any"
 """Stands for all properties of a binding; see ``foreign_properties``."""
-GO_YCSB_MODE_DEFAULTS = {"profile": "go-ycsb", "outputprofile": "go-ycsb", "outputstyle": "plain"}
+GO_YCSB_MODE_DEFAULTS = {
+    "profile": "go-ycsb",
+    "outputprofile": "go-ycsb",
+    "outputstyle": "plain",
+    "insertfrom": "recordcount",
+}
 """The property defaults that apply when ycsbpy is invoked as ``go-ycsb``."""
 
 WORKLOAD_OVERRIDES = {

@@ -41,11 +41,28 @@ class LengthHistogram:
 
     bucket_width_bytes: int
     counts: tuple[int, ...]
+    ends_with_empty_bucket: bool = False
 
     @property
     def max_length(self) -> int:
         """The length of the longest value in bytes."""
         return len(self.counts) * self.bucket_width_bytes
+
+    def as_drawn_by_ycsb(self) -> LengthHistogram:
+        """Return the lengths that Java YCSB and go-ycsb draw from this histogram.
+
+        Their first bucket takes one count from the last that has any. The file's last bucket gives the length of the
+        one before it, which is 0 if there is no other.
+        """
+        counts = list(self.counts)
+        counts[0] += 1
+        counts[-1] -= 1
+        if not self.ends_with_empty_bucket:
+            if len(counts) == 1:
+                return LengthHistogram(0, self.counts)
+            last = counts.pop()
+            counts[-1] += last
+        return LengthHistogram(self.bucket_width_bytes, tuple(counts))
 
 
 def read_length_histogram(path: Path) -> LengthHistogram:
@@ -106,4 +123,5 @@ def _build_histogram(path: Path, block_size: int, counts: dict[int, int]) -> Len
     if not 0 < sum(counts.values()) <= MAX_RECORDS_OR_OPERATIONS:
         raise UsageError(f"{path}: its counts sum to {sum(counts.values())}; write 1 to {MAX_RECORDS_OR_OPERATIONS}")
     last = max(bucket for bucket, count in counts.items() if count)
-    return LengthHistogram(block_size, tuple(counts.get(bucket, 0) for bucket in range(last + 1)))
+    used = tuple(counts.get(bucket, 0) for bucket in range(last + 1))
+    return LengthHistogram(block_size, used, ends_with_empty_bucket=last < max(counts))

@@ -169,7 +169,7 @@ _DATASET_PROPERTIES = (
         "profile",
         Kind.CHOICE,
         "ycsb",
-        "Which tool's keys and distributions to use: ycsb is compatible with Java YCSB; go-ycsb writes keys like "
+        "Which tool's keys and distributions to use: ycsb is compatible with Java YCSB; go-ycsb has those of "
         "go-ycsb; exact is like ycsb, but zipfian means zipfian-exact.",
         _RECORDS_DOC_SECTION,
         choices=("ycsb", "go-ycsb", "exact"),

@@ -126,6 +126,10 @@ class WorkloadSettings:
     keylengthdistribution: str = "uniform"
     has_mix: bool = True
     """Whether any operation proportion is above 0. They may all be 0 for a load, but not for a run."""
+    original: str = ""
+    """The tool whose generators are reproduced: ``ycsb``, ``go-ycsb``, or none."""
+    zipfian_slots: int = 0
+    """Over how many record numbers ``zipfian`` scatters the popular ones; 0 to derive it from the other settings."""
 
     @classmethod
     def from_config(cls, config: Config) -> WorkloadSettings:
@@ -162,6 +166,8 @@ class WorkloadSettings:
             "batchsize": config.integer("batch.size"),
             "go_ycsb_values": config.text("dataintegrity") == "true" and config.text("profile") == "go-ycsb",
             "warnings": tuple(warnings),
+            "original": "",
+            "zipfian_slots": 0,
         }
         for field in fields(cls):
             if field.name not in computed:

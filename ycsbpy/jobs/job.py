@@ -24,8 +24,9 @@ from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
-from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.core import CoreWorkload, with_records_of_original_run
 from ycsbpy.workload.gaps import MissingRecordRanges
+from ycsbpy.workload.originals import name_distributions
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload, settings_of, workload_property_names
 from ycsbpy.workload.table_override import warnings_if_table_option_ignored
 from ycsbpy.workload.user_errors import check_draw_method
@@ -166,6 +167,7 @@ class Job:
         is_object = workload is not None
         if workload is None:
             workload = make_workload(config, seed)
+            workload = with_records_of_original_run(workload) if command == "run" else workload
         else:
             check_draw_method(type(workload))
         if is_auto:
@@ -347,6 +349,9 @@ class Job:
             context |= self.config.list_load_and_unused_params()
         elif own := workload_property_names(self.config):
             context["load_parameters"] = own
+        settings = settings_of(self.workload)
+        if settings and (original := name_distributions(settings, self.command, self.config)):
+            context["distributions"] = original
         warnings = tuple(warnings)
         for warning in (*self.warnings, *warnings):
             if isinstance(warning, NoEffectWarning):

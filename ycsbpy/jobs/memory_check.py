@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
+from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.registry import SelectedDriver
@@ -30,6 +31,8 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
     loaded = config.optional_integer("insertcount") or max(
         1, config.integer("recordcount") - config.integer("insertstart")
     )
+    if (core := settings_of(job.workload)) and core.original:  # its run may request more records than a load writes
+        loaded = max(loaded, core.insertcount)
     is_in_memory = choice is not None and choice.driver_class.name == "memory"
     kept = loaded if is_in_memory else 0
     if job.command == "load":  # a timed or paced load may never write all records

@@ -101,16 +101,14 @@ class BatchedWorkload(Workload):
         for index, row in enumerate(rows):
             self._workload.completed(phase, row, result if results is None else results[index])
 
-    def check(self, operation: Operation, result: Result) -> str:
-        results = self._results.get(operation.number)
-        if results is None:
-            return ""
-        for row, row_result in zip(self._rows[operation.number], results, strict=True):
-            if row_result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
-                violation = self._workload.check(row, row_result)
-                if violation:
-                    return violation
-        return ""
+    def check_rows(self, operation: Operation) -> list[tuple[Result, str]]:
+        """Return the result of each answered record in a batch, with what is wrong with it, if anything."""
+        answered = zip(self._rows[operation.number], self._results.get(operation.number, ()), strict=False)
+        return [
+            (result, self._workload.check(row, result))
+            for row, result in answered
+            if result.outcome in (Outcome.OK, Outcome.NOT_FOUND)
+        ]
 
     def for_thread(self) -> BatchedWorkload:
         copy = inherit_table_override(self._workload, self._workload.for_thread())

@@ -108,7 +108,10 @@ class EngineStatsSnapshot(NamedTuple):
 
     started_operations: int
     integrity_violations: int
+    integrity_missing: int
     first_integrity_error: str
+    scanned_rows: int
+    read_bytes: int
     error_counts_with_examples: Sequence[tuple[int, int, str, int, str]]
     """The operation kind, outcome, name, count and an example message of each error."""
     unreachable_stores: Sequence[LostStore]
@@ -170,9 +173,18 @@ class NativeEngineStatsReader:
             (kind, outcome, name, count, sanitize_for_output(text))
             for kind, outcome, name, count, text in engine.errors()
         ]
-        begun, violations, example = int(totals["begun"]), int(totals["violations"]), str(totals["violation"])
         return EngineStatsSnapshot(
-            begun, violations, example, errors, lost, stores, engine.take_latency_breakdown(), engine.take_key_sample()
+            started_operations=int(totals["begun"]),
+            integrity_violations=int(totals["violations"]),
+            integrity_missing=int(totals["missing_records"]),
+            first_integrity_error=str(totals["violation"]),
+            scanned_rows=int(totals["scanned_rows"]),
+            read_bytes=int(totals["read_bytes"]),
+            error_counts_with_examples=errors,
+            unreachable_stores=lost,
+            metrics_by_tikv_store=stores,
+            latency_breakdown=engine.take_latency_breakdown(),
+            key_samples_with_region_and_store=engine.take_key_sample(),
         )
 
     def addresses_by_store_id(self) -> dict[int, str]:

@@ -10,6 +10,7 @@ from contextlib import nullcontext
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy._native.workload import ReturnedData
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.collector import ErrorLog, new_latency_recorder
@@ -115,6 +116,7 @@ class PhaseState:
         self.errors = ErrorLog(self.workload.kind_names)
         self.checks = DbResponseVerifier(self.errors)
         self.empty_reads = EmptyReads(driver)
+        self.returned = ReturnedData()
         self.call_counters: dict[str, DbCallCounters] = {}
         """The database call statistics of each scenario operation, by operation name."""
         self.scenario_clients: list[CurrentDbHandleHolder] = []
@@ -193,13 +195,14 @@ def _snapshot_statement_counts(counts: Any, locations: Iterable[str]) -> Stateme
 class DbResponseVerifier:
     """Verifies the data that operations return, and logs their errors.
 
-    ``violations`` is the number of responses with wrong data. If the C++ engine does the verification instead, its
-    count is copied here.
+    ``violations`` is the number of responses with wrong data, and ``missing_records`` that of the reads which lacked a
+    required record. If the C++ engine does the verification instead, its counts are copied here.
     """
 
     def __init__(self, errors: ErrorLog) -> None:
         self._errors = errors
         self.violations = 0
+        self.missing_records = 0
         self.violation_example = ""
 
     def verify_and_log_errors(self, workload: Workload, operation: Operation, result: Result) -> Result:
@@ -209,15 +212,28 @@ class DbResponseVerifier:
         ``operation.kind`` is changed, to give them a separate line in the report.
         """
         if workload.checks and result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
-            violation = workload.check(operation, result)
-            if violation:
-                self.violations += 1
-                self.violation_example = self.violation_example or violation
-                result = Result(Outcome.FAILED, error="wrong_data", detail=violation)
+            result = self._verify(workload, operation, result)
         if workload.absent_share and workload.asks_for_absent(operation):
             operation.kind = len(workload.kind_names) - 1
             result = Result(Outcome.OK) if result.outcome is Outcome.NOT_FOUND else result
         if result.outcome in (Outcome.FAILED, Outcome.UNKNOWN):
             name, is_script_error = str(result.error or "unnamed"), isinstance(result, ScriptErrorResult)
             self._errors.add(operation.kind, result.outcome, name, str(result.detail), is_script_error=is_script_error)
+        return result
+
+    def _verify(self, workload: Workload, operation: Operation, result: Result) -> Result:
+        """Count each wrong or missing record. Only a wrong one fails the operation."""
+        if isinstance(workload, BatchedWorkload):
+            checked = workload.check_rows(operation)
+        else:
+            checked = [(result, workload.check(operation, result))]
+        for found, violation in checked:
+            if not violation:
+                continue
+            self.violation_example = self.violation_example or violation
+            if found.outcome is Outcome.NOT_FOUND and found.row is None:
+                self.missing_records += 1
+            else:
+                self.violations += 1
+                result = Result(Outcome.FAILED, error="wrong_data", detail=violation)
         return result

@@ -194,6 +194,7 @@ class _BenchmarkPhaseExecutor:
         self._sampled_keys: Sequence[tuple[bytes, int, int]] = ()
         self._latency_breakdown: dict[str, dict[str, int]] = {}
         self._calls_in_engine: Mapping[str, CallCounts] = {}
+        self._rows_in_engine = self._bytes_in_engine = 0
         self._cpu_at_start_ns = time.process_time_ns()
         self._collector = LatencyCollector(
             [state.recorder],
@@ -269,6 +270,8 @@ class _BenchmarkPhaseExecutor:
         if self._engine is not None:
             self._dispenser.operations_begun, checks = counts.started_operations, self._state.checks
             checks.violations, checks.violation_example = counts.integrity_violations, counts.first_integrity_error
+            checks.missing_records = counts.integrity_missing
+            self._rows_in_engine, self._bytes_in_engine = counts.scanned_rows, counts.read_bytes
         adapter = self._connected.engine_adapter
         assert adapter is not None
         for kind, outcome, name, count, example in counts.error_counts_with_examples:
@@ -413,8 +416,11 @@ class _BenchmarkPhaseExecutor:
             by_kind=by_kind,
             errors=state.errors.counts(),
             integrity_violations=state.checks.violations,
+            integrity_missing=state.checks.missing_records,
             integrity_example=state.checks.violation_example,
             empty_reads=state.empty_reads.count + (adapter.empty_read_count() if adapter else 0),
+            scanned_rows=self._rows_in_engine + state.returned.scanned_rows,
+            read_bytes=self._bytes_in_engine + state.returned.read_bytes,
             attempts=attempts
             if state.retries is None
             else state.retries.count_requests_and_retries(ended.done, attempts),

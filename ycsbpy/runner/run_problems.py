@@ -37,6 +37,7 @@ from ycsbpy.measure.script_errors import (
 )
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.measure.window_index import get_time_series_cache
+from ycsbpy.measure.wrong_data import describe_wrong_data
 from ycsbpy.ops import READING_KINDS, OpKind, is_error_from_python_exception
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import (
@@ -368,9 +369,8 @@ def _restart_and_eviction_problems(summary: Summary) -> list[Problem]:
 
 
 def _wrong_data_problem(summary: Summary) -> Problem | None:
-    if not summary.integrity_violations:
+    if not (text := describe_wrong_data(summary)):
         return None
-    text = f"{summary.integrity_violations:,} reads returned wrong data; the first: {summary.integrity_example}"
     return make_problem(ProblemKind.WRONG_DATA, text, DataIntegrityError.exit_code)
 
 

@@ -277,5 +277,7 @@ class _BlockingBenchmarkClient:
         if result.outcome or workload.checks:
             with shared.lock_after_backoff():
                 result = phase.checks.verify_and_log_errors(workload, operation, result)
+        if not result.outcome:
+            phase.returned.count(workload, operation, result)
         phase.recorder.record(operation.kind, result.outcome, intended, start, end)
         workload.completed(phase.plan.phase, operation, result)

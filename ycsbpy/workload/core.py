@@ -15,6 +15,7 @@ from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.insert_tracker import InsertSequenceSettings, InsertTracker
+from ycsbpy.workload.originals import imitate_original, records_of_original_run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -110,7 +111,7 @@ class CoreWorkload(Workload):
 
     @classmethod
     def from_config(cls, config: Config, seed: int) -> Self:
-        return cls(WorkloadSettings.from_config(config), seed)
+        return cls(imitate_original(WorkloadSettings.from_config(config), config), seed)
 
     def draw(self, phase: Phase, number: int) -> Operation:
         return self._draw(phase, number)
@@ -240,6 +241,15 @@ def with_record_range(workload: CoreWorkload, records: range, skipped: MissingRe
     other.settings = replace(workload.settings, insertstart=records.start, insertcount=len(records), recordcount=end)
     other.appends_from = end if workload.appends_from else 0
     return other.with_seed(other.seed)
+
+
+def with_records_of_original_run(workload: Workload) -> Workload:
+    """Return a run's workload with the records that its original would request; see ``originals.py``."""
+    if type(workload) is not CoreWorkload:
+        return workload
+    records = records_of_original_run(workload.settings)
+    is_given = records == initial_record_range(workload)
+    return workload if is_given else with_record_range(workload, records, MissingRecordRanges())
 
 
 def _make_insert_sequence_settings(settings: WorkloadSettings, seed: int, first_insert: int) -> InsertSequenceSettings:

@@ -22,11 +22,14 @@ class KeyChooser {
   public:
     explicit KeyChooser(const WorkloadSpec& spec) noexcept
         : _distribution(spec.requestdistribution),
+          _original(spec.original),
+          _counts_requests(counts_requests(spec)),
           _slots(spec),
           _slot_modulo(_slots.key_count()),
           _loaded_count(spec.insertcount),
           _hot_count(hot_record_count(spec)),
           _hot_op_fraction(spec.hotspotopnfraction),
+          _ages(std::max<std::uint64_t>(1, spec.insertcount) - 1),
           _exact_zipf(spec.zipfian_exponent),
           _permutation(shuffled_key_count()),
           _exponential(make_exponential(spec)) {}
@@ -39,6 +42,9 @@ class KeyChooser {
         const ExistingRecords::Range live = keys.live_index_range();
         if (live.size() == 0) {
             return live.front;
+        }
+        if (_counts_requests) [[unlikely]] {
+            number = keys.count_request();
         }
         std::uint64_t position = sample_record_position(rng, number, live);
         if (keys.has_failed_inserts()) [[unlikely]] {
@@ -60,6 +66,12 @@ class KeyChooser {
 
     [[nodiscard]] static std::uint64_t floor(double x) noexcept {
         return static_cast<std::uint64_t>(portable::floor_to_integer(x));
+    }
+
+    /// Whether `sequential` needs a counter instead of the operation's number, so that inserts skip no record.
+    [[nodiscard]] static bool counts_requests(const WorkloadSpec& spec) noexcept {
+        return spec.original != Original::none && spec.requestdistribution == RequestDistribution::sequential &&
+               spec.proportions[static_cast<std::size_t>(OpKind::insert)] > 0 && spec.shards == 1;
     }
 
     [[nodiscard]] static std::uint64_t hot_record_count(const WorkloadSpec& spec) noexcept {
@@ -86,12 +98,13 @@ class KeyChooser {
             case RequestDistribution::zipfian_exact:
                 return sample_exact_zipfian(rng, live);
             case RequestDistribution::latest:
-                return live.limit - _exact_zipf.sample_rank(rng, live.size());
+                return live.limit - 1 - sample_age(rng, live.size());
             case RequestDistribution::hotspot:
                 return sample_hotspot_record(rng, restrict_to_loaded_records(live));
             case RequestDistribution::exponential:
                 return live.limit - 1 - _exponential.sample_integer(rng.next(), live.size());
             case RequestDistribution::sequential:
+                number += _original == Original::go_ycsb ? 1 : 0;  // it begins with the second record
                 return live.front + number % restrict_to_loaded_records(live).size();
         }
         return uniform(rng, live);
@@ -110,8 +123,19 @@ class KeyChooser {
     /// Choose a record as YCSB's ScrambledZipfianGenerator does: sample a popularity rank, and hash it.
     [[nodiscard]] std::uint64_t sample_scrambled_zipfian(SplitMix64& rng, ExistingRecords::Range live) noexcept {
         resize_key_space(live);
-        return sample_existing_record(
-            live, [&] { return _slot_modulo.remainder(fnv64(_ycsb_zipfian.sample_rank(rng.next()))); });
+        return sample_existing_record(live, [&] {
+            const std::uint64_t rank = _ycsb_zipfian.sample_rank(rng.next());
+            return _slot_modulo.remainder(_original == Original::go_ycsb ? fnv64_big_endian(rank) : fnv64(rank));
+        });
+    }
+
+    /// Choose how many of the `live` records are newer than the one that `latest` accesses.
+    [[nodiscard]] std::uint64_t sample_age(SplitMix64& rng, std::uint64_t live) noexcept {
+        if (_original == Original::none || _exact_zipf.exponent() != kYcsbZipfExponent) {
+            return _exact_zipf.sample_rank(rng, live) - 1;
+        }
+        _ages.set_item_count(live - 1);  // the originals leave out the oldest record
+        return _ages.sample_rank_below(rng.next(), live);
     }
 
     /// Choose a record with exact Zipf probabilities. Popularity ranks are permuted instead of hashed, so no two ranks
@@ -169,12 +193,15 @@ class KeyChooser {
     }
 
     RequestDistribution _distribution;
+    Original _original;
+    bool _counts_requests;
     ZipfianKeySpace _slots;
     FastModulo _slot_modulo;
     std::uint64_t _loaded_count;
     std::uint64_t _hot_count;
     double _hot_op_fraction;
     YcsbZipfian _ycsb_zipfian;
+    YcsbZipfian _ages;
     ExactZipf _exact_zipf;
     Permutation _permutation;
     TruncatedExponential _exponential;

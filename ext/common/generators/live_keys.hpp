@@ -75,6 +75,9 @@ class ExistingRecords {
         return _missing_record_access_count.load(std::memory_order_relaxed);
     }
 
+    /// Return how many requests of any thread have called this before.
+    [[nodiscard]] std::uint64_t count_request() noexcept { return _requests.fetch_add(1, std::memory_order_relaxed); }
+
     /// Allocate the record number for the next insert.
     [[nodiscard]] std::uint64_t allocate_record_to_insert() {
         return _firstinsert + _insert_numbers.to_global_insert_number(_inserts.next_insert_number());
@@ -153,6 +156,7 @@ class ExistingRecords {
     std::vector<FirstRecordAfterGap> _after_gaps;
     alignas(64) std::atomic<std::uint64_t> _front{0};
     std::atomic<std::uint64_t> _missing_record_access_count{0};
+    std::atomic<std::uint64_t> _requests{0};
     InsertCompletionTracker _inserts;
     InsertKeyPartitioner _insert_numbers;
 };

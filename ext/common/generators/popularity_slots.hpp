@@ -17,16 +17,14 @@ namespace ycsbpy {
 class ZipfianKeySpace {
   public:
     explicit ZipfianKeySpace(const WorkloadSpec& spec) noexcept
-        : _initial_count(std::max<std::uint64_t>(
-              1, spec.insertcount + key_count_reserved_for_inserts(spec) + ycsb_off_by_one_adjustment(spec))),
-          _count(_initial_count) {}
+        : _initial_count(initial_count(spec)), _count(_initial_count), _is_fixed(spec.zipfian_slots != 0) {}
 
     [[nodiscard]] std::uint64_t key_count() const noexcept { return _count; }
 
     /// Resize the range of indexes that the Zipfian distribution samples, so that it covers `live` records. Returns
     /// whether the size has changed.
     bool resize_for_records(std::uint64_t live) noexcept {
-        if (live <= _count && live >= _min_live_records) [[likely]] {
+        if ((live <= _count && live >= _min_live_records) || _is_fixed) [[likely]] {
             return false;
         }
         _count = _initial_count;
@@ -52,6 +50,14 @@ class ZipfianKeySpace {
   private:
     static constexpr std::uint64_t kMaxSlotsPerRecord = 10;
 
+    [[nodiscard]] static std::uint64_t initial_count(const WorkloadSpec& spec) noexcept {
+        if (spec.zipfian_slots != 0) {
+            return spec.zipfian_slots;
+        }
+        return std::max<std::uint64_t>(
+            1, spec.insertcount + key_count_reserved_for_inserts(spec) + ycsb_off_by_one_adjustment(spec));
+    }
+
     /// The number of keys to add to the sampled range for compatibility with Java YCSB: 1 for `zipfian`, else 0.
     ///
     /// YCSB's Zipfian range is one larger than its record count. The range's size determines which records are hot, so
@@ -76,6 +82,7 @@ class ZipfianKeySpace {
 
     std::uint64_t _initial_count;
     std::uint64_t _count;
+    bool _is_fixed;
     std::uint64_t _min_live_records = 0;  ///< with fewer live records, a doubled count must be reduced
 };
 

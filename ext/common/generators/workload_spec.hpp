@@ -27,6 +27,8 @@ enum class RequestDistribution : std::uint8_t {
     sequential
 };
 enum class LengthDistribution : std::uint8_t { constant, uniform, zipfian, histogram };
+/// The tool whose generators a workload reproduces, with their approximations.
+enum class Original : std::uint8_t { none, java_ycsb, go_ycsb };
 
 /// The numeric and boolean parameters of a workload. Each field is the workload property of the same name.
 struct NumericWorkloadSettings {
@@ -72,6 +74,8 @@ struct WorkloadSpec : NumericWorkloadSettings {
     std::string keyprefix = "user";
     KeyOrder key_order = KeyOrder::hashed;
     bool go_ycsb_values = false;  ///< whether `dataintegrity` uses go-ycsb's values instead of those of Java YCSB
+    Original original = Original::none;
+    std::uint64_t zipfian_slots = 0;  ///< a fixed number of slots for `zipfian`; 0: see `ZipfianKeySpace`
     double zipfian_exponent = kYcsbZipfExponent;
     double absentreadfraction = 0;
     bool blindupdates = false;
@@ -166,9 +170,8 @@ inline void check_key_field_and_scan_lengths(const WorkloadSpec& s) {
                 total += count;
             }
             require(total > 0, "fieldlengthhistogram: has no counts");
-            require(s.fieldlengthblocksize >= 1 &&
-                        s.fieldlengthblocksize <= kMaxFieldLength / s.fieldlengthhistogram.size(),
-                    "fieldlengthhistogram: BlockSize must be at least 1 and the last bucket at most 2^30");
+            require(s.fieldlengthblocksize <= kMaxFieldLength / s.fieldlengthhistogram.size(),
+                    "fieldlengthhistogram: the last bucket must be at most 2^30");
             break;
         }
     }
@@ -235,6 +238,11 @@ template <typename Enum, std::size_t N>
     using enum KeyOrder;
     return lookup<KeyOrder, 3>("insertorder", word,
                                {{{"hashed", hashed}, {"ordered", ordered}, {"hashed-big-endian", hashed_big_endian}}});
+}
+
+[[nodiscard]] inline Original parse_original(std::string_view word) {
+    using enum Original;
+    return lookup<Original, 3>("original", word, {{{"", none}, {"ycsb", java_ycsb}, {"go-ycsb", go_ycsb}}});
 }
 
 }  // namespace names

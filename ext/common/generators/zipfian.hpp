@@ -1,4 +1,4 @@
-// Two Zipfian distributions: YCSB's over a fixed 10^10 items, and an exact one over any number of ranks.
+// Zipfian distributions: YCSB's approximation, and an exact one over any number of ranks.
 //
 // YCSB draws a rank from 10^10 items, regardless of the size of the table, and hashes it to a record. Workloads A, B, E
 // and F do the same, so that results are comparable with published ones. The algorithm (Gray et al., SIGMOD 1994) needs
@@ -6,7 +6,7 @@
 //
 // If the number of ranks changes (workload D, lengths), that sum would have to be recomputed. Rejection-inversion
 // (Hörmann and Derflinger, ACM TOMACS 6(3), 1996) is exact for any number of ranks and needs no sum, so it is used
-// there. Definitions: drawing.md, section 3.
+// there, unless a workload reproduces an original. Definitions: drawing.md, section 3.
 #pragma once
 
 #include <algorithm>
@@ -21,33 +21,83 @@ namespace ycsbpy {
 inline constexpr double kYcsbZipfExponent = 0.99;
 inline constexpr double kMaxExponent = 100;
 
-/// YCSB's Zipfian distribution. It converts 64 random bits to a popularity rank, where 0 is the most popular. The
-/// caller hashes the rank to a record.
+/// YCSB's Zipfian distribution. It converts 64 random bits to a popularity rank, where 0 is the most popular.
 class YcsbZipfian {
   public:
-    YcsbZipfian() noexcept
-        : _zeta2(1 + portable::exp(kYcsbZipfExponent * portable::log(0.5))),
-          _eta((1 - portable::exp((1 - kYcsbZipfExponent) * portable::log(2 / kItemCount))) / (1 - _zeta2 / kZetaN)) {}
+    /// The distribution over 10^10 items, whose ranks the caller hashes to records.
+    YcsbZipfian() noexcept : _first_items(kScrambledItems) { set_constants(kScrambledItems, kScrambledZeta); }
+
+    explicit YcsbZipfian(std::uint64_t items) noexcept : _first_items(static_cast<double>(items)) {
+        set_item_count(items);
+    }
+
+    /// Change the number of items. As in YCSB, `_eta` still depends on their first number.
+    void set_item_count(std::uint64_t items) noexcept {
+        if (static_cast<double>(items) != _items) {
+            set_constants(static_cast<double>(items), zeta(items));
+        }
+    }
 
     [[nodiscard]] std::uint64_t sample_rank(std::uint64_t random_bits) const noexcept {
         const double u = to_unit_interval(random_bits);
-        const double uz = u * kZetaN;
+        const double uz = u * _zeta;
         if (uz < 1) {
             return 0;
         }
         if (uz < _zeta2) {
             return 1;
         }
-        const double rank = kItemCount * portable::raise_to_100th_power(_eta * u - _eta + 1);
+        const double rank = _items * portable::raise_to_100th_power(_eta * u - _eta + 1);
         return static_cast<std::uint64_t>(static_cast<std::int64_t>(rank));  // positive, so truncation equals floor
     }
 
-  private:
-    static constexpr double kItemCount = 10'000'000'001.0;
-    static constexpr double kZetaN = 26.46902820178302;
+    /// Like `sample_rank`, but rounding cannot lead beyond the last item.
+    [[nodiscard]] std::uint64_t sample_rank_below(std::uint64_t random_bits, std::uint64_t limit) const noexcept {
+        return std::min(sample_rank(random_bits), limit - 1);
+    }
 
-    double _zeta2;
-    double _eta;
+  private:
+    static constexpr double kScrambledItems = 10'000'000'001.0;
+    static constexpr double kScrambledZeta = 26.46902820178302;
+    static constexpr std::uint64_t kSummedTerms = 32;
+
+    [[nodiscard]] static double power(double x, double exponent) noexcept {
+        return portable::exp(exponent * portable::log(x));
+    }
+
+    [[nodiscard]] static double sum_first_terms(std::uint64_t count) noexcept {
+        double sum = 0;
+        for (std::uint64_t rank = 1; rank <= count; ++rank) {
+            sum += power(static_cast<double>(rank), -kYcsbZipfExponent);
+        }
+        return sum;
+    }
+
+    /// The sum of rank^-0.99 over all items. The later terms are replaced by an integral, which is right to five
+    /// digits.
+    [[nodiscard]] static double zeta(std::uint64_t items) noexcept {
+        if (items <= kSummedTerms) {
+            return sum_first_terms(items);
+        }
+        const auto integral = [](std::uint64_t last) {
+            return power(static_cast<double>(last) + 0.5, 1 - kYcsbZipfExponent) * 100;
+        };
+        static const double offset = sum_first_terms(kSummedTerms) - integral(kSummedTerms);
+        return offset + integral(items);
+    }
+
+    void set_constants(double items, double zeta_of_items) noexcept {
+        _items = items;
+        _zeta = zeta_of_items;
+        const double spread = 1 - power(2 / std::max(_first_items, 3.0), 1 - kYcsbZipfExponent);
+        _eta = items > 2 ? spread / (1 - _zeta2 / _zeta) : 0;  // two items need no formula
+    }
+
+    double _zeta2 = 1 + power(0.5, kYcsbZipfExponent);
+    double _first_items;
+    double _items = 0;
+    double _zeta = 0;
+    double _eta = 0;
 };
 
 /// A Zipf distribution that samples ranks from 1 to n, with a probability exactly proportional to rank^-exponent.

@@ -44,7 +44,7 @@ namespace ycsbpy::engine {
 ///
 /// The subclass must implement:
 ///
-/// - `begin_operation`: send the first request, and call `end_operation` later.
+/// - `begin_operation`: send the first request, and call `end_operation` later, with the client's `returned` set.
 /// - `on_operation_timeout`: end the operation, or restart its timeout.
 /// - `abort_operation`: end the operation.
 /// - `process_events_and_timers`: handle I/O events, call `run_timers`, and send. If the operation queue woke the loop
@@ -552,6 +552,7 @@ class ClientLoop : public LoopThread {
         } else if (client.batch != nullptr) {
             client.batch->begin(client.batch->count);
         }
+        client.returned = {};
         client.start_ns = now;
         client.deadline_ns = now + _plan.timeout_ns;
         _operations.add(index);
@@ -609,6 +610,9 @@ class ClientLoop : public LoopThread {
             outcome = outcome == Outcome::failed ? client.failed_attempts->outcome : outcome;
             client.failed_attempts.reset();
         }
+        if (outcome == Outcome::ok || batches_reads()) [[likely]] {
+            _returned += client.returned;
+        }
         if (batches_reads()) [[unlikely]] {
             return record_each_read(client, outcome, error, detail, now);
         }
@@ -637,9 +641,6 @@ class ClientLoop : public LoopThread {
                 _errors.add(kind, static_cast<int>(ended), error, detail);
             } else if (ended >= Outcome::failed) {
                 _errors.add(kind, static_cast<int>(ended), row.error, row.detail);
-                if (row.error == "wrong_data") {
-                    _violations.keep_if_earliest(row.op.number, row.detail);
-                }
             }
         }
         _ended_ns = now;

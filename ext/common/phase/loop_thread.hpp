@@ -41,6 +41,7 @@ class LoopThread {
     [[nodiscard]] std::uint64_t started_operation_count() const noexcept { return _begun; }
     [[nodiscard]] std::uint64_t dropped_operation_count() const noexcept { return _pacer.dropped_operation_count(); }
     [[nodiscard]] const DataIntegrityViolations& integrity_violations() const noexcept { return _violations; }
+    [[nodiscard]] const ReturnedData& returned_data() const noexcept { return _returned; }
     [[nodiscard]] std::int64_t ended_ns() const noexcept { return _ended_ns; }
     [[nodiscard]] std::int64_t max_schedule_lag_ns() const noexcept { return _worst_lag_ns; }
     [[nodiscard]] bool has_lacked_clients() const noexcept { return _has_lacked_clients; }
@@ -61,6 +62,7 @@ class LoopThread {
     ErrorCounts _errors;
     FailedAttemptsByError _attempts;
     DataIntegrityViolations _violations;
+    ReturnedData _returned;
     std::uint64_t _requests = 0;
     std::uint64_t _begun = 0;
     std::int64_t _ended_ns = 0;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/generators/operation.hpp"
+#include "common/phase/returned_data.hpp"
 
 namespace ycsbpy::engine {
 
@@ -37,6 +38,7 @@ struct ClientStateBase {
     std::int64_t start_ns = 0;
     std::int64_t read_ns = 0;  ///< when the read of a read-modify-write ended; 0 if it has not
     std::int64_t deadline_ns = 0;
+    ReturnedData returned;              ///< by the current attempt; the loop counts it if the operation succeeds
     std::uint64_t turn = 0;             ///< increases with each wait, so that timers of earlier waits can be ignored
     std::uint32_t older = kNoClient;    ///< the previous client in `RunningOperations`
     std::uint32_t younger = kNoClient;  ///< the next client in `RunningOperations`

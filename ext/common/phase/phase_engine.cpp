@@ -139,11 +139,14 @@ PhaseTotals LoadGeneratorBase::totals() {
         all.requests += one.sent_request_count();
         all.recorded += one.recorder().operation_count();
         all.errors += one.errors().total();
-        if (all.violations == 0 || one.integrity_violations().first_number < violation_number) {
+        if (one.integrity_violations().first_number < violation_number) {
             violation_number = one.integrity_violations().first_number;
             all.violation = one.integrity_violations().first;
         }
         all.violations += one.integrity_violations().count;
+        all.missing_records += one.integrity_violations().missing_records;
+        all.scanned_rows += one.returned_data().scanned_rows;
+        all.read_bytes += one.returned_data().read_bytes;
         all.ended_ns = std::max(all.ended_ns, one.ended_ns());
         all.worst_lag_ns = std::max(all.worst_lag_ns, one.max_schedule_lag_ns());
         all.clients += one.client_count();

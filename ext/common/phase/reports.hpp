@@ -14,7 +14,10 @@ struct PhaseTotals {
     std::uint64_t recorded = 0;
     std::uint64_t errors = 0;
     std::uint64_t violations = 0;
+    std::uint64_t missing_records = 0;  ///< reads that found no record, where `dataintegrity` requires one
     std::string violation;
+    std::uint64_t scanned_rows = 0;
+    std::uint64_t read_bytes = 0;
     std::int64_t ended_ns = 0;
     std::int64_t worst_lag_ns = 0;
     std::uint64_t clients = 0;        ///< including those that were created on demand

@@ -257,10 +257,7 @@ class EtcdRequestSequence {
             expect(first <= key && key < _table.end && ++count <= row.op->scan_length, "a scan has other records");
             are_records = are_records && _table.json.parse(value);
         });
-        if (count == 0) {
-            return _call->mark_not_found(row);
-        }
-        return are_records ? _call->mark_succeeded(row) : _call->fail_undecodable(row);
+        return are_records ? _call->mark_scanned(row, count) : _call->fail_undecodable(row);
     }
 
     void on_read_response(std::uint32_t row_index, std::string_view response) {
@@ -278,8 +275,7 @@ class EtcdRequestSequence {
         } else if (_call->verb == Verb::update) {
             queue_put_of_updated_record(row_index, key);
         } else {
-            _call->mark_record_found(_call->rows[row_index],
-                                     [&](std::size_t field) { return _table.json.value(field); });
+            _table.json.finish_read(*_call, _call->rows[row_index]);
         }
     }
 

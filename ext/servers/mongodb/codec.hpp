@@ -139,8 +139,8 @@ class Session final : public servers::Session {
         }
         if (_step == CommandStage::scan && _has_bad_row) {
             _call->fail_undecodable(_call->rows[0]);
-        } else if (_step == CommandStage::scan && _received > 0) {
-            mark_succeeded(_records);
+        } else if (_step == CommandStage::scan) {
+            _call->mark_scanned(_call->rows[0], _received);
         }
         mark_not_found(_records);
         finish_call();
@@ -161,7 +161,10 @@ class Session final : public servers::Session {
         }
         for_each_unfinished_row(record.first(1), [&](Row& row) {
             if (document.is_record) {
-                _call->mark_record_found(row, [&](std::size_t field) { return document.value(_fields[field]); });
+                const auto value_of = [&](std::size_t field) { return document.value(_fields[field]); };
+                const auto size_of = [&](std::size_t field) { return value_of(field).value_or("").size(); };
+                _call->mark_record_found(row, engine::requested_value_bytes(*row.op, document.value_bytes, size_of),
+                                         value_of);
             } else {
                 _call->fail_undecodable(row);
             }

@@ -46,6 +46,7 @@ class ResultDocument {
             const Element element = all.next_element();
             if (element.name != "_id") {
                 is_record = is_record && element.is_generic_binary();
+                value_bytes += is_record ? element.bytes().size() : 0;
             } else if (element.type == Type::text) {
                 key = element.text();
             }
@@ -69,6 +70,7 @@ class ResultDocument {
 
     std::string_view key;
     bool is_record = true;
+    std::size_t value_bytes = 0;
 
   private:
     ElementReader _all;

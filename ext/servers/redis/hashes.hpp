@@ -135,7 +135,7 @@ class HashRecordSession final : public Session {
                 if (reply.as_bounded_integer(1) == 0) {
                     return command.call->mark_not_found(*command.row);
                 }
-                return command.call->mark_record_found(*command.row,
+                return command.call->mark_record_found(*command.row, 0,
                                                        [](std::size_t) { return std::optional<std::string_view>(); });
             default:
                 return finish_row(command, reply.as_bounded_integer(1) == 1);
@@ -148,6 +148,16 @@ class HashRecordSession final : public Session {
         return reply.items;
     }
 
+    /// Return the size of the values in a reply that has `items_per_field` items for each field, the value last.
+    [[nodiscard]] static std::size_t value_bytes(const std::vector<std::string_view>& items,
+                                                 std::size_t items_per_field) noexcept {
+        std::size_t bytes = 0;
+        for (std::size_t at = items_per_field - 1; at < items.size(); at += items_per_field) {
+            bytes += items[at].size();
+        }
+        return bytes;
+    }
+
     void on_read_reply(const PendingCommand& command, const Reply& reply) {
         if (const auto fields = command.row->op->fields_to_read(); !fields.empty()) {
             expect(reply.kind == Reply::Kind::array && reply.items.size() == fields.size(),
@@ -155,7 +165,7 @@ class HashRecordSession final : public Session {
             if (std::ranges::all_of(reply.items, Reply::is_nil)) {
                 return send_next_command_for_record(command, RecordCommand::exists);
             }
-            return command.call->mark_record_found(*command.row,
+            return command.call->mark_record_found(*command.row, value_bytes(reply.items, 1),
                                                    [&](std::size_t) { return std::optional(reply.items[0]); });
         }
         const auto& pairs = expect_string_array(reply);
@@ -163,7 +173,8 @@ class HashRecordSession final : public Session {
         if (pairs.empty()) {
             return command.call->mark_not_found(*command.row);
         }
-        command.call->mark_record_found(*command.row, [&](std::size_t field) -> std::optional<std::string_view> {
+        const std::size_t bytes = value_bytes(pairs, 2);
+        command.call->mark_record_found(*command.row, bytes, [&](std::size_t field) -> std::optional<std::string_view> {
             for (std::size_t at = 0; at < pairs.size(); at += 2) {
                 if (pairs[at] == _names[field]) {
                     return pairs[at + 1];

@@ -67,7 +67,7 @@ class JsonRecordSession final : public Session {
         } else if (is_nil) {
             command.call->mark_not_found(*command.row);
         } else if (_json.parse(reply.text)) {
-            command.call->mark_record_found(*command.row, [&](std::size_t field) { return _json.value(field); });
+            _json.finish_read(*command.call, *command.row);
         } else {
             command.call->fail_undecodable(*command.row);
         }

@@ -143,21 +143,17 @@ class SqlSession : public servers::Session {
     void on_row() {
         const Statement& current = statement();
         expect(current.column_count() != 0 && _columns.size() == current.column_count(), "a row has other columns");
-        const auto value_of = [&](std::size_t field) {
-            return _columns[static_cast<std::size_t>(std::ranges::lower_bound(current.fields, field) -
-                                                     current.fields.begin())];
-        };
         ++_rows;
         if (is_scan()) {
             expect(_rows <= _chunk.front().op->scan_length, "a scan has too many rows");
         } else if (!current.returns_key) {
             if (_rows == 1) {
-                _call->mark_record_found(_chunk.front(), value_of);
+                finish_read(_chunk.front());
             }
         } else {
             for (const std::uint32_t index : _call->rows_with_key(_columns.back().value_or(""))) {
                 if (Row& row = _call->rows[index]; !row.is_finished && &row <= &_chunk.back()) {
-                    _call->mark_record_found(row, value_of);
+                    finish_read(row);
                 }
             }
         }
@@ -172,8 +168,10 @@ class SqlSession : public servers::Session {
                 return on_error("fewer_rows", "");
             }
             found = _chunk.size();
+        } else if (is_scan()) {
+            _call->mark_scanned(_chunk.front(), _rows);
         } else if (!_call->is_write()) {
-            found = is_scan() ? _rows : 0;  // rows that a read found are finished already
+            found = 0;  // rows that a read found are finished already
         }
         // The server does not say which keys of a delete were missing. Workloads delete the oldest records first.
         for (std::size_t index = 0; index < _chunk.size(); ++index) {
@@ -209,6 +207,20 @@ class SqlSession : public servers::Session {
     std::vector<Column> _columns;
 
   private:
+    /// Finish a read with the result row in `_columns`.
+    void finish_read(Row& row) {
+        const std::vector<std::uint32_t>& fields = statement().fields;
+        const auto value_of = [&](std::size_t field) {
+            return _columns[static_cast<std::size_t>(std::ranges::lower_bound(fields, field) - fields.begin())];
+        };
+        std::size_t all_bytes = 0;
+        for (const Column& column : std::span(_columns).first(fields.size())) {
+            all_bytes += column ? column->size() : 0;
+        }
+        const auto size_of = [&](std::size_t field) { return value_of(field).value_or("").size(); };
+        _call->mark_record_found(row, engine::requested_value_bytes(*row.op, all_bytes, size_of), value_of);
+    }
+
     void execute_next_statement() {
         Row* const first = _chunk.data() + _chunk.size();
         const auto left = static_cast<std::size_t>(_call->rows.data() + _call->rows.size() - first);

@@ -38,6 +38,8 @@ class DatabaseRequest {
     Verb verb = Verb::read;
     std::vector<Row> rows;  ///< at least one, in generation order; keys can repeat
 
+    engine::ReturnedData returned;  ///< by the calls of the current operation
+
     // Codec state. Both start at 0, and are kept if the call is redirected to another pool.
     std::uint32_t step = 0;
     std::uint32_t redirects = 0;
@@ -94,10 +96,13 @@ class DatabaseRequest {
         return verb == Verb::read && _context->spec().dataintegrity;
     }
 
-    /// Finish a read that found its record, and verify the values if `dataintegrity` is on. `value_of(field_index)`
-    /// must return a `std::optional<std::string_view>` that is valid until its next call.
+    /// Finish a read that found its record, and verify the values if `dataintegrity` is on.
+    ///
+    /// `value_bytes` is the size of the requested values. `value_of(field_index)` must return a
+    /// `std::optional<std::string_view>` that is valid until its next call.
     template <class ValueOf>
-    void mark_record_found(Row& row, ValueOf&& value_of) {
+    void mark_record_found(Row& row, std::size_t value_bytes, ValueOf&& value_of) {
+        returned.read_bytes += value_bytes;
         if (verifies_read_values()) [[unlikely]] {
             if (const std::string problem = describe_value_mismatch(row, value_of); !problem.empty()) {
                 return fail_with_integrity_error(row, problem);
@@ -106,19 +111,23 @@ class DatabaseRequest {
         mark_succeeded(row);
     }
 
+    /// Finish a scan. It should find at least the record that it starts at.
+    void mark_scanned(Row& row, std::uint64_t row_count) {
+        returned.scanned_rows = row_count;
+        row_count == 0 ? mark_not_found(row) : mark_succeeded(row);
+    }
+
     /// Mark the operation on one record as successful, for example when its write is acknowledged.
     void mark_succeeded(Row& row) noexcept { set_final_outcome(row, Outcome::ok); }
 
-    /// Record that the server has no record with this row's key. The operation counts as:
-    /// - successful, if the workload chose a nonexistent key on purpose;
-    /// - failed, if data verification (`dataintegrity`) requires the record to exist;
-    /// - "not found" otherwise.
+    /// Record that the server has no record with this row's key. That is a success if the workload chose a nonexistent
+    /// key on purpose, and also a violation if `dataintegrity` requires the record.
     void mark_not_found(Row& row) {
         if (targets_nonexistent_key(row.op->record)) {
             return mark_succeeded(row);
         }
-        if (verifies_read_values() && !engine::missing_record_message(_context->spec()).empty()) {
-            return fail_with_integrity_error(row, engine::missing_record_message(_context->spec()));
+        if (verifies_read_values() && engine::requires_every_record(_context->spec())) {
+            _context->integrity_violations().record_missing(*row.op, row.key, engine::kMissingRecordMessage);
         }
         set_final_outcome(row, Outcome::not_found);
     }
@@ -208,7 +217,7 @@ class DatabaseRequest {
 
     void fail_with_integrity_error(Row& row, std::string_view problem) {
         fail(row, Outcome::failed, "wrong_data",
-             _context->integrity_violations().record_and_describe(row.key, problem));
+             _context->integrity_violations().record_wrong_data(*row.op, row.key, problem));
     }
 
     template <class ValueOf>

@@ -38,7 +38,7 @@ class JsonRecord {
             Member member;
             const bool is_next = _members.empty() || consume_char(',');
             if (!is_next || !consume_string(member.name) || !consume_char(':') || !consume_string(member.value) ||
-                !is_base64(member.value)) {
+                !is_base64(member.value, member.decoded_size)) {
                 return false;
             }
             _members.push_back(member);
@@ -68,6 +68,19 @@ class JsonRecord {
             }
         }
         return _plain;
+    }
+
+    /// Finish a read with the last parsed record.
+    void finish_read(DatabaseRequest& call, Row& row) {
+        std::size_t all_bytes = 0;
+        for (const Member& member : _members) {
+            all_bytes += member.decoded_size;
+        }
+        const std::size_t bytes = engine::requested_value_bytes(*row.op, all_bytes, [this](std::size_t field) {
+            const Member* const member = find(field);
+            return member == nullptr ? 0 : member->decoded_size;
+        });
+        call.mark_record_found(row, bytes, [this](std::size_t field) { return value(field); });
     }
 
     /// Apply an update operation to the JSON object last given to `parse`, and return the new JSON text.
@@ -106,6 +119,7 @@ class JsonRecord {
         std::string_view name;
         std::string_view value;
         const FieldValueSpec* plan = nullptr;
+        std::size_t decoded_size = 0;  ///< of `value`
     };
 
     static constexpr std::string_view kBase64Alphabet =
@@ -124,10 +138,12 @@ class JsonRecord {
         return kDigits[static_cast<std::uint8_t>(letter)];
     }
 
-    /// Validate base64 text. `\/` is accepted, because some JSON encoders, such as Redis's Lua, escape slashes.
-    [[nodiscard]] static bool is_base64(std::string_view text) noexcept {
+    /// Validate base64 text, and set the size of what it encodes. `\/` is accepted, because some JSON encoders, such as
+    /// Redis's Lua, escape slashes.
+    [[nodiscard]] static bool is_base64(std::string_view text, std::size_t& decoded_size) noexcept {
         std::size_t size = text.size();
-        for (int padding = 0; padding < 2 && text.ends_with('='); ++padding) {
+        std::size_t padding = 0;
+        for (; padding < 2 && text.ends_with('='); ++padding) {
             text.remove_suffix(1);
         }
         unsigned all = 0;
@@ -141,6 +157,7 @@ class JsonRecord {
                 return false;
             }
         }
+        decoded_size = (size - padding) * 3 / 4;
         return size % 4 == 0;
     }
 

@@ -29,12 +29,14 @@ class Client : public engine::ClientStateBase {
         const bool is_blind = context.spec().writes_without_reading(op.kind);
         read_ns = 0;
         call.clear_error();
+        call.returned = {};
         begin_call(context, is_blind ? Verb::insert : kFirst[static_cast<std::size_t>(op.kind)]);
     }
 
     /// Start the update of a read-modify-write, for the records that its read found. Returns false if no update
     /// follows.
     [[nodiscard]] bool begin_update_after_read(WorkloadAndDriverAccess& context, std::int64_t now) {
+        returned = call.returned;
         const bool has_found = copy_outcomes_to_batch();
         if (op.kind != OpKind::read_modify_write || call.verb != Verb::read || !has_found) {
             return false;

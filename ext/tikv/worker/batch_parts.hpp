@@ -149,7 +149,8 @@ class BatchSplitter {
         if (value != nullptr) {
             worker()._read_batch_size.on_record_read(value->size());
         }
-        if (const auto problem = worker().verify_read(row.op, sub_batch.stage, row.key, value);
+        ReturnedData& returned = worker()._clients[sub_batch.owner].returned;
+        if (const auto problem = worker().verify_read(row.op, sub_batch.stage, row.key, value, returned);
             !problem.error.empty()) {
             batch.settle({number}, Outcome::failed, problem.error, problem.detail);
             return false;

@@ -46,9 +46,8 @@ struct Transaction;
 
 /// The state of one client's current TiKV operation. For a scan, `key` is the next start key, with the table's prefix.
 struct Client : ClientStateBase {
-    std::string row;           ///< the row that an update has read and will change
-    std::int64_t sent_ns = 0;  ///< when the current attempt was sent
-    std::uint64_t scanned = 0;
+    std::string row;                           ///< the row that an update has read and will change
+    std::int64_t sent_ns = 0;                  ///< when the current attempt was sent
     std::uint32_t attempts = 0;                ///< attempts of the current request
     std::uint32_t connection = 0;              ///< connection of the current attempt
     std::uint32_t slot = 0;                    ///< slot of the current attempt on that connection
@@ -67,7 +66,7 @@ struct Client : ClientStateBase {
 
     /// The row limit for the next request of a scan.
     [[nodiscard]] std::uint64_t scan_request_limit() const noexcept {
-        return std::min(op.scan_length - scanned, kMaxScanPageRows);
+        return std::min(op.scan_length - returned.scanned_rows, kMaxScanPageRows);
     }
     [[nodiscard]] bool handles_part_of_batch() const noexcept { return owner != kNoClient; }
     [[nodiscard]] bool is_write_request() const noexcept {

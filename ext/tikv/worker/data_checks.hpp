@@ -28,30 +28,34 @@ class DataVerifier {
         std::string detail;
     };
 
-    /// Verify the result of a read. `value` is null if the record does not exist.
+    /// Verify the result of a read, and add its size to `returned`. `value` is null if the record does not exist, which
+    /// may be a violation, but is no error.
     [[nodiscard]] DataError verify_read(const Operation& op, RequestType stage, std::string_view key,
-                                        const std::string_view* value) {
+                                        const std::string_view* value, ReturnedData& returned) {
+        const WorkloadSpec& spec = worker()._source.spec();
+        const bool is_strict = worker()._plan.strict != nullptr;
         if (targets_nonexistent_key(op.record)) [[unlikely]] {
-            const bool is_checked = worker()._plan.strict != nullptr || worker()._source.spec().dataintegrity;
-            return make_wrong_data_error(
-                report_integrity_violation(key, is_checked && value != nullptr ? kNeverWrittenMessage : ""));
+            const bool is_wrong = value != nullptr && (is_strict || spec.dataintegrity);
+            return report_violation(op, key, value, is_wrong ? kNeverWrittenMessage : "");
         }
-        if (stage == RequestType::read && worker()._plan.strict != nullptr) {
-            return make_wrong_data_error(verify_strictly(op, key, value));  // also finds values that cannot be decoded
+        if (stage == RequestType::read && is_strict) {  // this also finds values that cannot be decoded
+            if (const std::string problem = verify_strictly(op, key, value); !problem.empty()) {
+                return report_violation(op, key, value, problem);
+            }
         }
         if (value != nullptr) {
             if (std::string problem = row_decode_error(*value, worker()._row_layout); !problem.empty()) {
                 return {"bad_row", std::move(problem)};
             }
+            returned.read_bytes += stage == RequestType::read ? worker()._row_layout.requested_bytes(op) : 0;
         }
-        const WorkloadSpec& spec = worker()._source.spec();
         if (stage != RequestType::read || !spec.dataintegrity) {
             return {};
         }
         if (value != nullptr) {
-            return make_wrong_data_error(report_integrity_violation(key, difference(spec, key, op.read_field, *value)));
+            return report_violation(op, key, value, difference(spec, key, op.read_field, *value));
         }
-        return make_wrong_data_error(report_integrity_violation(key, missing_record_message(spec)));
+        return report_violation(op, key, value, requires_every_record(spec) ? kMissingRecordMessage : "");
     }
 
     /// Add a finished operation's writes to the log that `dataintegrity=strict` verifies.
@@ -70,10 +74,6 @@ class DataVerifier {
     }
 
   private:
-    [[nodiscard]] static DataError make_wrong_data_error(std::string detail) {
-        return detail.empty() ? DataError() : DataError{"wrong_data", std::move(detail)};
-    }
-
     [[nodiscard]] std::string verify_strictly(const Operation& op, std::string_view key,
                                               const std::string_view* value) {
         integrity::IntegrityChecker& strict = *worker()._plan.strict;
@@ -88,13 +88,20 @@ class DataVerifier {
             strict.add_finding({std::string(key), region == nullptr ? 0 : region->id,
                                 region == nullptr ? 0 : region->store_id, difference.expected, difference.found});
         }
-        return difference.found.empty()
-                   ? std::string()
-                   : report_integrity_violation(key, "expected " + difference.expected + ", found " + difference.found);
+        return difference.found.empty() ? "" : "expected " + difference.expected + ", found " + difference.found;
     }
 
-    [[nodiscard]] std::string report_integrity_violation(std::string_view key, std::string_view problem) {
-        return problem.empty() ? std::string() : worker()._violations.record_and_describe(key, problem);
+    /// Count a wrong or missing `value`, unless `problem` is empty.
+    [[nodiscard]] DataError report_violation(const Operation& op, std::string_view key, const std::string_view* value,
+                                             std::string_view problem) {
+        if (problem.empty()) {
+            return {};
+        }
+        if (value == nullptr) {
+            worker()._violations.record_missing(op, key, problem);
+            return {};
+        }
+        return {"wrong_data", worker()._violations.record_wrong_data(op, key, problem)};
     }
 
     /// Add one write to the log for `dataintegrity=strict`. `uncertain` means that an earlier attempt has an unknown

@@ -13,6 +13,7 @@
 
 #include "common/generators/bytes.hpp"
 #include "common/generators/row_codec.hpp"
+#include "common/phase/returned_data.hpp"
 
 namespace ycsbpy::engine {
 
@@ -27,6 +28,7 @@ class RowLayout {
         std::int64_t column;
         std::size_t begin;
         std::size_t end;
+        std::size_t value_size;
         std::uint64_t header;       ///< the bytes before the value, little-endian
         std::uint64_t header_mask;  ///< selects the header's bytes from the word at `begin`
     };
@@ -52,6 +54,14 @@ class RowLayout {
         return found == _locations.end() ? nullptr : &*found;
     }
 
+    /// Return the bytes of the values that a read has asked for, in the last located row.
+    [[nodiscard]] std::size_t requested_bytes(const Operation& op) const noexcept {
+        return requested_value_bytes(op, _value_bytes, [this](std::int64_t column) {
+            const auto found = std::ranges::find(_locations, column, &FieldLocation::column);
+            return found == _locations.end() ? 0 : found->value_size;
+        });
+    }
+
   private:
     static constexpr std::size_t kWordBytes = sizeof(std::uint64_t);
     static constexpr std::size_t kNoSize = ~std::size_t{0};
@@ -70,13 +80,14 @@ class RowLayout {
     [[gnu::flatten]] void decode_field_offsets(std::string_view row) {
         _size = kNoSize;
         _locations.clear();
+        _value_bytes = 0;
         _is_in_order = true;
         row::Reader reader(as_byte_span(row));
         bool is_comparable = !reader.done();
         for (std::int64_t last_column = -1; !reader.done();) {
             const std::size_t begin = reader.position();
             const row::DecodedField field = reader.next();
-            FieldLocation location{field.column, begin, reader.position(), 0, 0};
+            FieldLocation location{field.column, begin, reader.position(), field.value.size(), 0, 0};
             const std::size_t header_size = location.end - begin - field.value.size();
             if (header_size < kWordBytes && begin + kWordBytes <= row.size()) {
                 location.header_mask = (std::uint64_t{1} << 8 * header_size) - 1;
@@ -85,6 +96,7 @@ class RowLayout {
                 is_comparable = false;
             }
             _locations.push_back(location);
+            _value_bytes += location.value_size;
             _is_in_order = _is_in_order && field.column > last_column;
             last_column = field.column;
         }
@@ -93,6 +105,7 @@ class RowLayout {
 
     std::vector<FieldLocation> _locations;
     std::size_t _size = kNoSize;  ///< size of the last row; `kNoSize` if its layout cannot be reused
+    std::size_t _value_bytes = 0;
     bool _is_in_order = false;
 };
 

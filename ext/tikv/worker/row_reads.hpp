@@ -18,8 +18,8 @@ template <class Worker>
 class ReadResponseHandler {
   protected:
     void on_read_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
-        const auto problem =
-            worker().verify_read(client.op, client.stage, client.key, response.not_found ? nullptr : &response.value);
+        const std::string_view* const value = response.not_found ? nullptr : &response.value;
+        const auto problem = worker().verify_read(client.op, client.stage, client.key, value, client.returned);
         if (!problem.error.empty()) {
             return worker().finish(client, index, Outcome::failed, problem.error, problem.detail, now);
         }
@@ -57,8 +57,8 @@ class ReadResponseHandler {
             return worker().finish(client, index, Outcome::failed, "bad_row",
                                    good ? problem : "the response cannot be read", now);
         }
-        client.scanned += rows;
-        if (client.scanned >= client.op.scan_length) {
+        client.returned.scanned_rows += rows;
+        if (client.returned.scanned_rows >= client.op.scan_length) {
             return worker().finish(client, index, Outcome::ok, {}, {}, now);
         }
         if (rows >= kMaxScanPageRows) {  // the Region may have more
@@ -69,14 +69,15 @@ class ReadResponseHandler {
         if (region == nullptr || region->revision != client.revision) {
             // The cached Region has changed since the request was sent. Restart the scan, because rows could be missed
             // or counted twice.
-            client.scanned = 0;
+            client.returned.scanned_rows = 0;
             client.key.assign(worker()._plan.key_prefix);
             client.key.append(worker()._source.key_of(client.op, worker()._key_buffer.data()));
             return worker().queue_request(index);
         }
         const std::string_view end = region->end_key();
         if (end.empty() || end >= worker()._plan.key_end) {  // a scan should find at least the record that it starts at
-            return worker().finish(client, index, client.scanned == 0 ? Outcome::not_found : Outcome::ok, {}, {}, now);
+            return worker().finish(client, index, client.returned.scanned_rows == 0 ? Outcome::not_found : Outcome::ok,
+                                   {}, {}, now);
         }
         client.key = end;
         worker().queue_next_request(client, index, RequestType::scan);

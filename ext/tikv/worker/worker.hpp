@@ -346,7 +346,7 @@ class Worker final : public ClientLoop<Worker, Client, SharedEngineState>,
         client.uncertain = false;
         client.read_ns = 0;
         client.attempts = 0;
-        client.scanned = 0;
+        client.returned = {};
         client.last_error = {};
         client.last_detail.clear();
     }

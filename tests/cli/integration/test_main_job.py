@@ -117,7 +117,7 @@ def test_dataintegrity_finds_nothing_wrong_and_then_a_flipped_byte(loaded: MiniC
     done = here("run", "-P", "workloadc", "-p", "requestdistribution=sequential", "-p", "operationcount=200",
                 *(f"-p{name}={str(value).lower()}" for name, value in properties.items()))  # fmt: skip
     assert done.exit_code == 3
-    assert "2 reads returned wrong data" in done.stderr
+    assert "1 read returned wrong data, and 1 read found no record" in done.stderr
     assert re.search(r"user\d+: (field field9 is |the record is missing)", done.stderr)
 
 

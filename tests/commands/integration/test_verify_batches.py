@@ -64,7 +64,7 @@ def damage(table):
 @pytest.mark.real
 @pytest.mark.parametrize(
     ("integrity", "not_found", "errors"),
-    [("false", 3, {"bad_row": 2}), ("true", 0, {"bad_row": 2, "wrong_data": 5}), ("strict", 0, {"wrong_data": 7})],
+    [("false", 3, {"bad_row": 2}), ("true", 3, {"bad_row": 2, "wrong_data": 2}), ("strict", 3, {"wrong_data": 4})],
 )
 def test_each_bad_record_counts_by_itself(place, tmp_path, integrity, not_found, errors):
     table = {**place, "table": f"batches_{integrity}"}

@@ -74,6 +74,18 @@ class Counted(NamedTuple):
             records[name] -= earlier.records[name]
         return Counted({name: part for name, part in series.items() if part.count}, records)
 
+    def with_wrong_reads_as_ok(self, wrong: int) -> Counted:
+        """Count reads of wrong data as successful, because Java finds them only afterwards, under ``VERIFY``.
+
+        Their latencies move along, unless they share their series with other failures.
+        """
+        series, records = dict(self.series), Counter(self.records)
+        moved = min(wrong, records["READ-FAILED"])
+        records.update({"READ": moved, "READ-FAILED": -moved})
+        if moved and not records["READ-FAILED"]:
+            series = added(({"READ": series.pop("READ-FAILED")}, series))
+        return Counted(series, +records)
+
     def statistics(self, show: Latency, percentiles: Sequence[float]) -> dict[str, LatencyStats]:
         """Return the statistics of each of Java's series."""
         series = added({_java_name(name): part} for name, part in self.series.items())
@@ -122,6 +134,7 @@ def final_entries(
     """Yield the final block. ``verifies`` says whether the values of reads were checked."""
     yield "OVERALL", "RunTime(ms)", summary.elapsed_ns // 1_000_000
     yield "OVERALL", "Throughput(ops/sec)", float(summary.throughput)
+    counted = counted.with_wrong_reads_as_ok(summary.integrity_violations)
     returns = _count_statuses(counted, binding)
     statistics = counted.statistics(show, outputs.percentiles)
     over_time = {}
@@ -138,7 +151,8 @@ def final_entries(
         for start_ms, (sum_ns, count) in over_time.get(shown, {}).items():
             yield name, str(start_ms), sum_ns / count / 1000
     if verifies and "READ" in returns:
-        verified = Counter(OK=returns["READ"]["OK"], UNEXPECTED_STATE=summary.integrity_violations)
+        found, wrong = returns["READ"]["OK"], summary.integrity_violations
+        verified = Counter(OK=max(0, found - wrong), UNEXPECTED_STATE=wrong, ERROR=returns["READ"].total() - found)
         yield "VERIFY", "Operations", verified.total()
         yield from (("VERIFY", f"Return={status}", count) for status, count in verified.items() if count)
 

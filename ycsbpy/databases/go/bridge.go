@@ -457,13 +457,23 @@ func (c *ycsbpyClient) encodeReply(call *ycsbpyCall, result ycsbpyResult, isVeri
 	if call.Method == "Scan" { // many bindings pad its result with empty rows
 		found := 0
 		for _, row := range result.Rows {
-			found += len(row)
+			if len(row) != 0 {
+				found++
+			}
 		}
 		c.appendNumber(found)
 		return
 	}
 	for _, row := range result.Rows {
 		c.appendNumber(len(row))
+		if len(row) == 0 {
+			continue
+		}
+		size := 0
+		for _, value := range row {
+			size += len(value)
+		}
+		c.appendNumber(size)
 		if isVerified {
 			for name, value := range row {
 				c.appendText(name)

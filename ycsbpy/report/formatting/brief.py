@@ -12,6 +12,7 @@ from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.measure.summary import compute_tps_qps_tpmc
+from ycsbpy.measure.wrong_data import describe_wrong_data
 from ycsbpy.report.document import ADDRESS_AT_END
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import format_report_footer, phase_details
@@ -51,7 +52,7 @@ def brief_report_footer(document: Document) -> list[tuple[str, str]]:
         ReportLineTitle.TLS: document.driver.get("tls") == "off" and (not address or is_on_this_machine(address)),
         ReportLineTitle.CLUSTER: not document.is_embedded,
         ReportLineTitle.SERVER: ADDRESS_AT_END not in document.driver,
-        "Seed": not any(phase.integrity_violations or _has_script_error(phase) for phase in document.phases),
+        "Seed": not any(describe_wrong_data(phase) or _has_script_error(phase) for phase in document.phases),
     }
     return [(title, text) for title, text in format_report_footer(document) if not is_routine.get(title)]
 

@@ -15,6 +15,7 @@ from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, error_text
 from ycsbpy.measure.verdict_lines import stop_reason
+from ycsbpy.measure.wrong_data import describe_wrong_data
 from ycsbpy.report.document import ADDRESS_AT_END, is_table_ingested
 from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes, describe_hit_ratios_and_data_rates
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
@@ -68,9 +69,11 @@ def phase_details(
         found = f"{reads.ok:,} of {format_count(completed, 'read')} found a record"
         lines.append(("Hit ratio", f"{reads.ok / completed:.1%}: {found}"))
     lines += [(ReportLineTitle.ERRORS, error_text(error)) for error in summary.errors]
-    if summary.integrity_violations:
-        wrong = format_count(summary.integrity_violations, "read")
-        lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
+    if summary.scanned_rows is not None and (scans := summary.by_kind.get("SCAN")) and scans.ok:
+        mean = f"{summary.scanned_rows / scans.ok:,.1f} for each successful scan"
+        lines.append(("Scans", f"{format_count(summary.scanned_rows, 'row')}, {mean}"))
+    if wrong := describe_wrong_data(summary):
+        lines.append(("Wrong data", wrong))
     lines += describe_hit_ratios_and_data_rates(summary)
     lines += describe_database_call_outcomes(summary)
     lines += describe_many_stages(summary, service=show is Latency.OP)

@@ -16,7 +16,12 @@ from ycsbpy.tables.checks.before_run import are_missing_records_allowed
 from ycsbpy.tables.metadata.manifest import DROP_IN_PROGRESS_KEY, is_set_by_user
 from ycsbpy.tables.progress.deletes import DeletedRanges, has_deletes, read_deleted_ranges
 from ycsbpy.tables.progress.inserts import resolve_unacknowledged_inserts, restore_insert_tracking_state
-from ycsbpy.tables.records.lookup import first_existing_record, first_unused_record, records_exist
+from ycsbpy.tables.records.lookup import (
+    estimate_missing_fraction,
+    first_existing_record,
+    first_unused_record,
+    records_exist,
+)
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, possibly_missing_records, with_record_range
 from ycsbpy.workload.gaps import MissingRecordRanges
@@ -127,6 +132,20 @@ async def _records_to_delete(
     return range(oldest, end)
 
 
+async def _without_unloaded_neighbours(
+    driver: Driver | SyncDriver, workload: CoreWorkload, config: Config
+) -> CoreWorkload:
+    """Keep a run within the user's range if the table lacks the records around it, which its original would request."""
+    if not workload.settings.original or not _is_record_range_set_by_user(config):
+        return workload
+    wanted, first = initial_record_range(workload), config.integer("insertstart")
+    given = range(first, first + (config.optional_integer("insertcount") or wanted.stop - first))
+    for neighbours in filter(None, (range(wanted.start, given.start), range(given.stop, wanted.stop))):
+        if await estimate_missing_fraction(driver, workload, neighbours):
+            return with_record_range(workload, given, MissingRecordRanges())
+    return workload
+
+
 async def limit_run_to_existing_records(
     job: ReadOnlyJobView, report: ProblemCallback, driver: Driver | SyncDriver, table: BenchmarkTable | None
 ) -> tuple[Workload, str]:
@@ -139,6 +158,7 @@ async def limit_run_to_existing_records(
     if not isinstance(workload, CoreWorkload):
         return workload, ""
     await restore_insert_tracking_state(driver, table, workload)
+    workload = await _without_unloaded_neighbours(driver, workload, job.config)
     records = wanted = initial_record_range(workload)
     deleted = DeletedRanges()
     if wanted and workload.native_source is not None:

@@ -29,7 +29,6 @@ __all__ = ["detect_data_loss"]
 
 _DATA_LOSS_CHECK_TIMEOUT_S = 10.0
 _DATA_LOSS_CHECK_SAMPLE_SIZE = 1000
-_DROPPED_TABLE_ERRORS = ("no_such_table", "wrong_data")
 
 
 async def detect_data_loss(
@@ -69,7 +68,7 @@ async def _was_table_emptied(job: ReadOnlyJobView, table: BenchmarkTable, worklo
         or are_missing_records_allowed(job, 1, 1)
     ):
         return False
-    has_signs = summary.accounting.not_found or any(one.error in _DROPPED_TABLE_ERRORS for one in summary.errors)
+    has_signs = summary.accounting.not_found or any(one.error == "no_such_table" for one in summary.errors)
     has_lasting_records = table.dataset_manifest is not None and not table.dataset_manifest.ttl
     return bool(has_signs and summary.accounting.ok and has_lasting_records) and await table.is_empty()
 

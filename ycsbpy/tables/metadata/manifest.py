@@ -428,14 +428,17 @@ def is_set_by_user(config: Config, name: str) -> bool:
     return config.was_set(name) and not config.is_example(name)
 
 
-def hint_to_repeat_size(config: Config) -> str:
-    """Return the end of an advice to resume: the user's settings that shape the data, as flags. ``--resume`` needs them
-    if the database has lost the manifest."""
-    manifest = Manifest.from_config(config)
+def hint_to_repeat_size(config: Config, used: Mapping[str, str]) -> str:
+    """Return the end of an advice to resume: the settings that shape the data, as flags. ``--resume`` needs them if the
+    database has lost the manifest.
+
+    ``config`` has the user's settings. ``used`` has those of the load, which may come from the table.
+    """
+    manifest, given = Manifest.from_config(config), config.everything()
     flags = [
-        format_command("-p", f"{name}={text}")
-        for name, text in {**manifest.properties, **manifest.properties_for_load_phase}.items()
-        if is_set_by_user(config, name) and MASK not in text
+        format_command("-p", f"{name}={used[name]}")
+        for name in (*dict.fromkeys((*manifest.properties, *_OPTIONAL_DEFAULTS)), *manifest.properties_for_load_phase)
+        if (is_set_by_user(config, name) or used[name] != given[name]) and MASK not in used[name]
     ]
     return f" (with {' '.join(flags)})" if flags else ""
 
@@ -482,11 +485,27 @@ def fill_config_from_dataset_manifest(config: Config, text: str, records: int = 
         if wanted < stored and config.rank("recordcount") < Rank.OPTION:
             part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
             config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
-    if config.as_go_ycsb and values["dataintegrity"] == "false":  # its scripts may write other sizes than they loaded
-        for name in ("fieldlength", "fieldlengthdistribution"):
-            if is_set_by_user(config, name) and (loaded := values.pop(name)) != config.everything()[name]:
-                config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}")
+    if config.is_through_link and not manifest.is_from_scenario:
+        for name in list(_properties_that_a_link_keeps(config, values)):
+            loaded, values[name] = values[name], config.everything()[name]
+            if loaded != values[name]:
+                used = f"the run has {name}={values[name]}"
+                config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}; {used}")
     return _allow_expired_records(manifest.apply_stored_properties(config, values, advice), manifest)
+
+
+def _properties_that_a_link_keeps(config: Config, loaded: Mapping[str, str]) -> Iterator[str]:
+    """Yield the properties that a link does not take from the load, because its original knows nothing of that.
+
+    The others still come from there, because with other values the run would miss records or damage them.
+    """
+    if loaded["dataintegrity"] == "false":
+        yield from ("fieldlength", "fieldlengthdistribution")
+    for name in ("fieldcount", "recordcount"):
+        text = loaded.get(name, "")
+        may_be_fewer = name == "recordcount" or loaded["dataintegrity"] == "false"
+        if may_be_fewer and text.isdecimal() and 0 < config.integer(name) < int(text):
+            yield name
 
 
 def _allow_expired_records(config: Config, manifest: Manifest) -> Config:

@@ -186,7 +186,8 @@ class Checkpointer(NullObserver):
         """Return the advice on how to complete this load."""
         if not self._table.uses_metadata:
             return "load the table again"
-        return self.restart_advice or f"load --resume {what_resume_does}{hint_to_repeat_size(self._config)}"
+        size = hint_to_repeat_size(self._config, self._config.everything())
+        return self.restart_advice or f"load --resume {what_resume_does}{size}"
 
     async def recover(self) -> None:
         """Wait until the records are written again that a failover may have lost, and that cannot be looked up."""

@@ -75,7 +75,8 @@ def test_one_seed_gives_the_same_outcomes_and_the_same_table(server, table, sett
         )
         assert not summary.errors
         assert summary.accounting.not_found > 0
-        outcomes.append((summary.by_kind, {kind: series.count for kind, series in summary.inner.items()}))
+        inner = {kind: series.count for kind, series in summary.inner.items()}
+        outcomes.append((summary.by_kind, inner, summary.scanned_rows, summary.read_bytes))
         tables.append(contents(server, name, 3 * RECORDS))
     assert outcomes[0] == outcomes[1]
     assert tables[0] == tables[1]
@@ -92,7 +93,8 @@ def test_wrong_and_missing_records_are_found(server, table, engine, batch):
         assert session.update(table, b"user10", {"field2": b"x" * 20}).outcome is Outcome.OK
     reads = {"readproportion": 1, "updateproportion": 0, "requestdistribution": "sequential", "operationcount": RECORDS}
     summary = work(ycsbpy.run, server, table, engine, dataintegrity=True, **reads, **batch)
-    assert summary.integrity_violations == summary.accounting.failed == 2
+    assert summary.integrity_violations == summary.accounting.failed == 1
+    assert summary.integrity_missing == summary.accounting.not_found == 1
     assert summary.integrity_example.startswith("user10: field field2 is ")
 
 

@@ -48,6 +48,19 @@ def test_each_kind_of_operation_makes_its_calls_and_no_others(loaded, engine):
     assert len(loaded.saved["Records"]) == 100 + done["INSERT"]
 
 
+@on_both_paths
+@pytest.mark.parametrize(("more", "size"), [({}, 1000), ({"readallfields": False}, 100), ({"batch.size": 4}, 1000)])
+def test_the_bytes_of_reads_are_counted(loaded, engine, more, size):
+    assert loaded.run("workloadf", engine=engine, operationcount=40, **more).read_bytes == 40 * size
+
+
+@on_both_paths
+def test_the_rows_of_scans_are_counted(loaded, engine):
+    each_once = {"requestdistribution": "sequential", "operationcount": 100, "insertproportion": 0}
+    summary = loaded.run("workloade", engine=engine, minscanlength=3, maxscanlength=3, **each_once)
+    assert (summary.scanned_rows, summary.read_bytes) == (98 * 3 + 2 + 1, 0)
+
+
 def test_an_ingest_opens_the_binding_for_its_clients_and_sends_batches(tiny):
     summary = tiny.load(ingest=True, recordcount=2000)
     assert (summary.ingest_method, summary.batch, len(tiny.saved["Records"])) == ("batches", 100, 2000)
@@ -116,7 +129,7 @@ def test_an_empty_read_never_passes_a_check(loaded, engine):
     loaded.change_records(dict.popitem)
     each_once = {"engine": engine, "requestdistribution": "sequential", "operationcount": 100}
     summary = loaded.run("workloadc", dataintegrity=True, **each_once, **{"batch.size": 10})
-    assert (summary.integrity_violations, summary.problems[0].exit_code) == (1, 3)
+    assert (summary.integrity_violations, summary.integrity_missing, summary.problems[0].exit_code) == (0, 1, 3)
 
 
 def test_verify_data_finds_a_wrong_and_a_missing_record(loaded):

@@ -31,3 +31,11 @@ def test_the_advice_loads_the_same_size_after_everything_is_lost(redis, workload
     without_size = said(redis, f"{load} --resume --target 10 --duration 0.1s", 1)
     assert re.search(f"{NO_LOAD} .* with {default}", without_size)
     assert "(with -p" not in without_size
+
+
+def test_the_advice_of_a_resumed_load_has_the_stored_properties(redis):
+    briefly = "--workers 1 --target 10 --duration 0.1s"
+    said(redis, f"load -P workloada {briefly}", 1, recordcount=20_000, fieldlength=7)
+    for workload in ("", "-P workloada"):
+        stopped = said(redis, f"load {workload} --resume {briefly}", 1)
+        assert set(re.findall(r"--resume .*?\(with (.*?)\)", stopped)) == {"-p recordcount=20000 -p fieldlength=7"}

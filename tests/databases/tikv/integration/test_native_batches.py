@@ -243,7 +243,7 @@ def test_wrong_data_are_reported() -> None:
 
     ended, _ = run({"readproportion": 1, "dataintegrity": True}, prepare, domain=PHASE_RUN, count=600, batch_size=600)
     assert ended.counts == {(OpKind.READ, Outcome.FAILED): 1}
-    assert ended.totals["violations"] >= 2
+    assert min(ended.totals["violations"], ended.totals["missing_records"]) >= 1
     assert [name for _, _, name, _, _ in ended.errors] == ["wrong_data"]
 
 

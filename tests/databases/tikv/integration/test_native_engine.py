@@ -484,8 +484,8 @@ def test_wrong_data_is_found() -> None:
             cluster.data[first] = value[:-1] + bytes([value[-1] ^ 1])
             del cluster.data[second]
             summary = await rig.run(Phase.RUN, RECORDS)
-            assert summary.integrity_violations == 2
-            assert summary.accounting == Accounting(planned=RECORDS, ok=RECORDS - 2, failed=2)
+            assert (summary.integrity_violations, summary.integrity_missing) == (1, 1)
+            assert summary.accounting == Accounting(planned=RECORDS, ok=RECORDS - 2, not_found=1, failed=1)
 
     run(test())
 
