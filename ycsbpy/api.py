@@ -172,7 +172,7 @@ def run(
         on_progress,
         go_ycsb,
     )
-    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive and bool(fail_on))
+    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.using_workload():
         return _last_phase_summary(call.run(call.build_job("run", plan_during(during, steady)), earlier, junit))
 
@@ -241,7 +241,7 @@ async def run_async(
         on_progress,
         go_ycsb,
     )
-    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive and bool(fail_on))
+    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.using_workload():
         job = await asyncio.to_thread(call.build_job, "run", plan_during(during, steady))
         return _last_phase_summary(await call.run_async(job, earlier, junit))
@@ -276,7 +276,7 @@ def capacity(
     call = _BenchmarkRequest(
         files, database, {**(properties or {}), **more}, driver, workload, workers, save, go_ycsb=go_ycsb
     )
-    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive and bool(fail_on))
+    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = make_capacity_search_executor(minutes, call.make_job_executor(), max_rate)
     with call.using_workload():
         job = build_capacity_job(

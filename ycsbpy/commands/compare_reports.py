@@ -22,6 +22,7 @@ from ycsbpy.report.storage.overwrite_checks import (
     list_report_files,
 )
 from ycsbpy.report.storage.report_sources import read_reports
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -86,6 +87,8 @@ def compare(
     found = compare_each_workload(old_runs, new_runs, gate, last)
     if found.obstacles and not gate.conditions:
         raise UsageError(found.obstacles[0].text)
+    if found.work_difference and not gate.conditions and [row.name for row in found.rows] == [THROUGHPUT_METRIC_KEY]:
+        raise UsageError("these files have no operations in common; compare runs of the same workload")
     compared = {*found.old, *found.new}
     private = any(run.is_private for run in (*old_runs, *new_runs) if run.file in compared)
     if json_file:

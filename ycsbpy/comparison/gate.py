@@ -167,9 +167,10 @@ class RegressionCheck(NamedTuple):
         if isinstance(self.row, PeriodRow):
             distance = abs(change.new - change.old - self._limit)
             return runs * (self.row.margin / distance) ** 2 if distance else math.inf
-        factor = 1 - self._limit if Metric(self.row.kind, self.row.rank).is_throughput else 1 + self._limit
-        distance = abs(math.log(max(factor, 1e-9) * change.old / change.new))
-        return change.runs_needed_to_detect(math.expm1(distance))
+        is_throughput = Metric(self.row.kind, self.row.rank).is_throughput
+        limit = -math.log(max(1 - self._limit, 1e-9)) if is_throughput else math.log1p(self._limit)
+        worsening = math.log(change.old / change.new if is_throughput else change.new / change.old)
+        return change.runs_needed_to_detect(math.expm1(abs(limit - max(0, worsening))))  # a gain may be luck
 
 
 def describe_needed_runs(checks: Sequence[RegressionCheck], runs: int) -> str:

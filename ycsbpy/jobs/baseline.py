@@ -42,10 +42,6 @@ class Baseline:
     """All report files that were read, including those excluded from the comparison."""
     report_folders: tuple[str, ...] = ()
 
-    @property
-    def fail_conditions(self) -> bool:
-        return bool(self.gate.conditions)
-
     @classmethod
     def read(cls, paths: ReportSources, fail_on: str | Sequence[str], *, fail_inconclusive: bool = True) -> Baseline:
         """Read the earlier reports. Raises ``UsageError`` if they have no results to compare with, or if a condition in

@@ -46,10 +46,8 @@ def read_baseline(
         from ycsbpy.jobs.baseline import Baseline
 
         return Baseline.read(reports, fail_on, fail_inconclusive=fail_inconclusive)
-    if fail_on or fail_inconclusive:
-        raise UsageError(
-            f"--fail-{'on' if fail_on else 'inconclusive'} needs a report to compare with; add --baseline FILE"
-        )
+    if fail_on:
+        raise UsageError("--fail-on needs a report to compare with; add --baseline FILE")
     return None
 
 

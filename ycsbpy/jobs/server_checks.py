@@ -25,7 +25,6 @@ from ycsbpy.jobs.finalize import check_output_paths
 from ycsbpy.jobs.offline_checks import check_driver_supports_job, to_job_to_validate
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.report.formatting.caveats import format_truncated_list
 from ycsbpy.runner.driver_calls import get_custom_operation_handlers
 from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.tables.actions.record_range import limit_run_to_existing_records
@@ -36,6 +35,7 @@ from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
+from ycsbpy.wording import format_truncated_list
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, with_record_range
 from ycsbpy.workload.registry import settings_of
 from ycsbpy.workload.table_override import inherit_table_override
@@ -83,7 +83,7 @@ async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: 
         None if job.config_to_complete_from_db is None else job.config_to_complete_from_db.error_if_still_incomplete
     )
     may_start = job.settings.shard.is_unsharded and not job.needs_existing_data and deferred_error is None
-    is_judged = bool(job.slos or (job.baseline and job.baseline.fail_conditions))
+    is_judged = bool(job.slos or (job.baseline and job.baseline.gate.conditions))
     async with AsyncExitStack() as stack:
         try:
             await stack.enter_async_context(

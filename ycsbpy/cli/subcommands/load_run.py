@@ -51,7 +51,7 @@ def regression_check_options(command: Callable[..., None]) -> Callable[..., None
     ) -> None:
         from ycsbpy.jobs.finalize import read_baseline
 
-        earlier = read_baseline(baseline or None, fail_on, fail_inconclusive=fail_inconclusive and bool(fail_on))
+        earlier = read_baseline(baseline or None, fail_on, fail_inconclusive=fail_inconclusive)
         command(*arguments, baseline=earlier, junit_file=junit or "", **rest)
 
     return wrapped

@@ -217,9 +217,9 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
     if worse or periods or rows[PerformanceVerdict.SLOWER] or rows[PerformanceVerdict.FASTER]:
         return
     if rows[PerformanceVerdict.UNKNOWN]:
-        yield ComparisonConclusion(
-            f"{names}: inconclusive (no change is proven, but there may be one)", PerformanceVerdict.UNKNOWN
-        )
+        word = "within the limits" if comparison.conditions and not comparison.problems else "inconclusive"
+        text = f"{names}: {word} (no change is proven, but there may be one)"
+        yield ComparisonConclusion(text, PerformanceVerdict.UNKNOWN)
     else:
         yield ComparisonConclusion(
             f"{names}: no difference above {format_max_plausible_change(of_speed)}",
