@@ -43,6 +43,7 @@ nav:
       - Find the capacity: guide/capacity.md
       - Sweep settings and servers: guide/sweep.md
       - Detect regressions: guide/compare.md
+      - Find when it changed: guide/nightly.md
       - Find a slower commit: guide/regressions.md
       - Measure a failover: guide/failover.md
       - Load a large table: guide/large-tables.md

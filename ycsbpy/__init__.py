@@ -14,6 +14,7 @@ from ycsbpy.version import __version__
 if TYPE_CHECKING:
     from ycsbpy._native.workload import Batch, Draw
     from ycsbpy.api import capacity, compare, drop, load, load_async, replay, run, run_async, table, verify_data
+    from ycsbpy.commands.report_history import trend
     from ycsbpy.config import Config, Property, load_config, make_config
     from ycsbpy.databases.sql.statements.scripts import split_sql
     from ycsbpy.drivers.base import Driver, SyncDriver
@@ -80,6 +81,7 @@ __all__ = [
     "split_sql",
     "sweep",
     "table",
+    "trend",
     "verify_data",
     "write_document",
 ]
@@ -98,6 +100,7 @@ _EXPORTED_NAMES_BY_MODULE = {
         "table",
         "verify_data",
     ),
+    "ycsbpy.commands.report_history": ("trend",),
     "ycsbpy.config": ("Config", "Property", "load_config", "make_config"),
     "ycsbpy.databases.sql.statements.scripts": ("split_sql",),
     "ycsbpy.drivers.base": ("Driver", "SyncDriver"),

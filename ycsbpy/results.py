@@ -21,10 +21,13 @@ from ycsbpy.measure.target_rate.stage_metrics import RateStageMetrics
 from ycsbpy.measure.windows import Window
 from ycsbpy.report.sweep.function_changes import FunctionChange
 from ycsbpy.report.sweep.variants import SweepVariant
+from ycsbpy.report.trend.result import Trend
+from ycsbpy.report.trend.steps import Break, Step
 from ycsbpy.statistics.comparison import MetricChange
 from ycsbpy.tables.actions.drop import Dropped
 
 __all__ = [
+    "Break",
     "Breakdown",
     "CallCounts",
     "CapacitySearchResult",
@@ -47,8 +50,10 @@ __all__ = [
     "Recovery",
     "Rows",
     "StatementCounts",
+    "Step",
     "SweepRunResult",
     "SweepVariant",
+    "Trend",
     "Verdict",
     "Verification",
     "Window",

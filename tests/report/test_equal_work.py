@@ -19,6 +19,7 @@ from ycsbpy.report.storage.report_sources import NamedReport
 from ycsbpy.report.sweep.server_comparison import server_comparison_table
 from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.sweep_result import SweepResult
+from ycsbpy.report.trend.result import find_trend
 
 RUN = replace(reportkit.summary(6), target=None, problems=(), client_load=None)
 GATE = "rate -5%"
@@ -70,7 +71,8 @@ def test_a_side_wins_only_with_the_same_work(old, new, gate):
     verdict = "faster" if gate == "passed" else "different work"
     assert comparison.rows[0].change.speed.value == server_changes(result.variants)[0].verdict == verdict
     assert bool(result.best) == (gate == "passed") == (not comparison.problems)
-    assert verdict in SweepResult((SweepVariant({}, tuple(result.points)),), is_sweep=False).verdicts[0]
+    trend = find_trend(result.points)
+    assert [each.rows[0].change.speed.value for each in trend.newest.values()] == ([] if trend.breaks else [verdict])
     checked, _ = Baseline((run_of(old),), Gate.parse(GATE)).compare(new.document)
     assert checked.exit_code == comparison.exit_code == (5 if gate == "failed" else 0)
 

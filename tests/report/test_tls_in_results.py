@@ -38,4 +38,4 @@ def test_a_difference_in_tls_is_named_if_both_reports_know(report, command, old,
     ycsbpy.write_document(report(**old), "old.json")
     ycsbpy.write_document(report(tls="on", build="new"), "new.json")
     result = CliRunner().invoke(app, [command, "old.json", "new.json"])
-    assert (result.exit_code, "TLS" in result.output) == (0, is_named)
+    assert (result.exit_code, "TLS was on" in result.output or "tls went" in result.output) == (0, is_named)

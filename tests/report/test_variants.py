@@ -59,13 +59,6 @@ def test_at_one_target_the_latency_decides() -> None:
     assert result(*runs, *runs).verdicts == ["Best p99: new (-50% against old)"]
 
 
-def test_runs_of_one_configuration_are_a_trend() -> None:
-    trend = result(point(50, label="c", day=3), point(100, label="a", day=1), point(100, label="b", day=2))
-    assert trend.verdicts == ["The last run against the 2 before it: slower (rate -50%)"]
-    assert [row[0][-1] for row in trend.table()[1:]] == ["a", "b", "c"]
-    assert '"x":"date"' in sweep_report(trend)
-
-
 def test_settings_that_change_together_are_one_variable() -> None:
     runs = [point(100, readproportion=a, updateproportion=b, keyprefix="x" * 90 + a) for a, b in ("01", "10")]
     assert len(result(*runs).variants[0].values) == 1

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import UsageError
+from ycsbpy.commands.report_history import collect_runs, write_history_reports
 from ycsbpy.report.export.function_formats import functions_csv
 from ycsbpy.report.files import write_file
 from ycsbpy.report.interleaved_result import InterleavedResult
@@ -15,11 +15,11 @@ from ycsbpy.report.page.run_report import write_html_report
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.storage.journal_folder import recover_report
 from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths, check_no_overwrites
-from ycsbpy.report.storage.report_sources import read_reports, read_runs
+from ycsbpy.report.storage.report_sources import read_reports
 from ycsbpy.report.sweep.state import HTML_REPORT_FILE, STATE_FILE, SweepState
 from ycsbpy.report.sweep.variants import group_runs_by_settings
 from ycsbpy.report.sweep_result import SweepResult
-from ycsbpy.wording import WarningLine
+from ycsbpy.report.trend.series import is_history
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,9 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
 
 __all__ = ["make_html_report", "read_sweep", "write_functions_csv", "write_sweep_reports"]
-
-_LOG_PROGRESS_EVERY_N_FILES = 50
-"""The number of reports read between progress messages."""
 
 
 def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: Notify) -> str:
@@ -51,10 +48,13 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
         return output
     if folder is not None and (folder / STATE_FILE).exists():
         result, output = read_sweep(folder, SweepState.read(folder)), output or str(folder / HTML_REPORT_FILE)
+        runs = result.points
     else:
-        result, output = _collect_reports(names, notify), output or str((folder or Path()) / "report.html")
+        reports = [name for name in names if Path(name).name != STATE_FILE] or names  # a glob may match the state file
+        runs, output = collect_runs(reports, notify), output or str((folder or Path()) / "report.html")
+        result = None if is_history(runs) else SweepResult(group_runs_by_settings(runs), is_sweep=False)
     documents = attach_description_to_paths(
-        "the JSON report", *names, *(point.file for point in result.points), folder and folder / STATE_FILE
+        "the JSON report", *names, *(run.file for run in runs), folder and folder / STATE_FILE
     )
     check_no_overwrites(
         documents,
@@ -63,8 +63,11 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
             *attach_description_to_paths("the CSV file", csv_file),
         ],
     )
-    notify(str(result))
-    write_sweep_reports(result, output, csv_file)
+    if result is None:
+        write_history_reports(runs, output, csv_file, notify)
+    else:
+        notify(str(result))
+        write_sweep_reports(result, output, csv_file)
     return output
 
 
@@ -87,18 +90,3 @@ def write_functions_csv(result: SweepResult, path: str) -> None:
     assert isinstance(result, InterleavedResult)
     text = functions_csv(result._paired_rows)  # noqa: SLF001  ours
     write_file(path, text, private=any(point.is_private for point in result.points))
-
-
-def _collect_reports(names: Sequence[str], notify: Notify) -> SweepResult:
-    points = {}
-    reports = [name for name in names if Path(name).name != STATE_FILE] or names  # a glob may match the state file
-    for number, run in enumerate(read_runs(reports), 1):
-        if run.is_ingest:
-            notify(WarningLine(f"{run.file} is left out, because --ingest has sent files, which have no latencies"))
-            continue
-        points[os.path.realpath(run.file)] = run
-        if not number % _LOG_PROGRESS_EVERY_N_FILES:
-            notify(f"read {number:,} reports …")
-    if not points:
-        raise UsageError("these reports have no runs to compare; name one at a time")
-    return SweepResult(group_runs_by_settings(list(points.values())), is_sweep=False)

@@ -19,11 +19,16 @@ def differing_values(settings: Sequence[Mapping[str, str]]) -> dict[str, list[st
     names = sorted({name for each in settings for name in each})
     found = {}
     for name in names:
-        unset = "DEFAULT" if name.startswith("mysql.session.") and name != "mysql.session.*" else None
+        unset = value_if_unset(name)
         values = [text for text in dict.fromkeys(each.get(name, unset) for each in settings) if text is not None]
         if len(values) > 1:
             found[name] = values
     return found
+
+
+def value_if_unset(name: str) -> str | None:
+    """Return what a setting counts as in a run that lacks it; ``None`` if that is unknown."""
+    return "DEFAULT" if name.startswith("mysql.session.") and name != "mysql.session.*" else None
 
 
 def differing_settings(settings: Sequence[Mapping[str, str]]) -> list[str]:

@@ -25,8 +25,8 @@ def compare_each_workload(old: Iterable[Run], new: Iterable[Run], gate: Gate, la
 
     Raises ``UsageError`` if no old run is another than the new ones, or if the runs lack a metric of the gate.
     """
-    new_runs = _without_copies(new)
-    old_runs = [run for run in _without_copies([*new_runs, *old]) if not any(run is each for each in new_runs)]
+    new_runs = without_copies(new)
+    old_runs = [run for run in without_copies([*new_runs, *old]) if not any(run is each for each in new_runs)]
     if not old_runs:
         raise UsageError("the old runs are the new ones, and a run cannot be compared with itself; make another run")
     groups: list[list[Run]] = []
@@ -81,7 +81,7 @@ def _has_same_title(first: Run, second: Run) -> bool:
     return bool(first.subject and second.subject and first.subject.work == second.subject.work)
 
 
-def _without_copies(runs: Iterable[Run]) -> list[Run]:
+def without_copies(runs: Iterable[Run]) -> list[Run]:
     """Return the first of each set of equal runs. Copies would look like separate runs that agree perfectly."""
     by_start: dict[float, list[Run]] = {}
     for run in runs:

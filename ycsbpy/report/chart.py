@@ -147,7 +147,7 @@ def render_chart(
     *,
     begin: float,
     end: float,
-    axis: Literal["time", "percentile", "rate", "names", "runs", "date"] = "time",
+    axis: Literal["time", "percentile", "rate", "names", "runs"] = "time",
     bands: Sequence[HighlightedXRange] = (),
     wall_s: float | None = None,
     names: Sequence[str] = (),
@@ -155,7 +155,7 @@ def render_chart(
     """Render a chart as an HTML ``<figure>`` with the id ``name``.
 
     - ``begin``, ``end``: the range of the x axis.
-    - ``axis``: what the x values mean. With ``"date"``, they are Unix times in seconds.
+    - ``axis``: what the x values mean.
     - ``names``: the labels for x = 0, 1, …, if ``axis`` is ``"names"``, or ``"runs"``, which labels only a few.
     - ``wall_s``: the Unix time at x = 0. If it is given, the chart also shows the time of day.
     """

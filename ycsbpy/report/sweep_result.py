@@ -9,16 +9,14 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import cached_property, partial
 from itertools import starmap
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy.comparison.caveats import describe_changed_scenarios, list_caveats, unequal_clients_warning
-from ycsbpy.comparison.compare import compare
 from ycsbpy.comparison.estimators import IndependentRuns
 from ycsbpy.comparison.gate import NO_GATE, Gate
 from ycsbpy.comparison.notes import describe_batches, describe_min_detectable_regression, too_few_runs_warning
 from ycsbpy.comparison.result import combine
-from ycsbpy.comparison.rows import OVERALL_METRICS, format_percent_change
+from ycsbpy.comparison.rows import OVERALL_METRICS
 from ycsbpy.comparison.run import Run
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
@@ -69,11 +67,12 @@ from ycsbpy.report.sweep.winner import (
     pick_winners,
     ranking_metric,
 )
-from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 from ycsbpy.wording import format_count, format_latency, format_rate, format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Sequence
+    from pathlib import Path
 
     from ycsbpy.comparison.estimators import Pairs
     from ycsbpy.comparison.result import Comparison
@@ -93,8 +92,6 @@ __all__ = [
 
 _NUMBER_PATTERN = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
 _URL_PATTERN = re.compile(r".*?://(.*@)?(?P<place>(?P<address>(?P<host>\[.*?\]|[^:/?]*)[^/?]*)/?(?P<path>.*))")
-_TREND_BASELINE_RUNS = 10
-"""When reports track one configuration over time, the latest run is compared with up to this many earlier runs."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -141,11 +138,6 @@ class SweepResult:
     def best(self) -> list[SweepVariant]:
         """The fastest configuration for each workload and data size, if its lead is statistically significant."""
         return [each.best for each in self._winners_per_workload if each.best is not None]
-
-    @property
-    def is_trend(self) -> bool:
-        """Whether the result tracks one configuration over time, as with a folder of nightly reports."""
-        return not self.is_sweep and not self.variants[0].values
 
     @cached_property
     def problems(self) -> tuple[Problem, ...]:
@@ -230,13 +222,7 @@ class SweepResult:
 
     @cached_property
     def verdicts(self) -> list[str]:
-        """The sweep's conclusions as sentences: how the servers compare, and which variants are best.
-
-        If the runs track a single configuration over time, the sentences instead compare the latest run with the
-        earlier runs.
-        """
-        if self.is_trend:
-            return list(self._compare_last_run_with_earlier())
+        """The sweep's conclusions as sentences: how the servers compare, and which variants are best."""
         counts = list(summarize_server_comparisons(self._server_changes))
         # The table already shows tests without a winner.
         is_in_table = bool(counts) and len(self._winners_per_workload) > 1
@@ -261,20 +247,10 @@ class SweepResult:
             notes.append(batches)
         return notes
 
-    @cached_property
+    @property
     def rows(self) -> tuple[SweepVariant, ...]:
-        """The rows of the result table: one per tested configuration.
-
-        If the result tracks a single configuration over time, as with nightly benchmarks, there is a row per run.
-        """
-        if not self.is_trend:
-            return self.variants
-        return tuple(
-            SweepVariant(
-                {"run": f"{_run_start_time(each):%Y-%m-%d %H:%M} {each.label or Path(each.file).stem}"}, (each,)
-            )
-            for each in self.points
-        )
+        """The rows of the result table: one per tested configuration."""
+        return self.variants
 
     @cached_property
     def _server_changes(self) -> list[ServerComparison]:
@@ -289,20 +265,19 @@ class SweepResult:
         """Return the result table as rows of text, starting with the header."""
         measured = [point for point in self.points if point.figures]
         rate = "capacity" if measured and all(point.capacity for point in measured) else f"{rate_unit(self.rows)}/s"
-        names = "run (UTC)" if self.is_trend else ", ".join(self.variants[0].values)
+        names = ", ".join(self.variants[0].values)
         return [[names, "runs", rate, "", "p50", "p99", "limited by"], *map(_variant_table_row, self.rows)]
 
     def to_pandas(self, *, runs: bool = False) -> Any:
         """Return a ``pandas.DataFrame`` with a row per tested configuration. Pass ``runs=True`` for a row per run."""
         return notebook.to_data_frame(self._export_rows(runs=runs), None)
 
-    def to_csv(self) -> str:
-        """Return the results as CSV text, with a row for each tested configuration.
+    def to_csv(self, *, runs: bool = False) -> str:
+        """Return the results as CSV text, with a row for each tested configuration, or with ``runs`` for each run.
 
-        If the result tracks a single configuration over time, there is a row per run. Text that a spreadsheet would
-        evaluate is prefixed with an apostrophe.
+        Text that a spreadsheet would evaluate is prefixed with an apostrophe.
         """
-        records = self._export_rows(runs=self.is_trend)
+        records = self._export_rows(runs=runs)
         names = list(dict.fromkeys(name for record in records for name in record))
         return format_csv([names, *([record.get(name) for name in names] for record in records)])
 
@@ -421,21 +396,6 @@ class SweepResult:
         for found in (work, clients):
             if texts := [f"{name}: {text}" for name, text in found.items() if text]:
                 yield texts[0] + (f" (also {format_count(len(texts) - 1, 'other row')})" if texts[1:] else "")
-
-    def _compare_last_run_with_earlier(self) -> Iterator[str]:
-        points = [point for point in self.points if point.figures][-_TREND_BASELINE_RUNS - 1 :]
-        if len(points) < 2 or not self.points[-1].figures:
-            return
-        comparison = compare(points[:-1], points[-1:])
-        proven = (PerformanceVerdict.FASTER, PerformanceVerdict.SLOWER)
-        words = [
-            f"{row.change.speed.value} ({row.name} {format_percent_change(row.change.change)})"
-            for row in comparison.rows
-            if row.change.speed in proven
-        ]
-        if comparison.work_difference:
-            words = [str(comparison.work_difference)]
-        yield f"The last run against the {len(points) - 1} before it: {', '.join(words) or 'no change is proven'}"
 
     @cached_property
     def _text_settings(self) -> set[str]:

@@ -110,7 +110,7 @@ def test_an_ended_sweep_is_resumed_in_its_default_folder(cluster, tmp_path, name
 def test_the_nightly_job_fails_when_the_stores_get_slower(tmp_path) -> None:
     from ycsbpy.minicluster import NullCluster
 
-    page = (Path(__file__).parents[3] / "docs/guide/compare.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/guide/nightly.md").read_text()
     script = re.search(r"```bash\n(.*?)```", page, re.DOTALL)[1].replace("--duration 2m", "--duration 3s")
 
     def night(build, delay_us):
@@ -120,9 +120,12 @@ def test_the_nightly_job_fails_when_the_stores_get_slower(tmp_path) -> None:
             return subprocess.run(["sh", "-c", script], cwd=tmp_path, env=environment, check=False).returncode
 
     assert [night("one", 100_000), night("two", 100_000), night("three", 600_000)] == [0, 0, 5]
-    assert len(list((tmp_path / "nightly").iterdir())) == 2
+    (failed,) = tmp_path.glob("nightly/*.failed.json")
     assert "<failure" in (tmp_path / "gate.xml").read_text()
-    assert "The last run against the 2 before it: slower" in (tmp_path / "trend.html").read_text()
+    assert "against 2 runs since one: three: slower" in (tmp_path / "trend.html").read_text()
+    failed.rename(str(failed).replace(".failed", ""))
+    assert night("four", 600_000) == 0
+    assert len(list(tmp_path.glob("nightly/*[0-9].json"))) == 4
 
 
 @pytest.mark.parametrize(

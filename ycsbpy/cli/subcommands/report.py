@@ -22,7 +22,8 @@ __all__ = ["report"]
 def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> None:
     """Make an HTML report from the JSON reports of --json. The result is a single file that works offline.
 
-    Several runs are grouped by their settings. If all have the same settings, the report shows their trend over time.
+    For a history, such as a folder of nightly runs, it says when the performance changed, and judges the newest run.
+    Other runs are grouped by their settings, and ranked.
 
     This command also recovers a run: up to its last minute after kill -9, and all of it if its terminal was closed.
 

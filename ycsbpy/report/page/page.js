@@ -113,19 +113,6 @@ const AXES = {
     tick: short,
     text: (rate) => `${grouped(rate)} per second`,
   },
-  date: {
-    position: (seconds) => seconds,
-    ticks: (from, to, about) => {
-      const shift = -60 * new Date(from * 1000).getTimezoneOffset(); // days begin at the reader's midnight
-      return timeSteps(from + shift, to + shift, about).map((at) => at - shift);
-    },
-    tick: (seconds, step) => {
-      const date = new Date(seconds * 1000);
-      if (step < 86400 && (date.getHours() || date.getMinutes())) return date.toTimeString().slice(0, step < 60 ? 8 : 5);
-      return date.toLocaleDateString("en", { month: "short", day: "numeric" });
-    },
-    text: (seconds) => new Date(seconds * 1000).toLocaleString(),
-  },
 };
 
 // Return a category axis, with a name at each integer. A truncated name keeps its end, where names usually differ.

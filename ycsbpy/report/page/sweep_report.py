@@ -76,9 +76,7 @@ class _SweepChartPoint(NamedTuple):
 def sweep_report(result: SweepResult) -> str:
     """Render a sweep's result as a complete HTML page."""
     result = replace_urls_with_server_names(result)
-    size = format_count(len(result.points), "run")
-    if not result.is_trend:
-        size += f" of {format_count(len(result.variants), 'variant')}"
+    size = f"{format_count(len(result.points), 'run')} of {format_count(len(result.variants), 'variant')}"
     subject = _describe_sweep(result) or size
     kind = _choose_heading_class(result)
     lines = list_problems_and_gates(result)
@@ -119,16 +117,10 @@ def sweep_report(result: SweepResult) -> str:
     tables += _render_durability_section(result.rows) + _render_bottlenecks_section(result.rows)
     tables += _render_paragraph_section("Database calls", list_hit_ratios_and_data_rates(result.rows))
     if not result.variants[0].values:
-        parts += [
-            _render_trend_section(result.variants),
-            "<h2>Each run</h2>" if result.is_trend else "<h2>All runs</h2>",
-            tables,
-        ]
+        parts += ["<h2>All runs</h2>", tables]
     else:
         charts = _render_metric_vs_setting_charts(result.variants)
         parts += [*charts[:1], "<h2>Each variant</h2>", tables, *charts[1:]]
-        if not result.is_sweep:
-            parts.append(_render_trend_section(result.variants))
     parts.append(render_environment_section(result))
     return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
 
@@ -240,24 +232,6 @@ def _latency_throughput_chart(groups: Mapping[str, Sequence[SweepVariant]]) -> s
     )
     end = 1.05 * max(variant.figures[THROUGHPUT_METRIC_KEY].value for variant in variants)
     return render_chart("rates", "Latency against throughput", [panel], begin=0, end=end, axis="rate")
-
-
-def _render_trend_section(variants: Sequence[SweepVariant]) -> str:
-    """Render charts of throughput and latency by run date; empty if no configuration was run more than once."""
-    series = {}
-    for variant in variants:
-        if len(variant.points) > 1 and variant.figures:
-            title = variant.name if variant.values else ""
-            series[title] = [
-                _SweepChartPoint(run.started_s, SweepVariant({}, (run,))) for run in variant.points if run.started_s
-            ]
-    dates = [dot.x_coordinate for dots in series.values() for dot in dots]
-    if not dates:
-        return ""
-    margin = max(1.0, (max(dates) - min(dates)) / 30)
-    panels = [_build_metric_panel(series, name) for name in _METRIC_TITLES]
-    chart = render_chart("trend", "Trend", panels, begin=min(dates) - margin, end=max(dates) + margin, axis="date")
-    return f'<h2>Trend</h2>\n<p class="soft">Each dot is a run, with its 95 % interval.</p>\n{chart}'
 
 
 def _build_metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = False) -> ChartPanel:

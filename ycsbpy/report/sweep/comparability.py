@@ -101,7 +101,7 @@ def choose_side_setting(values: Sequence[Mapping[str, str]], *, is_interleaved: 
     varied = differing_settings(values)
     if CHECKOUT_SETTING_NAME in varied:
         return CHECKOUT_SETTING_NAME
-    servers = (name for name in values[0] if name in varied and (_is_address(name) or name.startswith("env.")))
+    servers = (name for name in values[0] if name in varied and (is_address(name) or name.startswith("env.")))
     return next(servers, varied[0] if is_interleaved and len(varied) == 1 else "")
 
 
@@ -119,7 +119,7 @@ def describe_sides(setting: str, values: Iterable[str]) -> str:
 
 def check_gate_sees_all_servers(values: Sequence[Mapping[str, str]], side: str) -> None:
     """Raise ``UsageError`` if a varied address or database only adds rows, so that a gate would never compare it."""
-    if name := next((name for name in differing_settings(values) if _is_address(name) and name != side), ""):
+    if name := next((name for name in differing_settings(values) if is_address(name) and name != side), ""):
         order = list(values[0])
         can_lead = side != CHECKOUT_SETTING_NAME and order.index(name) > order.index(side)
         advice = f"put {format_command('--vary', name)} first" if can_lead else f"do not vary {side}"
@@ -132,7 +132,7 @@ def check_gate_sees_all_servers(values: Sequence[Mapping[str, str]], side: str) 
 def find_varied_server_setting(values: Sequence[Mapping[str, str]]) -> str:
     """Return a setting that switches between servers, whatever the settings' order; empty if there is none."""
     varied = differing_settings(values)
-    names = sorted(filter(_is_address, varied), key=lambda name: name != CHECKOUT_SETTING_NAME)
+    names = sorted(filter(is_address, varied), key=lambda name: name != CHECKOUT_SETTING_NAME)
     names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
     return next(iter(names), "")
 
@@ -148,11 +148,11 @@ def server_choice(values: Mapping[str, str]) -> tuple[str, ...]:
     return tuple(
         value
         for name, value in values.items()
-        if _is_address(name) or name in ("file", "label") or name.startswith("env.")
+        if is_address(name) or name in ("file", "label") or name.startswith("env.")
     )
 
 
-def _is_address(name: str) -> bool:
+def is_address(name: str) -> bool:
     return name in ("database", SERVER_COLUMN_NAME, CHECKOUT_SETTING_NAME) or name.endswith(
         (".pd", *ADDRESS_PROPERTY_SUFFIXES)
     )
