@@ -32,8 +32,8 @@ def test_programs(name, tmp_path):
     path = unpacked(RELEASES[-1], "examples", tmp_path) / name
     if path.stem == "grow_a_cluster":
         assert "\nbalanced\n10000 records are there" in python(tmp_path, path, "minicluster")
-    elif path.stem == "moving_hot_range":  # a workload's file, and no program
-        assert "Count: 20," in python(tmp_path, "-m", "ycsbpy", "run", "memory", "-P", path, *SMALL)
+    elif path.stem in ("moving_hot_range", "feeds"):  # a workload's file, and no program
+        assert "Count: 20," in python(tmp_path, "-m", "ycsbpy", "run", "memory", "-P", path, "--target", "0", *SMALL)
     else:
         assert " ops/s " in python(tmp_path, path)
 
