@@ -11,7 +11,7 @@ import math
 import ycsbpy
 
 HOUR_S = 5
-RATES = [600 - 400 * math.cos(2 * math.pi * hour / 24) for hour in range(25)]  # 200 a second at night, 1,000 at noon
+RATES = [round(600 - 400 * math.cos(2 * math.pi * hour / 24)) for hour in range(25)]  # per second; highest at noon
 WAVE = [(0, RATES[0]), *((HOUR_S, rate) for rate in RATES[1:])]
 DEFAULTS = {"stages": WAVE, "arrivals": "poisson", "threadcount": 32}
 
