@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 from phasekit import MS, OK, SECOND, go, taking
 
+import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.stages import parse_stages
@@ -48,6 +49,12 @@ def stages_of(value):
 def test_stages_may_be_pairs_of_numbers() -> None:
     pairs = [(0, 1e-5), [1.5, 200], (timedelta(minutes=1), 0.25), ("2s", 3), "1s:4"]
     assert stages_of(pairs) == stages_of("0:0.00001, 1500ms:200, 1m:0.25, 2:3, 1:4")
+
+
+def test_a_sweep_varies_stages_that_are_pairs() -> None:
+    profiles = [[(0, rate), (0.01, rate)] for rate in (1000, 2000)]
+    result = ycsbpy.sweep("workloadc", database="memory", vary={"stages": profiles}, recordcount=10, repeat=1)
+    assert [variant.values["stages"] for variant in result.variants] == ["0:1000,0.01:1000", "0:2000,0.01:2000"]
 
 
 @pytest.mark.parametrize("wrong", [[(1, 2, 3)], [(1,)], [()], (30, 1000), [(-1, 5)], [(1, math.nan)], [(1, None)]])

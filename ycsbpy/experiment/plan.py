@@ -20,6 +20,7 @@ from ycsbpy.comparison.rows import CAPACITY_METRIC_NAME, PERCENTILES, STORE_METR
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.builtin_workloads import find_builtin_workload, is_scenario_script
+from ycsbpy.config.config import to_property_text
 from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
@@ -813,7 +814,7 @@ def _format_setting_value(value: object) -> str:
     if isinstance(value, IsolatedPlugin):
         return value
     if isinstance(value, list | tuple):
-        return ",".join(map(str, value))
+        return to_property_text(value)
     if isinstance(value, type):
         return value.__name__ if issubclass(value, Workload) else database_as_text(value)
     return value.name if isinstance(value, Scenario) else str(value).lower() if isinstance(value, bool) else str(value)
