@@ -1,5 +1,7 @@
 """Inputs beyond the limits are refused with one line, before any work."""
 
+import gzip
+import json
 import subprocess
 import sys
 
@@ -11,7 +13,9 @@ from hypothesis import strategies as st
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import PROPERTY_TABLE, RunSettings, WorkloadSettings, load_config
+from ycsbpy.config.input_files import MIB, read_json
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.windows import Window
 from ycsbpy.processes import memory_limit
 
 
@@ -22,6 +26,9 @@ def folder(tmp_path_factory):
         file.truncate(2**32)
     (folder / "many").write_text("".join(f"p{number}=1\n" for number in range(60_000)))
     (folder / "doubling").write_text("label=${p0}\n" + "".join(f"p{n}=${{p{n + 1}}}${{p{n + 1}}}\n" for n in range(60)))
+    (folder / "slos").write_text("slo=" + ",".join(f"p99<{number}s" for number in range(1, 10_001)))
+    (folder / "repeats.csv").write_text("key,op,size,op_count\nk,GET,10,200\n" + "k,GET,10,1000000\n" * 100)
+    (folder / "lists.json.gz").write_bytes(gzip.compress(b"[") + gzip.compress(b"[]," * MIB) * 80)
     return folder
 
 
@@ -36,6 +43,9 @@ def folder(tmp_path_factory):
         ("load memory -P workloada -p fieldlength=100000000", "the limit is 67108864"),
         ("load memory -P workloada -p fieldlength=10000 -p batch.size=65536", "the limit is 268435456"),
         ("load memory -P workloada -p fieldlength=500000 --threads 500", "the records in flight would need"),
+        ("run memory -P workloada -P slos", "the maximum is 1000"),
+        ("replay repeats.csv memory", "repeats.csv:3: op_count adds up to more than the limit"),
+        ("report lists.json.gz", "too many values"),
         ("run memory -P workloada --threads 1000000", "the maximum is 100000"),
         ("run memory -P workloada -p recordcount=1000000000000", "the limit here is 3.0 GiB"),
         ("trace -P workloadc --seed 1 --from 9999999999 --target 1 --arrivals poisson", "this rate is 8640000"),
@@ -49,6 +59,35 @@ def test_limits(folder, monkeypatch, line, message):
     assert result.exit_code == 2, result.output
     [error] = result.output.splitlines()
     assert message in error
+
+
+@pytest.mark.parametrize(
+    ("call", "message"),
+    [
+        (lambda: ycsbpy.run("workloada", database="memory", slo=["p99<1s"] * 10_000), "the maximum is 1000"),
+        (lambda: ycsbpy.replay("repeats.csv", database="memory"), "op_count adds up"),
+        (lambda: ycsbpy.read_document("lists.json.gz"), "too many values"),
+    ],
+    ids=["slos", "op_count", "report"],
+)
+def test_limits_in_python(folder, monkeypatch, call, message):
+    monkeypatch.chdir(folder)
+    with pytest.raises(UsageError, match=message):
+        call()
+
+
+def test_a_part_of_a_trace_with_many_repeats_is_replayed(folder):
+    assert ycsbpy.replay(folder / "repeats.csv", database="memory", operationcount=500).accounting.done == 500
+
+
+def test_the_densest_time_series_is_read(tmp_path, monkeypatch):
+    second = 10**9
+    windows = [Window(start, start + second).to_json() for start in range(0, 200_000 * second, second)]
+    (tmp_path / "long.json").write_text(json.dumps(windows, separators=(",", ":")))
+    assert len(read_json(tmp_path / "long.json", 2048 * MIB)) == len(windows)
+    monkeypatch.setattr(memory_limit, "memory_limit", lambda: 16 * MIB)
+    with pytest.raises(UsageError, match="reading it would need"):
+        read_json(tmp_path / "long.json", 2048 * MIB)
 
 
 FILLS = """

@@ -86,7 +86,7 @@ def prepare_trace_replay(
         capabilities.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
     )
     with closing(DiskBackedTrace()) as store, closing(TraceStream(files, config.text("table"))) as stream:
-        with closing(TraceReader(files, config.text("table"))) as reader:
+        with closing(TraceReader(files, config.text("table"), limits_repeats=not is_limited)) as reader:
             needed = _read_trace_up_to_run_limit(reader, limits, speed_used, notify)
             first = next(needed)
             is_timed = speed_used and first.timestamp_s is not None

@@ -22,6 +22,7 @@ import webencodings
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
+from ycsbpy.processes.memory_limit import memory_shortage_message
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
@@ -45,6 +46,9 @@ NOT_UTF8 = "the text is not UTF-8, but perhaps Latin-1 or Windows-1252; save the
 
 _NOT_TEXT = "is not a text file in UTF-8, or in UTF-16 with a byte order mark"
 _READ_CHUNK_SIZE = 2**16
+_MAX_DENSE_JSON_VALUES, _MIN_CHARS_PER_JSON_VALUE = 1_000_000, 4
+"""The densest part of a report, a second without operations, has over 4 characters for each comma and bracket."""
+_MIN_BYTES_PER_JSON_VALUE = 32
 _NON_JSON_OUTPUT_PREFIXES = {
     "<!doctype html>": "a web page",
     "*****": "the printed result",
@@ -80,9 +84,14 @@ def read_text(path: str | PathLike[str], limit: int, display_name: str = "", *, 
 
     Pass ``decompress=False`` for a file that is never compressed, which saves the time to import the decompressors.
     """
-    display_name = display_name or path_for_display(path)
+    return "".join(_read_limited_blocks(path, limit, display_name or path_for_display(path), decompress=decompress))
+
+
+def _read_limited_blocks(
+    path: str | PathLike[str], limit: int, display_name: str, *, decompress: bool
+) -> Iterator[str]:
     too_large = UsageError(f"{display_name}: is too large; the limit is {limit / MIB:,g} MiB")
-    blocks, size = [], 0
+    size = 0
     with suppress(OSError, ValueError):  # reading reports these
         if str(path) != "-" and Path(path).stat().st_size > limit:
             raise too_large
@@ -92,8 +101,7 @@ def read_text(path: str | PathLike[str], limit: int, display_name: str = "", *, 
             raise too_large
         if "\0" in block:
             raise UsageError(f"{display_name}: {_NOT_TEXT}")
-        blocks.append(block)
-    return "".join(blocks)
+        yield block
 
 
 def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tuple[int, str], None, None]:
@@ -130,7 +138,7 @@ def numbered_line_batches(path: str | PathLike[str], max_length: int) -> Generat
 
 def read_json(path: str | PathLike[str], limit: int) -> Any:
     """Read a file of at most ``limit`` characters with ``parse_json``. Raises ``UsageError``."""
-    text = read_text(path, limit)
+    text = _read_json_text(path, limit)
     if form := next((form for beginning, form in _NON_JSON_OUTPUT_PREFIXES.items() if text.startswith(beginning)), ""):
         raise UsageError(f"{path_for_display(path)}: is {form}; give the JSON report of the run, which --json writes")
     try:
@@ -138,6 +146,27 @@ def read_json(path: str | PathLike[str], limit: int) -> Any:
         return parse_json(text)
     except ValueError as error:
         raise UsageError(f"{path_for_display(path)}: {error}") from None
+
+
+def _read_json_text(path: str | PathLike[str], limit: int) -> str:
+    """Read a JSON file, but stop as soon as its values would need far more memory than a report's, or than there is.
+
+    Each value but the first follows a comma or a bracket, so counting those needs no parser.
+    """
+    display_name = path_for_display(path)
+    blocks, size, values = [], 0, 0
+    for block in _read_limited_blocks(path, limit, display_name, decompress=True):
+        blocks.append(block)
+        size += len(block)
+        values += sum(map(block.count, ",[{"))
+        if values > _MAX_DENSE_JSON_VALUES + size // _MIN_CHARS_PER_JSON_VALUE:
+            raise UsageError(
+                f"{display_name}: has too many values for a file of ycsbpy; the limit is {_MAX_DENSE_JSON_VALUES:,} "
+                f"plus one for every {_MIN_CHARS_PER_JSON_VALUE} characters"
+            )
+    if lack := memory_shortage_message("reading it", 2 * size + _MIN_BYTES_PER_JSON_VALUE * values):
+        raise UsageError(f"{display_name}: {lack}")
+    return "".join(blocks)
 
 
 def parse_json(text: str) -> Any:

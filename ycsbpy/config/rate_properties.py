@@ -68,6 +68,7 @@ RATE_PROPERTIES = (
         "all operations or of one kind), the errors in percent, or the throughput (rate, per second or in percent of "
         "the target rate). A run that misses an SLO has exit code 5.",
         _RUN_DOC_SECTION,
+        maximum=1000,
         flag="--slo",
         example="READ.p99<5ms,errors<0.1%,rate>=99%",
         unset="no SLOs",

@@ -26,6 +26,7 @@ FilePath = str | os.PathLike[str]
 _MAX_LINE_BYTES = 65 * MIB  # the largest record, with its names
 _MAX_PREAMBLE_BYTES = MIB
 _MAX_LINES_BEFORE_HEADER = 100
+_MAX_REPEATS, _MAX_MEAN_OP_COUNT = 1_000_000, 50
 _UNKNOWN_FORMAT_MESSAGE = (
     'not a trace; expected lines like {"kind": "read", "key": "a"}, '
     "Twitter's CSV (time,key,key size,value size,client,operation,TTL), "
@@ -41,10 +42,11 @@ def trace_paths(trace: FilePath | Sequence[FilePath]) -> list[FilePath]:
 class TraceReader:
     """Reads the operations of one or more trace files in a single pass. Each file's format is detected separately.
 
-    Raises ``UsageError`` with the location of an invalid line.
+    Raises ``UsageError`` with the location of an invalid line. With ``limits_repeats``, it also does so if ``op_count``
+    makes a few lines into so many operations that they could fill a disk.
     """
 
-    def __init__(self, trace: FilePath | Sequence[FilePath], table: str) -> None:
+    def __init__(self, trace: FilePath | Sequence[FilePath], table: str, *, limits_repeats: bool = False) -> None:
         paths = trace_paths(trace)
         if not paths:
             raise UsageError("a replay needs the file of a trace")
@@ -55,6 +57,7 @@ class TraceReader:
         self.first_unordered = ""
         """The location of the first out-of-order timestamp; empty if there is none so far."""
         self.is_at_end = False
+        self._limits_repeats = limits_repeats
         self._files: list[_TraceFile] = []
         for path in paths[1:]:  # a run with a limit may reach them late, or never
             if str(path) != "-" and (os.path.isfile(path) or not os.path.exists(path)):  # noqa: PTH110, PTH113
@@ -62,9 +65,16 @@ class TraceReader:
 
     def __iter__(self) -> Iterator[TraceRequest]:
         is_first, last_at = True, None
+        operations_left = _MAX_REPEATS
         for path in self._paths:
             self._files.append(file := _TraceFile(path, self._table))
             for number, requests in file:
+                operations_left += _MAX_MEAN_OP_COUNT - len(requests)
+                if operations_left < 0 and self._limits_repeats:
+                    raise UsageError(
+                        f"{file.name}:{number}: op_count adds up to more than the limit of {_MAX_REPEATS:,} plus "
+                        f"{_MAX_MEAN_OP_COUNT} for each line; replay a part with --duration or operationcount"
+                    )
                 at = requests[0].timestamp_s
                 if at != last_at and not is_first:
                     if at is None or last_at is None:
