@@ -24,7 +24,7 @@ from harness import machine
 from rounds import ratios, with_range
 from servers import Redis
 
-MAX_RATIO = 5
+MAX_RATIO = 3
 TEN_FIELDS = [(f"field{number}", "x" * 100) for number in range(10)]
 CASES = {
     "write one field": ("insert small field0=value", "HSET usertable/small field0 value"),

@@ -15,8 +15,11 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import PROPERTY_TABLE, RunSettings, WorkloadSettings, load_config
 from ycsbpy.config.input_files import MIB, read_json
 from ycsbpy.errors import UsageError
+from ycsbpy.jobs.event_loop import JobEventLoop
 from ycsbpy.measure.windows import Window
 from ycsbpy.processes import memory_limit
+
+LONG_SCANS = "-P workloade -p recordcount=100000 -p maxscanlength=100000 --threads 128"
 
 
 @pytest.fixture(scope="module")
@@ -29,6 +32,7 @@ def folder(tmp_path_factory):
     (folder / "slos").write_text("slo=" + ",".join(f"p99<{number}s" for number in range(1, 10_001)))
     (folder / "repeats.csv").write_text("key,op,size,op_count\nk,GET,10,200\n" + "k,GET,10,1000000\n" * 100)
     (folder / "lists.json.gz").write_bytes(gzip.compress(b"[") + gzip.compress(b"[]," * MIB) * 80)
+    (folder / "lists.jsonl").write_text('{"kind": "read", "key": "a", "more": [' + "[]," * 5_000_000 + "[]]}")
     return folder
 
 
@@ -45,6 +49,11 @@ def folder(tmp_path_factory):
         ("load memory -P workloada -p fieldlength=500000 --threads 500", "the records in flight would need"),
         ("run memory -P workloada -P slos", "the maximum is 1000"),
         ("replay repeats.csv memory", "repeats.csv:3: op_count adds up to more than the limit"),
+        ("replay lists.jsonl memory", "too many brackets"),
+        (f"run sqlite -p sqlite.db=none.db {LONG_SCANS}", "the scans in flight would need"),
+        pytest.param(
+            "sweep memory -P workloada --vary seed=1,2" + " --fail-on p99+5%" * 101, "the limit is 100", id="gate"
+        ),
         ("report lists.json.gz", "too many values"),
         ("run memory -P workloada --threads 1000000", "the maximum is 100000"),
         ("run memory -P workloada -p recordcount=1000000000000", "the limit here is 3.0 GiB"),
@@ -67,13 +76,42 @@ def test_limits(folder, monkeypatch, line, message):
         (lambda: ycsbpy.run("workloada", database="memory", slo=["p99<1s"] * 10_000), "the maximum is 1000"),
         (lambda: ycsbpy.replay("repeats.csv", database="memory"), "op_count adds up"),
         (lambda: ycsbpy.read_document("lists.json.gz"), "too many values"),
+        (
+            lambda: ycsbpy.run(
+                "workloade",
+                database="sqlite",
+                properties={"sqlite.db": "none.db"},
+                threads=128,
+                recordcount=10**9,
+                maxscanlength=10**9,
+            ),
+            "the scans in flight",
+        ),
     ],
-    ids=["slos", "op_count", "report"],
+    ids=["slos", "op_count", "report", "scans"],
 )
 def test_limits_in_python(folder, monkeypatch, call, message):
     monkeypatch.chdir(folder)
     with pytest.raises(UsageError, match=message):
         call()
+
+
+@pytest.mark.parametrize(
+    ("more", "exit_code"),
+    [
+        ("-p engine=python", 2),
+        ("", 0),
+        ("-p engine=python --threads 16", 0),
+        ("-p engine=python --target 1", 0),
+        ("-p engine=python -p recordcount=1000", 0),
+        ("-p engine=python -p readallfields=false", 0),
+        ("-p engine=python -p scanlengthdistribution=zipfian", 0),
+    ],
+)
+def test_only_scans_that_cannot_fit_are_refused(monkeypatch, more, exit_code):
+    monkeypatch.setattr(memory_limit, "memory_limit", lambda: 3 * 2**30)
+    result = CliRunner().invoke(app, f"run --pd 127.0.0.1:1 {LONG_SCANS} {more} --dry-run".split())
+    assert (result.exit_code, "the scans in flight" in result.output) == (exit_code, bool(exit_code))
 
 
 def test_a_part_of_a_trace_with_many_repeats_is_replayed(folder):
@@ -124,6 +162,14 @@ def test_a_full_memory_ends_the_command_in_one_line(tmp_path, monkeypatch, line)
     result = CliRunner().invoke(app, line.split())
     assert result.exit_code == 1
     assert result.output.splitlines()[-1].startswith("ycsbpy: out of memory: the database memory is full; the limit")
+
+
+def test_connections_that_lack_memory_are_logged_once_without_a_traceback(caplog):
+    loop = JobEventLoop()
+    for error in (MemoryError(), MemoryError(), ValueError()):
+        loop.call_exception_handler({"message": "Fatal error on transport", "exception": error})
+    loop.close()
+    assert [bool(record.exc_info) for record in caplog.records] == [False, True]
 
 
 def test_a_full_memory_fails_only_its_run_of_a_sweep(monkeypatch):

@@ -19,6 +19,8 @@ LIMITS = {
     "| An operation in a trace": "workload.trace_formats.request: MAX_KEY_BYTES MAX_TTL MAX_SCAN_LENGTH",
     "| `op_count`": "workload.trace_formats.reader: _MAX_REPEATS _MAX_MEAN_OP_COUNT",
     "| Input of `shell`": "cli.shell.language: MAX_SCAN_RECORDS",
+    "| A line of JSON": "config.json_lines: _MAX_BRACKETS",
+    "| Conditions": "comparison.gate: _MAX_CONDITIONS",
     "| Workers": "config.shard: MAX_SHARDS",
     "| Sweep": "experiment.plan: _MAX_SETTING_COMBINATIONS _MAX_RUNS",
     "| Target rate": "config.stages: MAX_RATE",

@@ -266,7 +266,7 @@ def test_memory_does_not_grow_with_the_trace(job_of):
         finally:
             tracemalloc.stop()
 
-    assert peak(100) + 50_000 > peak(10_000)
+    assert peak(6000) + 50_000 > peak(20_000)  # each is several blocks of input
 
 
 def test_a_long_file_is_read_during_the_run(job_of, monkeypatch):

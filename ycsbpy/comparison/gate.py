@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 GateResult = Literal["passed", "failed", "inconclusive"]
 
+_MAX_CONDITIONS = 100
 _REGRESSION_THRESHOLD_PATTERN = re.compile(
     r"(?P<name>rate|capacity|cpu|written|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
@@ -104,6 +105,8 @@ class Gate:
     def parse(cls, fail_on: str | Sequence[str], *, fail_inconclusive: bool = True) -> Gate:
         """Parse one or more conditions, such as ``p99 +5%``. Raises ``UsageError``."""
         texts = [fail_on] if isinstance(fail_on, str) else fail_on
+        if len(texts) > _MAX_CONDITIONS:
+            raise UsageError(f"--fail-on: {len(texts):,} conditions are too many; the limit is {_MAX_CONDITIONS}")
         return cls(tuple(dict.fromkeys(map(RegressionThreshold.parse, texts))), fail_inconclusive)
 
     @property

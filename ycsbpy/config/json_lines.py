@@ -15,10 +15,15 @@ __all__ = ["field_error", "get_enum_field", "get_field_of_type", "parse_json_obj
 
 _ChoiceT = TypeVar("_ChoiceT")
 
+_MAX_BRACKETS = 4_000_000
+"""Each may open a list, which needs twenty times the memory of its text."""
+
 
 def parse_json_object(line: str) -> dict[str, Any]:
     """Parse a line as a JSON object, and convert its keys to lower case."""
     require_utf8(line)
+    if len(line) > _MAX_BRACKETS and line.count("[") + line.count("{") > _MAX_BRACKETS:
+        raise ValueError(f"the line has too many brackets; the limit is {_MAX_BRACKETS:,}")
     try:
         value = parse_json(line)
     except ValueError as error:

@@ -44,6 +44,15 @@ class JobEventLoop(uvloop.Loop):
         """When ``_tls_transports`` grows beyond this size, its closed transports are removed."""
         self._pymongo_protocols: WeakSet[Any] = WeakSet()
         """The asyncio protocol objects of PyMongo's connections."""
+        self._has_logged_memory_error = False
+
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        """Log a lack of memory once and in one line, instead of a traceback for each connection."""
+        if not isinstance(context.get("exception"), MemoryError):
+            super().default_exception_handler(context)
+        elif not self._has_logged_memory_error:
+            self._has_logged_memory_error = True
+            super().default_exception_handler({"message": "warning: the client has run out of memory"})
 
     async def create_connection(self, protocol_factory: Any, *arguments: Any, **options: Any) -> Any:
         def new_protocol() -> Any:

@@ -6,7 +6,10 @@ import math
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflicting_properties_error
+from ycsbpy.jobs.database import make_database
+from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
+from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
 from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
@@ -49,6 +52,31 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
             config, f"{lack}; lower one of them", "threadcount", "batch.size", "fieldlength", "fieldcount"
         )
     _check_dataset_fits_in_memory(job, kept, record)
+    if job.command == "run" and not (settings.target or settings.stages):  # at a target rate, most clients may be idle
+        _check_scans_fit_in_memory(job, in_flight, record)
+
+
+def _check_scans_fit_in_memory(job: Job, clients: float, record_bytes: int) -> None:
+    """A client in Python holds all rows of its scan, and long scans soon occupy all clients."""
+    config, core = job.config, settings_of(job.workload)
+    if core is None or not config.number("scanproportion"):
+        return
+    span = core.maxscanlength - core.minscanlength
+    mean_length = core.minscanlength + span / (2 if core.scanlengthdistribution == "uniform" else 1 + math.log1p(span))
+    rows = min(mean_length, core.recordcount / 2)  # on average, a scan starts in the middle of the table
+    row_bytes = max(record_bytes, _RECORD_OVERHEAD_BYTES + _FIELD_OVERHEAD_BYTES * len(core.fieldnames))
+    if not core.readallfields:
+        row_bytes //= len(core.fieldnames)
+    lack = memory_shortage_message("the scans in flight", int(clients * rows * row_bytes))
+    if lack and _sends_concurrently_from_python(job):
+        raise conflicting_properties_error(config, f"{lack}; lower one of them", "threadcount", "maxscanlength")
+
+
+def _sends_concurrently_from_python(job: Job) -> bool:
+    driver = make_database(job.database, job.database_config, job.driver).driver_for_config_validation()
+    if driver is None or driver.name == "memory":  # it ends each scan before the next begins
+        return False
+    return bool(why_native_engine_cannot_run(driver, job.workload, phase_plans(job, load_first=False)[-1]))
 
 
 def _check_dataset_fits_in_memory(job: Job, records: int, record_bytes: int) -> None:
