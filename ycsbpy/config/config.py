@@ -871,8 +871,8 @@ def to_property_text(value: object) -> str:
         return ",".join(
             ":".join(map(to_property_text, item)) if isinstance(item, (list, tuple)) else str(item) for item in value
         )
-    if hasattr(value, "tolist") and getattr(value, "ndim", 0):  # an array of NumPy
-        return to_property_text(value.tolist())
+    if hasattr(value, "tolist") and isinstance(items := value.tolist(), list):  # an array of NumPy
+        return to_property_text(items)
     if isinstance(value, (int, float, AllowedErrors, MeasurementInterval)):
         return format_value(value)
     return str(value)
