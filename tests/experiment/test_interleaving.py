@@ -51,7 +51,7 @@ def invoke(words):
         (f"{REDIS} --vary threads=1,2", "needs --server"),
         ("redis://127.0.0.1:1 -P workloada --server false --repeat 2", "only address"),
         ("'redis://db.invalid:${SWEEP_PORT}' -P workloada --server false --repeat 2", "only address"),
-        ("memory -P workloada --vary threads=1,2 --markdown", "compare servers"),
+        ("memory -P workloada --vary threads=1,2 --junit gate.xml", "compare servers"),
         ("memory -P workloada --vary go-ycsb=a,b", "go:memory"),
     ],
 )

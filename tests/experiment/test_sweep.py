@@ -85,7 +85,7 @@ def test_the_page_says_what_was_measured_and_has_a_chart_before_the_table(tmp_pa
     sweep(suite=True, vary={"threads": [1, 2]}, out=tmp_path, **SMALL)
     page = (tmp_path / "sweep.html").read_text()
     assert "<title>Workloads A, B, C, D, E and F on memory, by threadcount</title>" in page
-    assert page.index("Best throughput for workload a") < page.index('id="values-rate"') < page.index("<table")
+    assert page.index('class="curves"') < page.index("Best throughput for workload a") < page.index("<table")
 
 
 def test_values_stay_text(tmp_path, monkeypatch) -> None:

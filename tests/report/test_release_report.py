@@ -20,7 +20,7 @@ from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.storage.report_sources import NamedReport
 from ycsbpy.report.sweep.server_comparison import server_comparison_table
 from ycsbpy.report.sweep.variants import SweepVariant
-from ycsbpy.report.sweep_result import SweepResult, replace_urls_with_server_names
+from ycsbpy.report.sweep_result import SweepResult, with_names_for_people
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS, CHECKSUM_PROPERTY
 from ycsbpy.statistics.comparison import MetricWithUncertainty
@@ -103,7 +103,7 @@ def test_new_is_compared_with_old_for_each_test_and_thread_count():
     for text in (str(result), sweep_report(result)):
         assert all(part in text for part in ("db2 (new) against db1 (old)", "-50%", "within ±"))
         assert "no difference" not in text
-        assert text.count(format_rate(variants[2].figures["rate"].value / 2)) == 1
+    assert str(result).count(format_rate(variants[2].figures["rate"].value / 2)) == 1
     assert "QPS" in sweep_report(result)
 
 
@@ -193,7 +193,7 @@ def test_runs_that_miss_more_rows_do_different_work(old, new, is_fair):
 )
 def test_servers_of_one_version_are_named_by_their_urls(urls, names):
     result = SweepResult(tuple(variant(report(), database=f"tidb://{url}") for url in urls))
-    assert [each.name for each in replace_urls_with_server_names(result).variants] == names
+    assert [each.name for each in with_names_for_people(result).variants] == names
 
 
 @pytest.mark.parametrize("name", ["threadcount", "recordcount", "fieldlength", "workload", "weight.buy"])

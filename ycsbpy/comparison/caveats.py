@@ -1,4 +1,4 @@
-"""The reasons to doubt a comparison or a sweep. Each rule looks at all runs, and names them by ``Run.file``."""
+"""The reasons to doubt a comparison or a sweep. Each rule looks at all runs, and names those that it concerns."""
 
 from __future__ import annotations
 
@@ -20,22 +20,29 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.server_info import DatabaseSetup
 
+    NameRuns = Callable[[Sequence[Run], Sequence[Run]], str]
+    """Names some runs among those that a rule looks at; empty for none."""
+
 _MAX_DIFFERENCES_SHOWN = 12
 _PLACES_BY_ENGINE = {"native": "in the native engine", "python": "in Python", "mixed": "partly in Python"}
 
 
-def list_caveats(runs: Sequence[Run], varied: Collection[str] = ()) -> Iterator[Problem]:
+def _list_files(chosen: Sequence[Run], _among: Sequence[Run]) -> str:
+    return format_truncated_list(run.file for run in chosen)
+
+
+def list_caveats(runs: Sequence[Run], varied: Collection[str] = (), name: NameRuns = _list_files) -> Iterator[Problem]:
     """Yield the warnings that hold for any set of runs. The settings in ``varied`` differ on purpose."""
     measured = [run for run in runs if run.figures]
     rules = (
-        (ProblemKind.UNEQUAL_RUNS, describe_changed_scenarios(measured, varied)),
-        (ProblemKind.UNEQUAL_RUNS, _unequal_connections_and_loads(measured, varied)),
-        (ProblemKind.LIMITED_BY_THE_CLIENT, _limited_clients(measured)),
-        (ProblemKind.BUSY_MACHINE, _busy_machines(measured)),
-        (ProblemKind.UNEQUAL_WRITES, _unequal_durability(measured)),
+        (ProblemKind.UNEQUAL_RUNS, describe_changed_scenarios(measured, varied, name)),
+        (ProblemKind.UNEQUAL_RUNS, _unequal_connections_and_loads(measured, varied, name)),
+        (ProblemKind.LIMITED_BY_THE_CLIENT, _limited_clients(measured, name)),
+        (ProblemKind.BUSY_MACHINE, _busy_machines(measured, name)),
+        (ProblemKind.UNEQUAL_WRITES, _unequal_durability(measured, name)),
         (ProblemKind.UNEQUAL_SERVERS, _unequal_servers(measured)),
-        (ProblemKind.DIFFERENT_PATHS, _different_paths(measured)),
-        (ProblemKind.NOT_A_BENCHMARK, _embedded_stores(runs)),
+        (ProblemKind.DIFFERENT_PATHS, _different_paths(measured, name)),
+        (ProblemKind.NOT_A_BENCHMARK, _embedded_stores(runs, name)),
     )
     for kind, texts in rules:
         yield from (make_problem(kind, text) for text in texts)
@@ -55,59 +62,61 @@ def list_caveats_of_comparison(old: Sequence[Run], new: Sequence[Run]) -> Iterat
     yield from _unequal_stores(old[-1], new[-1])
 
 
-def _names(runs: Sequence[Run], applies: Callable[[Run], object]) -> str:
-    return format_truncated_list(run.file for run in runs if applies(run))
+def _names(runs: Sequence[Run], applies: Callable[[Run], object], name: NameRuns = _list_files) -> str:
+    return name([run for run in runs if applies(run)], runs)
 
 
-def describe_changed_scenarios(runs: Sequence[Run], varied: Collection[str]) -> Iterator[str]:
+def describe_changed_scenarios(
+    runs: Sequence[Run], varied: Collection[str], name: NameRuns = _list_files
+) -> Iterator[str]:
     """Yield how releases of ycsbpy have made the runs' statements or tables differ."""
     for scenario in scenarios_with_changed_statements({run.settings.get(CHECKSUM_PROPERTY) for run in runs}):
         yield f"{scenario} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the old runs"
     for scenario, identity in BUILTIN_SCENARIO_VERSIONS.items():
         of_load = {*identity.params_saved_since_first_release, *dict(identity.legacy_parameter_defaults)} - {*varied}
         settings = [run.settings for run in runs if run.settings.get(CHECKSUM_PROPERTY) == identity.script_checksum]
-        if names := ", ".join(name for name in differing_settings(settings) if name in of_load):
+        if names := ", ".join(each for each in differing_settings(settings) if each in of_load):
             yield f"the tables of {scenario} were loaded with different {names}"
     if len({run.has_legacy_redis_writes for run in runs}) > 1:
         yield (
-            f"{_names(runs, lambda run: run.has_legacy_redis_writes)}: an earlier ycsbpy wrote to Redis with Lua "
+            f"{_names(runs, lambda run: run.has_legacy_redis_writes, name)}: an earlier ycsbpy wrote to Redis with Lua "
             "scripts, and by default on one shared connection; that changes the results, so repeat the old runs"
         )
 
 
-def _unequal_connections_and_loads(runs: Sequence[Run], varied: Collection[str]) -> Iterator[str]:
+def _unequal_connections_and_loads(runs: Sequence[Run], varied: Collection[str], name: NameRuns) -> Iterator[str]:
     if len({run.is_table_ingested for run in runs}) > 1 and {*INGEST_PROPERTIES}.isdisjoint(varied):
-        names = _names(runs, lambda run: run.is_table_ingested)
+        names = _names(runs, lambda run: run.is_table_ingested, name)
         yield f"only the table of {names} was ingested, so its layout on disk and its caches differ"
-    if {"on", "off"} <= {run.tls for run in runs} and not any("ssl" in name or "tls" in name for name in varied):
-        names = _names(runs, lambda run: run.tls == "on")
+    if {"on", "off"} <= {run.tls for run in runs} and not any("ssl" in each or "tls" in each for each in varied):
+        names = _names(runs, lambda run: run.tls == "on", name)
         yield f"TLS was on in {names}, and off in other runs; it costs CPU time on the client and the server"
 
 
-def _limited_clients(runs: Sequence[Run]) -> Iterator[str]:
-    if names := _names(runs, lambda run: run.is_limited_by_client):
+def _limited_clients(runs: Sequence[Run], name: NameRuns) -> Iterator[str]:
+    if names := _names(runs, lambda run: run.is_limited_by_client, name):
         yield f"the client limited {names}: the database may do better; give the client more cores or its own machine"
 
 
-def _busy_machines(runs: Sequence[Run]) -> Iterator[str]:
-    if names := _names(runs, lambda run: run.limit_rule == "other_programs"):
+def _busy_machines(runs: Sequence[Run], name: NameRuns) -> Iterator[str]:
+    if names := _names(runs, lambda run: run.limit_rule == "other_programs", name):
         yield f"{names}: the server ran on the client's machine, which had no core left, so it can do better"
 
 
-def _unequal_durability(runs: Sequence[Run]) -> Iterator[str]:
+def _unequal_durability(runs: Sequence[Run], name: NameRuns) -> Iterator[str]:
     """Yield how writes are acknowledged if that differs, is known for only some runs, or for none of several."""
     writing = [run for run in runs if run.has_writes]
     known = [run.server_settings for run in writing if run.server_settings and run.write_acknowledgement]
-    unknown = _names(writing, lambda run: not run.write_acknowledgement)
+    unknown = _names(writing, lambda run: not run.write_acknowledgement, name)
     leaders = {bool(each.only_leader_syncs) for each in known if each.syncs and each.copies > 1}
     if not known:
         if len({run.subject and run.subject.database for run in writing}) > 1:
             yield f"it is not known when a write is acknowledged ({unknown})"
     elif unknown or len({(each.syncs, each.copies) for each in known}) > 1 or len(leaders) > 1:
-        names: dict[str, list[str]] = {}
+        groups: dict[str, list[Run]] = {}
         for run in writing:
-            names.setdefault(run.write_acknowledgement or "it is not known when", []).append(run.file)
-        parts = (f"{text} ({format_truncated_list(names[text])})" for text in sorted(names))
+            groups.setdefault(run.write_acknowledgement or "it is not known when", []).append(run)
+        parts = (f"{text} ({name(groups[text], writing)})" for text in sorted(groups))
         yield f"a write is acknowledged {'; '.join(parts)}"
 
 
@@ -128,25 +137,28 @@ def _unequal_servers(runs: Sequence[Run]) -> Iterator[str]:
         yield f"the servers differ in {listed}"
 
 
-def _different_paths(runs: Sequence[Run]) -> Iterator[str]:
-    """Yield a warning for each workload of which some runs used the native engine, and others Python."""
+def _different_paths(runs: Sequence[Run], name: NameRuns) -> Iterator[str]:
+    """Yield a warning if some runs of a workload used the native engine, and others Python."""
     defining = differing_settings([run.work.settings for run in runs])
-    workloads: dict[object, dict[ClientImplementation, list[str]]] = {}
+    workloads: dict[object, list[Run]] = {}
     for run in runs:
         if run.client_implementation.engine in _PLACES_BY_ENGINE:
-            paths = workloads.setdefault(tuple(map(run.work.settings.get, defining)), {})
-            paths.setdefault(run.client_implementation, []).append(run.file)
-    for paths in workloads.values():
-        if len({path.engine for path in paths}) > 1:
-            phrases = (
-                f"{format_truncated_list(names)} ran {_PLACES_BY_ENGINE[engine]}" + (reason and f" (because {reason})")
-                for (engine, reason), names in sorted(paths.items(), reverse=True)
-            )
-            yield f"{'; '.join(phrases)}; Python adds more of its own time to each operation"
+            workloads.setdefault(tuple(map(run.work.settings.get, defining)), []).append(run)
+    paths: dict[ClientImplementation, list[Run]] = {}
+    for group in workloads.values():
+        if len({run.client_implementation.engine for run in group}) > 1:
+            for run in group:
+                paths.setdefault(run.client_implementation, []).append(run)
+    phrases = [
+        f"{name(group, runs)} ran {_PLACES_BY_ENGINE[engine]}" + (reason and f" (because {reason})")
+        for (engine, reason), group in sorted(paths.items(), reverse=True)
+    ]
+    if phrases:
+        yield f"{'; '.join(phrases)}; Python adds more of its own time to each operation"
 
 
-def _embedded_stores(runs: Sequence[Run]) -> Iterator[str]:
-    if names := _names(runs, lambda run: run.is_embedded):
+def _embedded_stores(runs: Sequence[Run], name: NameRuns) -> Iterator[str]:
+    if names := _names(runs, lambda run: run.is_embedded, name):
         whose = "" if all(run.is_embedded for run in runs) else f" of {names}"
         yield f"the stores{whose} were embedded ones: this is not a benchmark"
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from typing import Any
 
-__all__ = ["plot", "to_data_frame"]
+__all__ = ["import_optional", "plot", "to_data_frame"]
 
 render_summary_html: Callable[[Any], str]
 """Renders a ``Summary`` as HTML. The renderer is in a higher layer, so ``ycsbpy/__init__.py`` sets this hook."""
@@ -23,13 +23,13 @@ save_report: Callable[[Any, str], None]
 
 def to_data_frame(rows: Sequence[Mapping[str, object]], index: str | None) -> Any:
     """Return a ``pandas.DataFrame`` of the rows."""
-    table = _import_optional("pandas", "to_pandas").DataFrame(rows)
+    table = import_optional("pandas", "to_pandas").DataFrame(rows)
     return table.set_index(index) if index and rows else table
 
 
 def plot(points: Sequence[Mapping[str, float]], unit: str) -> Any:
     """Return a matplotlib figure with two charts over time: throughput and target rate, and p50 and p99 latency."""
-    pyplot = _import_optional("matplotlib.pyplot", "plot")
+    pyplot = import_optional("matplotlib.pyplot", "plot")
     figure, (rates, latencies) = pyplot.subplots(2, 1, sharex=True, figsize=(9, 5), layout="constrained")
     seconds = [point["second"] for point in points]
     rates.plot(seconds, [point["rate"] for point in points], color="#1f8a9e", label="successful")
@@ -51,7 +51,8 @@ def plot(points: Sequence[Mapping[str, float]], unit: str) -> Any:
     return figure
 
 
-def _import_optional(module: str, method: str) -> Any:
+def import_optional(module: str, method: str) -> Any:
+    """Import a module that ``method`` needs. Raises ``NotSupportedError`` if its package is not installed."""
     package = module.partition(".")[0]
     try:
         return import_module(module)

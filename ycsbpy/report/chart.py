@@ -85,7 +85,6 @@ class ChartPanel:
     - ``show_point_markers``, ``bars``: draw each point as a dot or as a bar. The bars at one x value share
       ``BARS_WIDTH``.
     - ``fill_below_line``: fill the area below the first line.
-    - ``allow_unsorted_points``: allow lines whose points are not sorted by x.
     - ``stacked``: draw the lines as stacked areas. All must have the same x values.
     """
 
@@ -98,7 +97,6 @@ class ChartPanel:
     fill_below_line: bool = False
     reference_lines: Sequence[ReferenceLine] = ()
     bars: bool = False
-    allow_unsorted_points: bool = False
     stacked: bool = False
 
     @property
@@ -192,7 +190,6 @@ def _panel_to_json(panel: ChartPanel, axes: _XAxisDeduplicator) -> dict[str, Any
         "dots": panel.show_point_markers,
         "filled": panel.fill_below_line,
         "bars": panel.bars,
-        "unordered": panel.allow_unsorted_points,
         "stacked": panel.stacked,
     }
     data |= {name: True for name, is_set in flags.items() if is_set}

@@ -18,7 +18,12 @@ from ycsbpy.comparison.rows import (
     format_value_of_row,
 )
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.report.export.comparison_formats import comparison_conclusions, format_comparison_text
+from ycsbpy.report.export.comparison_formats import (
+    comparison_conclusions,
+    comparison_markdown,
+    escape_markdown,
+    format_comparison_text,
+)
 from ycsbpy.report.export.function_formats import (
     describe_left_out_pairs,
     format_functions_text,
@@ -28,10 +33,11 @@ from ycsbpy.report.export.function_formats import (
 from ycsbpy.report.formatting.text_table import wrap_text
 from ycsbpy.report.sweep.comparability import pair_with_baseline_server
 from ycsbpy.report.sweep.function_changes import compare_functions
+from ycsbpy.report.sweep.records import append_columns, setting_columns, split_into_runs
+from ycsbpy.report.sweep.tables import markdown_list
 from ycsbpy.report.sweep.turn_notes import InterleavedRow, Pair, list_notes, list_warnings
 from ycsbpy.report.sweep.turn_totals import read_side, totals_of
 from ycsbpy.report.sweep.variant_pairs import runs_that_took_turns
-from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
 
@@ -39,12 +45,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ycsbpy.comparison.gate import Gate
-    from ycsbpy.comparison.result import Comparison
     from ycsbpy.comparison.rows import ComparisonRow
     from ycsbpy.comparison.run import Run
     from ycsbpy.measure.problems import Problem
     from ycsbpy.report.document import Document
     from ycsbpy.report.sweep.function_changes import FunctionChange
+    from ycsbpy.report.sweep.variants import SweepVariant
 
 __all__ = ["InterleavedResult"]
 
@@ -121,9 +127,15 @@ class InterleavedResult(SweepResult):
         parts.append([line for text in below for line in wrap_text(text)])
         return "\n\n".join("\n".join(part) for part in parts if part)
 
-    def _row_markdown(self, comparison: Comparison) -> str:
-        tables = (row.functions for row in self._paired_rows if row.comparison is comparison and row.functions)
-        return "\n\n".join([super()._row_markdown(comparison), *map(functions_markdown, tables)])
+    def _format_as_markdown(self) -> str:
+        parts = [markdown_list(self._list_marked_problems())]
+        for row in self._paired_rows:
+            if row.comparison.rows:
+                parts += [escape_markdown(self._row_title(row.comparison)), comparison_markdown(row.comparison)]
+            if row.functions:
+                parts.append(functions_markdown(row.functions))
+        parts.append(markdown_list([*self._describe_builds(), *self.notes]))
+        return "\n\n".join(filter(None, parts))
 
     def _is_unfinished(self) -> bool:
         """A row ends at its first failure, which leaves nothing to continue."""
@@ -140,13 +152,11 @@ class InterleavedResult(SweepResult):
 
     def _build_rows_for_export(self, *, runs: bool) -> list[dict[str, object]]:
         compared = {} if runs else {row.new.name: row.comparison for row in self._paired_rows}
-        parts = list(self.variants)
-        if runs:
-            parts = [SweepVariant(variant.values, (point,)) for variant in parts for point in variant.points]
+        parts = split_into_runs(self.variants) if runs else self.variants
         records, latencies = [], []
-        for part in parts:
+        for part, settings in zip(parts, setting_columns(parts), strict=True):
             means = _geometric_means(part)
-            record = self._export_values(part) | {"runs": len(part.points), "failed": len(part.failures)}
+            record = settings | {"runs": len(part.points), "failed": len(part.failures)}
             record["errors"] = sum(point.errors for point in part.points)
             record |= {column: _rounded(means.pop(name)) for name, column in _EXPORTED_COLUMNS.items() if name in means}
             more: dict[str, object] = {f"{name}_ms": _rounded(value_ns / 1e6) for name, value_ns in means.items()}
@@ -158,8 +168,7 @@ class InterleavedResult(SweepResult):
                     (record if row.rank is None else more).update(_change_columns(row))
             records.append(record)
             latencies.append(more)
-        first_columns = dict.fromkeys(name for record in records for name in record)
-        return [first_columns | record | more for record, more in zip(records, latencies, strict=True)]
+        return append_columns(records, latencies)
 
 
 def _geometric_means(variant: SweepVariant) -> dict[str, float]:

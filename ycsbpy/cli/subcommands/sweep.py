@@ -198,7 +198,7 @@ def sweep(
 
     gate = Gate.parse(options.pop("fail_on"), fail_inconclusive=options.pop("fail_inconclusive"))
     options["repeat"] = options["repeat"] or SweepOptions.default_repeat(gate, interleave=options["interleave"])
-    options["needs_comparisons"] = markdown or bool(junit_file)
+    options["needs_comparisons"] = bool(junit_file)
     shared = SweepOptions(arguments.database, go_ycsb=arguments.go_ycsb_checkout, gate=gate, **options)
     check_resume_has_folder(out, resume=shared.resume)
     plan = SweepPlan.build(arguments.property_files, map(parse_vary_option, vary), configure, shared, suite=suite)

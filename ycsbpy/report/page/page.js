@@ -144,12 +144,6 @@ function nearest(positions, at) {
   return low > 0 && at - positions[low - 1] <= positions[low] - at ? low - 1 : low;
 }
 
-// Sort the points of a line by their positions. `line.order` keeps the order in which they are joined.
-function sortPoints(line) {
-  line.order = line.x.map((_, index) => index).sort((a, b) => line.x[a] - line.x[b]);
-  for (const key of ["x", "y", "low", "high", "hollow"]) if (line[key]) line[key] = line.order.map((index) => line[key][index]);
-}
-
 // Return the index of a line's point at a position, or -1.
 function indexAt(line, at, stepped) {
   const { x } = line;
@@ -241,11 +235,7 @@ class Chart {
     const data = JSON.parse(source.querySelector("script").textContent);
     this.axis = data.names ? (data.x === "runs" ? axisOfRuns : axisOfNames)(data.names) : AXES[data.x];
     const axes = data.axes.map((values) => values.map(this.axis.position));
-    for (const panel of data.panels)
-      for (const line of panel.lines) {
-        line.x = axes[line.x];
-        if (panel.unordered) sortPoints(line);
-      }
+    for (const panel of data.panels) for (const line of panel.lines) line.x = axes[line.x];
     const names = JSON.stringify(data.panels.map((panel) => [panel.title, panel.lines.map((line) => line.name)]));
     this.data = data;
     this.height = data.panels.length > 1 ? HEIGHT : data.panels[0]?.bars ? HEIGHT_OF_BARS : HEIGHT_ALONE;
@@ -449,8 +439,7 @@ class Chart {
     }
     const colour = escaped(line.colour);
     if (panel.bars) return points.filter(Boolean).map((point) => this.drawBar(panel, line, point)).join("");
-    const joined = line.order ? [...points].sort((a, b) => line.order[a[2]] - line.order[b[2]]) : thinned(points);
-    const path = pathOf(joined, panel.stepped);
+    const path = pathOf(thinned(points), panel.stepped);
     const bottom = panel.yOf(panel.log ? 0 : Math.max(0, 0));
     // Lower layers are drawn later, and cover the foot of this one.
     if (panel.stacked) return points.length ? `<path class="layer ${colour}" d="${path}V${bottom}H${points[0][0].toFixed(1)}z"/>` : "";

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.errors import Inconclusive
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import DatabaseSetup
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.chart import BARS_WIDTH, ChartLine, ChartPanel, render_chart
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.durability import (
@@ -21,26 +22,32 @@ from ycsbpy.report.formatting.durability import (
 from ycsbpy.report.formatting.report_title import format_report_title, join_names
 from ycsbpy.report.page.capacity_chart import render_capacity_curves
 from ycsbpy.report.page.comparison_report import CSS_CLASS_BY_RESULT
+from ycsbpy.report.page.curves_figure import LINE_COLOURS, render_latency_figure
 from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import render_standalone_page
+from ycsbpy.report.sweep.curves import build_latency_figure, describe_means, find_load_setting
 from ycsbpy.report.sweep.server_comparison import server_comparison_table, server_comparison_title
+from ycsbpy.report.sweep.short_names import describe_variants
+from ycsbpy.report.sweep.tables import (
+    count_setting_columns,
+    list_hit_ratios_and_data_rates,
+    measured_metrics,
+    store_costs_table,
+    variant_table,
+)
 from ycsbpy.report.sweep.variants import (
     SERVER_COLUMN_NAME,
     WORKLOAD_SETTING_NAME,
     SweepVariant,
+    is_address,
     rate_unit,
     variant_name,
 )
 from ycsbpy.report.sweep.winner import ranking_metric
-from ycsbpy.report.sweep_result import (
-    build_overall_metrics_table,
-    build_store_cost_table,
-    list_hit_ratios_and_data_rates,
-    replace_urls_with_server_names,
-)
+from ycsbpy.report.sweep_result import with_names_for_people
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
-from ycsbpy.wording import format_count, format_truncated_list
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -55,6 +62,8 @@ __all__ = ["list_problems_and_gates", "render_environment_section", "sweep_repor
 _CONFIDENCE_INTERVALS_CAPTION = (
     "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
 )
+_KINDS_OF_GATES = (ProblemKind.GOT_SLOWER, ProblemKind.INCONCLUSIVE)
+_MAX_OPEN_PARAGRAPHS = 6
 _UNKNOWN_DURABILITY_TEXT = "not known"
 _MAX_COMMANDS_SHOWN = 5
 _MAX_TITLE_CHARS = 110
@@ -62,8 +71,6 @@ _METRIC_TITLES = {THROUGHPUT_METRIC_KEY: "Operations per second", "p99": "p99", 
 _MAX_TO_MIN_RATIO_FOR_LOG_AXIS = 4
 """The throughput axis becomes logarithmic if the highest value exceeds the lowest by this factor. On a linear axis, the
 lines of the slow variants would overlap."""
-_LINE_COLOUR_INDEXES = (0, 1, 2, 3, 4, 6, 7, 5)
-"""The palette indexes of successive chart lines. The palette has two blues, so one of them is used last."""
 
 
 class _SweepChartPoint(NamedTuple):
@@ -75,11 +82,10 @@ class _SweepChartPoint(NamedTuple):
 
 def sweep_report(result: SweepResult) -> str:
     """Render a sweep's result as a complete HTML page."""
-    result = replace_urls_with_server_names(result)
+    result = with_names_for_people(result)
     size = f"{format_count(len(result.points), 'run')} of {format_count(len(result.variants), 'variant')}"
     subject = _describe_sweep(result) or size
     kind = _choose_heading_class(result)
-    lines = list_problems_and_gates(result)
     headline, verdicts = subject, result.verdicts
     if failed := sum(bool(point.failure) for point in result.points):
         headline = f"{failed} of {format_count(len(result.points), 'run')} failed"
@@ -96,33 +102,60 @@ def sweep_report(result: SweepResult) -> str:
     parts = [
         f'<p class="soft">ycsbpy {"sweep" if result.is_sweep else "report"}: {size}</p>',
         render_heading(subject, headline, kind),
-        render_verdict_list(lines) if lines else "",
+        *_render_results(result, verdicts),
+        _render_capacity_curves(result.variants),
+        *_render_details(result.variants),
+        render_environment_section(result),
+    ]
+    return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
+
+
+def _render_results(result: SweepResult, verdicts: Sequence[str]) -> list[str]:
+    """Render the problems, verdicts, tables and charts. With varied clients or rates, only failures and gates precede
+    the figure of latency against throughput."""
+    variants, lines = result.variants, list_problems_and_gates(result)
+    sentences = [
         *(f"<p>{escape(text)}</p>" for text in (*verdicts, *result._describe_choice_of_sides())),  # noqa: SLF001  ours
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
+    comparison = ""
     if changes := result._server_changes:  # noqa: SLF001  ours
-        parts.append(
-            f"<h2>{escape(server_comparison_title(changes))}</h2>\n"
-            f"{_render_text_table(server_comparison_table(changes), 'comparison')}"
-        )
-        others = build_overall_metrics_table(result, ("qps", "mean", "p50", "p99"))
-        rows = [[*cells, runs, limit] for cells, (_, runs, *_, limit) in zip(others, result.table(), strict=False)]
-        tables = _render_text_table(rows, "operations") if rows else ""
-    else:
-        tables = _render_text_table(result.table(), "operations variants", optional_columns=(1, 4))
-        if overall := build_overall_metrics_table(result):
-            tables += f"<h2>Overall results</h2>\n{_render_text_table(overall, 'operations')}"
-    if costs := build_store_cost_table(result):
-        tables += f"<h2>Cost to the stores</h2>\n{_render_text_table(costs, 'operations')}"
-    tables += _render_durability_section(result.rows) + _render_bottlenecks_section(result.rows)
-    tables += _render_paragraph_section("Database calls", list_hit_ratios_and_data_rates(result.rows))
-    if not result.variants[0].values:
-        parts += ["<h2>All runs</h2>", tables]
-    else:
-        charts = _render_metric_vs_setting_charts(result.variants)
-        parts += [*charts[:1], "<h2>Each variant</h2>", tables, *charts[1:]]
-    parts.append(render_environment_section(result))
-    return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
+        table = _render_text_table(server_comparison_table(changes), "comparison")
+        comparison = f"<h2>{escape(server_comparison_title(changes))}</h2>\n{table}"
+    if not (find_load_setting(variants) and any(variant.figures for variant in variants)):
+        first, *charts = _render_metric_vs_setting_charts(variants) or [""]
+        return [_render_lines(lines), *sentences, comparison, first, _render_variant_table(variants), *charts]
+    p99, p50 = (render_latency_figure(build_latency_figure(variants, name)) for name in ("p99", "p50"))
+    warnings = [("warn", str(one)) for one in result.problems if not (one.exit_code or one.kind in _KINDS_OF_GATES)]
+    above = [line for line in lines if line not in warnings]
+    if warnings:
+        above.append(("warn", f"Read the {format_count(len(warnings), 'warning')} below the figure."))
+    tables = [_render_variant_table(variants), comparison]
+    return [_render_lines(above), p99, _render_lines(warnings), *sentences, *tables, p50]
+
+
+def _render_lines(lines: Sequence[tuple[str, str]]) -> str:
+    return render_verdict_list(lines) if lines else ""
+
+
+def _render_variant_table(variants: Sequence[SweepVariant]) -> str:
+    metrics = measured_metrics(variants, (*THROUGHPUT_TITLES, "mean", "p50", "p95", "p99"))
+    head, *rows = ([escape(cell) for cell in row] for row in variant_table(variants, metrics))
+    count = count_setting_columns(variants)
+    optional = [count, *range(count + 3, len(head) - 2)]  # a phone shows the throughput, the p99 and the limit
+    table = render_table(head, rows, css_class="operations variants", text_columns=count, optional_columns=optional)
+    means = escape(describe_means(variants, "value"))
+    return f'<h2>{"Each variant" if variants[0].values else "All runs"}</h2>\n<p class="soft">{means}</p>\n{table}'
+
+
+def _render_details(variants: Sequence[SweepVariant]) -> list[str]:
+    costs = store_costs_table(variants)
+    return [
+        f"<h2>Cost to the stores</h2>\n{_render_text_table(costs, 'operations')}" if costs else "",
+        _render_durability_section(variants),
+        _render_bottlenecks_section(variants),
+        _render_paragraph_section("Database calls", list_hit_ratios_and_data_rates(variants)),
+    ]
 
 
 def _name_gate_result(result: SweepResult) -> str:
@@ -141,10 +174,10 @@ def list_problems_and_gates(result: SweepResult) -> list[tuple[str, str]]:
     return lines + [(CSS_CLASS_BY_RESULT[state], text) for text, state in result._describe_gates()]  # noqa: SLF001  ours
 
 
-def _render_text_table(cells: Sequence[Sequence[str]], kind: str, optional_columns: Sequence[int] = ()) -> str:
+def _render_text_table(cells: Sequence[Sequence[str]], kind: str) -> str:
     head, *rows = ([escape(cell) for cell in row] for row in cells)
     rows = [[name if any(rest) else f"<b>{name}</b>", *rest] for name, *rest in rows]
-    return render_table(head, rows, css_class=kind, optional_columns=optional_columns)
+    return render_table(head, rows, css_class=kind)
 
 
 def _describe_sweep(result: SweepResult) -> str:
@@ -167,10 +200,13 @@ def _render_metric_vs_setting_charts(variants: Sequence[SweepVariant]) -> list[s
     The x axis is the numeric setting with the most values. Each combination of the other settings is a line. The first
     chart shows throughput, or p99 latency if all runs had the same target rate.
     """
-    if not any(variant.figures for variant in variants):
+    if not (variants[0].values and any(variant.figures for variant in variants)):
         return []
     values = {name: list(dict.fromkeys(each.values[name] for each in variants)) for name in variants[0].values}
-    is_numeric = {name: all(value[:1].isdecimal() and ":" not in value for value in values[name]) for name in values}
+    is_numeric = {
+        name: not is_address(name) and all(value[:1].isdecimal() and ":" not in value for value in values[name])
+        for name in values
+    }
     axis = max(values, key=lambda name: (len(values[name]) > 1, is_numeric[name], len(values[name])))
     names = values[axis]
     groups: dict[str, list[SweepVariant]] = {}
@@ -190,7 +226,9 @@ def _render_metric_vs_setting_charts(variants: Sequence[SweepVariant]) -> list[s
     for name in dict.fromkeys([ranking_metric(variants), *_METRIC_TITLES]):
         panel = _build_metric_panel(series, name, bars=has_bars)
         title = f"{panel.title} against {axis}"
-        notes = [] if charts else [_CONFIDENCE_INTERVALS_CAPTION]
+        notes = (
+            [] if charts else [describe_means(variants, "bar" if has_bars else "dot"), _CONFIDENCE_INTERVALS_CAPTION]
+        )
         if not charts and any(variant.failures and variant.figures for variant in variants):
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
         if any(run.at_least for variant in variants for run in variant.estimates(name)):
@@ -202,36 +240,14 @@ def _render_metric_vs_setting_charts(variants: Sequence[SweepVariant]) -> list[s
             f"values-{name}", title, [panel], begin=-0.5, end=len(names) - 0.5, axis="names", names=names
         )
         charts.append(f"<h2>{escape(title)}</h2>\n{note}{chart}")
-    curves = _latency_throughput_chart(
-        groups if is_numeric[axis] else {variant.name: [variant] for variant in variants}
-    )
-    return [*charts, f"<h2>Latency against throughput</h2>\n{curves}"]
+    return charts
 
 
-def _latency_throughput_chart(groups: Mapping[str, Sequence[SweepVariant]]) -> str:
-    """Chart p99 latency against throughput, with a point per tested configuration and a line per entry of ``groups``.
-
-    Results of ``ycsbpy capacity`` are drawn differently, because each run tests many rates. Each configuration then
-    gets its own line, with a point for every rate in its latest run.
-    """
-    variants = [variant for group in groups.values() for variant in group if variant.figures]
-    searches = {each.name: point.capacity for each in variants for point in each.points if point.capacity}
-    if len(searches) == len(variants):
-        return render_capacity_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
-    series = {
-        name: [_SweepChartPoint(each.figures[THROUGHPUT_METRIC_KEY].value, each) for each in group if each.figures]
-        for name, group in groups.items()
-    }
-    panel = ChartPanel(
-        "p99",
-        _build_chart_lines(series, "p99"),
-        unit="us",
-        log_scale=True,
-        show_point_markers=True,
-        allow_unsorted_points=True,
-    )
-    end = 1.05 * max(variant.figures[THROUGHPUT_METRIC_KEY].value for variant in variants)
-    return render_chart("rates", "Latency against throughput", [panel], begin=0, end=end, axis="rate")
+def _render_capacity_curves(variants: Sequence[SweepVariant]) -> str:
+    """Chart the rates that each variant's latest capacity search has tried; empty without searches."""
+    searches = {each.name: run.capacity for each in variants for run in each.points if run.capacity and run.figures}
+    chart = render_capacity_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
+    return chart and f"<h2>Latency at each rate</h2>\n{chart}"
 
 
 def _build_metric_panel(series: _ChartPointsByLine, name: str, *, bars: bool = False) -> ChartPanel:
@@ -252,8 +268,8 @@ def _build_chart_lines(series: _ChartPointsByLine, name: str) -> list[ChartLine]
     for colour, (title, placed) in enumerate(series.items()):
         shown = [(at, each.figures[name], bool(each.failures)) for at, each in placed if each.figures]
         ends = [(each.low, each.high) if math.isfinite(each.high) else (each.value, each.value) for _, each, _ in shown]
-        style = f"c{_LINE_COLOUR_INDEXES[colour % len(_LINE_COLOUR_INDEXES)]}"
-        if colour >= len(_LINE_COLOUR_INDEXES):
+        style = LINE_COLOURS[colour % len(LINE_COLOURS)]
+        if colour >= len(LINE_COLOURS):
             style += " dashed"
         lines.append(
             ChartLine(
@@ -269,7 +285,7 @@ def _build_chart_lines(series: _ChartPointsByLine, name: str) -> list[ChartLine]
 
 def _render_durability_section(rows: Sequence[SweepVariant]) -> str:
     """Render the section "Durability": when each server acknowledges a write, and with which settings."""
-    names: dict[tuple[str, str, str], list[str]] = {}
+    names: dict[tuple[str, str, str], list[SweepVariant]] = {}
     for row in rows:
         for point in row.points:
             if point.figures and point.subject is not None:
@@ -279,31 +295,33 @@ def _render_durability_section(rows: Sequence[SweepVariant]) -> str:
                 )
                 settings = format_settings({**setup.write_settings, **setup.settings})
                 settings = "; ".join(filter(None, [describe_table_layout(setup), settings]))
-                names.setdefault((point.subject.database, writes, settings), []).append(row.name)
+                names.setdefault((point.subject.database, writes, settings), []).append(row)
     if all(writes == _UNKNOWN_DURABILITY_TEXT and not settings for _, writes, settings in names):
         return ""
     servers, cells = [server for server, _, _ in names], []
     for (server, writes, settings), variants in names.items():
-        name = server if servers.count(server) == 1 else f"{server} ({format_truncated_list(variants)})"
+        name = server if servers.count(server) == 1 else f"{server} ({describe_variants(variants, rows)})"
         cells.append([escape(text) for text in (name, writes, settings)])
     head = ["Server", "A write is acknowledged", "Settings"]
     return f"<h2>Durability</h2>\n{render_table(head, cells, css_class='servers', text_columns=3)}"
 
 
 def _render_bottlenecks_section(rows: Sequence[SweepVariant]) -> str:
-    names: dict[str, list[str]] = {}
+    groups: dict[str, list[SweepVariant]] = {}
     for row in rows:
         for point in [point for point in row.points if point.limit == row.limit][-1:]:
             text = point.why
             if gap := point.incomplete_diagnosis_reason:
                 text = f"{text} Not measured: {gap}.".strip()
             if text:
-                names.setdefault(text, []).append(row.name)
-    return _render_paragraph_section("Bottlenecks", [(", ".join(names[text]), text) for text in names])
+                groups.setdefault(text, []).append(row)
+    return _render_paragraph_section("Bottlenecks", [(describe_variants(groups[text], rows), text) for text in groups])
 
 
 def _render_paragraph_section(title: str, texts: Sequence[tuple[str, str]]) -> str:
     items = "\n".join(f"<p><b>{escape(name)}</b>: {escape(text)}</p>" for name, text in texts)
+    if len(texts) > _MAX_OPEN_PARAGRAPHS:
+        items = f"<details><summary>Show them for each variant</summary>\n{items}</details>"
     return f"<h2>{title}</h2>\n{items}" if texts else ""
 
 

@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.errors import UsageError
 from ycsbpy.report.sweep.variants import (
+    ADDRESS_PROPERTY_SUFFIXES,
     CHECKOUT_SETTING_NAME,
-    SERVER_COLUMN_NAME,
     WORKLOAD_SETTING_NAME,
+    is_address,
     variant_name,
 )
 from ycsbpy.statistics.comparison import (
@@ -45,7 +46,6 @@ __all__ = [
 ]
 
 _MAX_EFFECT_OF_LOAD = 0.05
-ADDRESS_PROPERTY_SUFFIXES = (".host", ".hostaddr", ".port", ".socket", ".url", ".addr", ".instances", ".endpoints")
 
 
 def group_by_workload_and_size(variants: Sequence[SweepVariant]) -> list[list[SweepVariant]]:
@@ -149,12 +149,6 @@ def server_choice(values: Mapping[str, str]) -> tuple[str, ...]:
         value
         for name, value in values.items()
         if is_address(name) or name in ("file", "label") or name.startswith("env.")
-    )
-
-
-def is_address(name: str) -> bool:
-    return name in ("database", SERVER_COLUMN_NAME, CHECKOUT_SETTING_NAME) or name.endswith(
-        (".pd", *ADDRESS_PROPERTY_SUFFIXES)
     )
 
 

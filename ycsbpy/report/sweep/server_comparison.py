@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ServerComparison",
+    "describe_changes",
     "list_server_changes",
     "server_comparison_table",
     "server_comparison_title",
@@ -149,6 +150,19 @@ def server_comparison_table(changes: Sequence[ServerComparison]) -> list[list[st
             for row in rows
         )
     return table
+
+
+def describe_changes(changes: Sequence[ServerComparison]) -> dict[str, dict[str, str]]:
+    """Return a column for each metric, by its title, with each new variant's change, interval and verdict."""
+    columns: dict[str, dict[str, str]] = {}
+    for title, rows in _group_by_metric(changes).items():
+        setting = rows[0].varied_setting
+        baseline = variant_name({setting: rows[0].old_server_results.values[setting]})
+        column = columns[f"{title} against {baseline}"] = {}
+        for row in rows:
+            _, _, change, interval, verdict = _format_comparison_cells(row)
+            column[row.new_server_results.name] = f"{change} ({interval}), {verdict}" if change else verdict
+    return columns
 
 
 def _format_comparison_cells(row: ServerComparison) -> list[str]:

@@ -20,12 +20,15 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import IntervalEstimate, MetricWithUncertainty
 
 __all__ = [
+    "ADDRESS_PROPERTY_SUFFIXES",
     "CHECKOUT_SETTING_NAME",
+    "LOAD_SETTINGS",
     "SERVER_COLUMN_NAME",
     "WORKLOAD_SETTING_NAME",
     "SweepVariant",
     "format_metric",
     "group_runs_by_settings",
+    "is_address",
     "named_runs",
     "rate_unit",
     "variant_name",
@@ -35,6 +38,9 @@ WORKLOAD_SETTING_NAME = "workload"
 CHECKOUT_SETTING_NAME = "go-ycsb"
 SERVER_COLUMN_NAME = "server"
 """The name shown for a sweep's ``database`` setting once its URLs are replaced by names such as ``MariaDB 10.11``."""
+ADDRESS_PROPERTY_SUFFIXES = (".host", ".hostaddr", ".port", ".socket", ".url", ".addr", ".instances", ".endpoints")
+LOAD_SETTINGS = {"target": "target rate", "threadcount": "number of clients"}
+"""The settings that say how hard a database is driven, and what they are called."""
 
 
 @dataclass(frozen=True)
@@ -109,6 +115,12 @@ def format_metric(name: str, value: float) -> str:
     return format_rate(value) if name == THROUGHPUT_METRIC_KEY or name in THROUGHPUT_TITLES else format_latency(value)
 
 
+def is_address(name: str) -> bool:
+    """Whether a setting selects a database, or a build of one."""
+    names = ("database", SERVER_COLUMN_NAME, CHECKOUT_SETTING_NAME)
+    return name in names or name.endswith((".pd", *ADDRESS_PROPERTY_SUFFIXES))
+
+
 def variant_name(values: Mapping[str, str]) -> str:
     """Build a configuration's display name from its settings, such as ``workload=a threadcount=8``."""
     words = (value if name in ("label", SERVER_COLUMN_NAME) else f"{name}={value}" for name, value in values.items())
@@ -125,25 +137,52 @@ def group_runs_by_settings(points: Sequence[Run]) -> tuple[SweepVariant, ...]:
     names = differing_settings([point.settings for point in points])
     if min(Counter(point.label for point in points).values()) > 1:
         names.append("label")
+    groups: dict[tuple[str, ...], list[Run]] = {}
+    for point in points:
+        key = tuple(point.label if name == "label" else point.settings.get(name, "") for name in names)
+        groups.setdefault(key, []).append(point)
+    values = _name_groups(list(groups.values()))
+    order: dict[tuple[str, str], tuple[float, int]] = {}  # numbers by their size, and texts as they first appear
+    for name, text in (item for each in values for item in each.items()):
+        order.setdefault((name, text), (_number_or_zero(text), len(order)))
+    variants = (SweepVariant(each, tuple(runs)) for each, runs in zip(values, groups.values(), strict=True))
+    return tuple(sorted(variants, key=lambda variant: [order[item] for item in variant.values.items()]))
 
-    def groups(by: Sequence[str]) -> dict[tuple[str, ...], list[Run]]:
-        found: dict[tuple[str, ...], list[Run]] = {}
-        for point in points:
-            values = (point.label if name == "label" else point.settings.get(name, "") for name in by)
-            found.setdefault(tuple(value or "unset" for value in values), []).append(point)
-        return found
 
-    count = len(groups(names))
-    has_labels = all(point.label for point in points) and len(groups(["label"])) == len(groups([*names, "label"]))
-    # Keep only the settings that distinguish the variants, preferring the command and the workload.
-    for name in sorted(names, key=lambda name: name in ("command", WORKLOAD_SETTING_NAME)):
-        if len(groups(fewer := [other for other in names if other != name])) == count:
-            names = fewer
-    if has_labels and len(groups(["label"])) == count > 1:
-        names = ["label"]
-    runs = groups(names)
-    in_order = sorted(runs, key=lambda values: [_number_or_zero(value) for value in values])
-    return tuple(SweepVariant(dict(zip(names, values, strict=True)), tuple(runs[values])) for values in in_order)
+def _name_groups(groups: Sequence[Sequence[Run]]) -> list[dict[str, str]]:
+    """Return the few settings that tell groups of runs apart. The database, the clients and the rate always count."""
+    settings = [_describe_group(group) for group in groups]
+    differing = differing_settings(settings)
+
+    def count(names: Sequence[str]) -> int:
+        return len({tuple(each.get(name, "") for name in names) for each in settings})
+
+    def needed(names: Sequence[str], beside: Sequence[str]) -> list[str]:
+        """Drop each name that the others make superfluous, beginning with the first."""
+        left = list(names)
+        for name in names:
+            if count([*beside, *(other for other in left if other != name)]) == count([*beside, *names]):
+                left.remove(name)
+        return left
+
+    of_servers = [name for name in differing if name == "cluster" or is_address(name)]
+    kept = needed(sorted(of_servers, key=lambda name: name == "database"), ())
+    kept += [name for name in differing if name in LOAD_SETTINGS]
+    if "label" in differing and not all(group[0].block and "=" in group[0].label for group in groups):
+        kept.insert(0, "label")  # the user's; that of a sweep only repeats its settings
+    others = [name for name in differing if name not in (*of_servers, *kept)]
+    others.sort(key=lambda name: (name != "label", name in ("command", WORKLOAD_SETTING_NAME)))
+    names = [*needed(others, kept), *kept]
+    return [{name: each.get(name) or "unset" for name in names} for each in settings]
+
+
+def _describe_group(runs: Sequence[Run]) -> dict[str, str]:
+    """Return the settings of equal runs, with their database, the letter of their workload, and their label."""
+    first = runs[0]
+    settings = {"database": first.database, **first.settings}
+    if first.subject and first.subject.workload_name:
+        settings[WORKLOAD_SETTING_NAME] = first.subject.workload_name
+    return settings | ({"label": first.label} if all(run.label == first.label for run in runs) else {})
 
 
 def _number_or_zero(text: str) -> float:

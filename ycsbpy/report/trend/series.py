@@ -11,8 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.report.sweep.comparability import is_address
-from ycsbpy.report.sweep.variants import group_runs_by_settings
+from ycsbpy.report.sweep.variants import group_runs_by_settings, is_address
 from ycsbpy.report.trend.changes import client_columns, rarest_first, server_columns, work_columns
 
 if TYPE_CHECKING:
