@@ -57,6 +57,7 @@ def test_each_workload_has_a_panel_and_each_database_a_colour():
     assert [panel.title for panel in figure.panels] == [f"Workload {letter}" for letter in "ABCDEF"]
     assert [(style.name, style.colour) for style in figure.legend] == [("PostgreSQL 15", 0), ("Redis 8", 1)]
     assert [len(panel.curves) for panel in figure.panels] == [2, 2, 2, 2, 1, 2]
+    assert ["Redis" in panel.note for panel in figure.panels] == [letter == "E" for letter in "ABCDEF"]
     points = figure.panels[0].curves[figure.legend[1]]
     assert [(point.label, round(point.rate.value)) for point in points] == [("1", 3000), ("8", 24000), ("32", 96000)]
     assert all(each.low < each.value < each.high for point in points for each in (point.rate, point.latency))

@@ -81,6 +81,7 @@ class _PanelDrawing:
         yield _draw_text(rates.title, "axis-title", (_LEFT + self._right) / 2, self._bottom + 34, "middle")
         title = _draw_text(latencies.title, "axis-title", -(_TOP + self._bottom) / 2, 11, "middle")
         yield f'<g transform="rotate(-90)">{title}</g>'
+        yield _draw_text(self._panel.note, "note", self._right, self._bottom - 6, "end")
 
     def _draw_curve(self, style: CurveStyle, points: Sequence[CurvePoint]) -> Iterator[str]:
         places = [(self._x(point.rate.value), self._y(point.latency.value)) for point in points]

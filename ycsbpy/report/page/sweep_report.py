@@ -125,7 +125,8 @@ def _render_results(result: SweepResult, verdicts: Sequence[str]) -> list[str]:
     if not (find_load_setting(variants) and any(variant.figures for variant in variants)):
         first, *charts = _render_metric_vs_setting_charts(variants) or [""]
         return [_render_lines(lines), *sentences, comparison, first, _render_variant_table(variants), *charts]
-    p99, p50 = (render_latency_figure(build_latency_figure(variants, name)) for name in ("p99", "p50"))
+    p99 = render_latency_figure(build_latency_figure(variants, "p99"))
+    p50 = render_latency_figure(build_latency_figure(variants, "p50")._replace(caption="It reads like that of p99."))
     warnings = [("warn", str(one)) for one in result.problems if not (one.exit_code or one.kind in _KINDS_OF_GATES)]
     above = [line for line in lines if line not in warnings]
     if warnings:

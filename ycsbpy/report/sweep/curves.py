@@ -54,6 +54,8 @@ class Panel(NamedTuple):
     rates: Axis
     latencies: Axis
     curves: dict[CurveStyle, list[CurvePoint]]
+    note: str
+    """Which curves of the legend this panel lacks; empty if it has all."""
 
 
 class LatencyFigure(NamedTuple):
@@ -86,15 +88,19 @@ def build_latency_figure(variants: Sequence[SweepVariant], percentile: str) -> L
     of_panels = _settings_of_panels(groups)
     styles = _choose_styles(measured, {load, *of_panels})
     latencies = latency_axis(percentile, _extent([each.figures[percentile] for each in measured]))
-    panels = []
+    legend, panels = list(dict.fromkeys(styles.values())), []
     for group in groups:
         curves: dict[CurveStyle, list[CurvePoint]] = {}
         for variant in sorted(group, key=lambda each: _load_of(each, load)):
             curves.setdefault(styles[variant.name], []).append(_make_point(variant, percentile, load))
         rates = [each.figures[THROUGHPUT_METRIC_KEY] for each in group]
         axis = rate_axis(rate_unit(group), [rate.value for rate in rates], _extent(rates))
-        panels.append(_with_placed_labels(Panel(*_describe_workload(group[0], of_panels), axis, latencies, curves)))
-    legend = list(dict.fromkeys(styles.values()))
+        absent = [style.name for style in legend if style not in curves]
+        note = (
+            f"No result for {absent[0] if len(absent) == 1 else format_count(len(absent), 'curve')}" if absent else ""
+        )
+        title, subtitle = _describe_workload(group[0], of_panels)
+        panels.append(_with_placed_labels(Panel(title, subtitle, axis, latencies, curves, note)))
     caption = _write_caption(measured, panels, load)
     return LatencyFigure(f"{percentile} latency against throughput", panels, legend, caption)
 

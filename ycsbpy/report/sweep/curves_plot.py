@@ -65,6 +65,7 @@ def _set_axes(axes: Any, panel: Panel) -> None:
         drawn.set_label_text(axis.title)
         drawn.set_ticks(list(axis.ticks), list(axis.ticks.values()))
     axes.set(xlim=(panel.rates.low, panel.rates.high), ylim=(panel.latencies.low, panel.latencies.high))
+    axes.text(1, 0.02, panel.note, transform=axes.transAxes, ha="right", va="bottom", color=_SOFT, size=8)
     axes.minorticks_off()
     axes.grid(alpha=0.3)
     axes.spines[["top", "right"]].set_visible(False)

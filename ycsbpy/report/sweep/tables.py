@@ -30,7 +30,7 @@ def variant_table(rows: Sequence[SweepVariant], metrics: Sequence[str]) -> list[
     measured = [point for row in rows for point in row.points if point.figures]
     rate = "capacity" if measured and all(point.capacity for point in measured) else f"{rate_unit(rows)}/s"
     titles = (THROUGHPUT_TITLES.get(name, name) for name in metrics)
-    table = [[*(rows[0].values or [""]), "runs", rate, "", *titles, "limited by"]]
+    table = [[*(rows[0].values or [""]), "runs", rate, "95% interval", *titles, "limited by"]]
     for row in rows:
         runs = f"{len(row.points)}/{len(row.points) + row.missing}" if row.missing else str(len(row.points))
         throughput, *others = _format_metrics(row, [THROUGHPUT_METRIC_KEY, *metrics])
@@ -42,7 +42,9 @@ def variant_table(rows: Sequence[SweepVariant], metrics: Sequence[str]) -> list[
 def narrow_variant_table(rows: Sequence[SweepVariant]) -> list[list[str]]:
     """Return that table for a terminal: with p50 and p99, and with all settings in one column."""
     count = count_setting_columns(rows)
-    return [[", ".join(cells[:count]), *cells[count:]] for cells in variant_table(rows, ("p50", "p99"))]
+    table = [[", ".join(cells[:count]), *cells[count:]] for cells in variant_table(rows, ("p50", "p99"))]
+    table[0][3] = ""  # the title of the interval would be wider than its column
+    return table
 
 
 def count_setting_columns(rows: Sequence[SweepVariant]) -> int:
@@ -59,7 +61,7 @@ def markdown_table(rows: Sequence[SweepVariant], changes: Sequence[ServerCompari
     metrics = measured_metrics(rows, ("tpmc", "p50", "p95", "p99"))
     head, *lines = variant_table(rows, metrics)
     count, columns = count_setting_columns(rows), describe_changes(changes)
-    head = [*head[: count + 2], "95% interval", *head[count + 3 :], *columns]
+    head = [*head, *columns]
     rule = ["---"] * count + ["---:"] * (3 + len(metrics)) + ["---"] * (1 + len(columns))
     table = [list(map(escape_markdown, head)), rule]
     for row, cells in zip(rows, lines, strict=True):
