@@ -84,7 +84,7 @@ class MongoDriver(Driver):
         get_config=lambda driver: driver.config,
         may_have_shards=_may_have_shards,
         get_batches_for_key_order=lambda driver: (
-            None if _may_have_shards(driver) else IngestBatches(max_records=1000, max_bytes=2 << 20, clients=4)
+            None if _may_have_shards(driver) else IngestBatches(max_records=1000, max_bytes=2 << 20, clients=2)
         ),
         validate_job_before_connect=lambda driver, intent: driver.check_job(intent),
         check_server_can_run_job=lambda driver, intent: driver.check_server(intent),
