@@ -53,7 +53,7 @@ def conclude_phase(summary: Summary, document: Document) -> Summary:
     # The throughput of embedded stores is not worth raising, but a missed target rate still needs its true reason.
     are_clients_enough = job.was_baseline_faster or (document.is_embedded and not summary.target)
     diagnosis = summary.diagnosis if facts.limiting_step is None else _diagnose(facts.limiting_step)
-    if diagnosis is not None and are_clients_enough:
+    if diagnosis is not None and (are_clients_enough or summary.ingest_method):  # an ingest chooses its clients
         diagnosis = replace(diagnosis, findings=tuple(one for one in diagnosis.findings if one.rule != FEW_CLIENTS))
     return replace(summary, problems=worst_first(problems), diagnosis=diagnosis)
 
