@@ -10,6 +10,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.no_effect_warnings import NoEffectWarning
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import AUTO_CLIENTS, Role
@@ -199,9 +200,8 @@ class Job:
             slos=slos,
             is_workload_user_supplied=is_object,
         )
-        if (
-            job.ingests
-        ):  # until the server is known, so that the job is checked, and its driver opened, for such clients
+        if job.ingests:
+            # The job is checked, and its driver opened, for these defaults, until the server is known.
             return job.with_ingest_batches(IngestBatches(), can_batch=job.declared_capabilities.batches)
         return job
 
@@ -326,9 +326,13 @@ class Job:
         """Return the settings to show to the user.
 
         Settings with default values are omitted unless ``include_defaults`` is set. The command, the seed and the
-        compatibility mode (``profile``) are always included.
+        compatibility mode (``profile``) are always included. The batches and clients that an ingest chooses are not,
+        because they depend on the server; its result has them.
         """
         shown = self.config.everything() if include_defaults else self.non_default_properties()
+        for name in ("batch.size", "threadcount"):
+            if self.config.origin(name) is Origin.INGEST:
+                shown.pop(name, None)
         return {**shown, "command": self.command, "profile": self.config.text("profile"), "seed": str(self.seed)}
 
     def build_report(

@@ -123,6 +123,14 @@ def test_the_records_are_those_of_an_ordinary_load_in_key_order(sqlite, more):
     assert stored_rows(sqlite, "ingested") == sorted(ordinary) != ordinary
 
 
+def test_the_output_names_only_the_batches_and_clients_that_were_used(sqlite):
+    output = said(sqlite, "load --ingest", recordcount=2000)
+    assert "in batches of 1,000" in output
+    assert '"batch.size"' not in output
+    assert '"threadcount"' not in output
+    assert '"threadcount"="3"' in said(sqlite, "load --ingest --threads 3", table="other", recordcount=10)
+
+
 def test_reports_and_comparisons_know_of_the_order(sqlite, tmp_path):
     load(sqlite, "ordinary", **{"batch.size": 100})
     assert "1,000 ingested in key order" in ycsbpy.table(load(sqlite, "ingested", ingest=True))
