@@ -45,14 +45,18 @@ from ycsbpy.jobs.plugin_process import CannotIsolateError
 from ycsbpy.ops import TOTAL, Phase
 from ycsbpy.report.run_extract import extract_run
 from ycsbpy.report.sweep.comparability import (
-    ADDRESS_PROPERTY_SUFFIXES,
     check_gate_sees_all_servers,
     describe_sides,
     pair_values,
 )
 from ycsbpy.report.sweep.state import describe_skipped_scans
 from ycsbpy.report.sweep.turn_totals import MIN_OPERATIONS_BY_RANK
-from ycsbpy.report.sweep.variants import CHECKOUT_SETTING_NAME, WORKLOAD_SETTING_NAME, variant_name
+from ycsbpy.report.sweep.variants import (
+    ADDRESS_PROPERTY_SUFFIXES,
+    CHECKOUT_SETTING_NAME,
+    WORKLOAD_SETTING_NAME,
+    variant_name,
+)
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinScenarioVersion, builtin_scenario_version
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
@@ -131,7 +135,7 @@ class SweepOptions:
       count.
     - ``workers``: the unparsed value of ``--workers``, such as a process count.
     - ``server``: the shell command that starts a new server for each run.
-    - ``needs_comparisons``: whether the user wants the rows' comparisons, as Markdown or JUnit XML.
+    - ``needs_comparisons``: whether the user wants the rows' comparisons as JUnit XML.
     - ``functions``: whether the stores' functions are sampled and compared.
     - ``resume``: whether the runs that the folder already has are used.
     """
@@ -587,7 +591,7 @@ def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions, side: 
     if options.interleave and not can_give_sides(side, [case.redacted_settings for case in cases], is_interleaved=True):
         raise UsageError("--interleave needs exactly two sides, as in --vary go-ycsb=A,B or --vary env.build=A,B")
     if (options.gate.conditions or options.needs_comparisons) and not side:
-        raise UsageError("--fail-on, --markdown and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
+        raise UsageError("--fail-on and --junit compare servers; vary database, pd, go-ycsb or an env.NAME")
     operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
     if options.gate.conditions:
         check_gate_sees_all_servers([case.redacted_settings for case in cases], side)

@@ -140,7 +140,8 @@ def test_drained_turns_open_with_the_verdicts_of_their_release(folder):
 @of_0_13
 def test_sampled_functions_keep_their_changes():
     command("report", "functions", "--csv", "now.csv")
-    assert csv_rows("now.csv") == csv_rows("functions/sweep.csv")
+    released = csv_rows("functions/sweep.csv")
+    assert [{name: row[name] for name in released[0]} for row in csv_rows("now.csv")] == released
     write_functions_csv(result_in("functions"), "now.csv")
     released = csv_rows("functions/functions.csv")
     assert (released[0]["name"], csv_rows("now.csv")[: len(released)]) == ("planted_work", released)

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.errors import UsageError
 from ycsbpy.report.sweep.variants import (
-    ADDRESS_PROPERTY_SUFFIXES,
     CHECKOUT_SETTING_NAME,
     WORKLOAD_SETTING_NAME,
     is_address,
@@ -28,7 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import MetricChange
 
 __all__ = [
-    "ADDRESS_PROPERTY_SUFFIXES",
     "check_gate_sees_all_servers",
     "choose_side_setting",
     "describe_sides",
