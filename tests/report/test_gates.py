@@ -227,7 +227,6 @@ def test_only_one_report_of_a_folder_is_in_memory_at_a_time(tmp_path, monkeypatc
     alive, peaks = weakref.WeakValueDictionary(), []
 
     def read(path):
-        gc.collect(1)
         peaks.append(len(alive))
         alive[path] = marker = Marker(cpus=1)
         return report(environment=marker)
@@ -237,3 +236,19 @@ def test_only_one_report_of_a_folder_is_in_memory_at_a_time(tmp_path, monkeypatc
     monkeypatch.setattr(report_sources, "read_document", read)
     assert len(ycsbpy.compare(tmp_path, report(), last=2, html_file=tmp_path / "page").old) == 2
     assert max(peaks) == 1
+
+
+def test_reading_a_report_leaves_no_histograms_to_the_garbage_collector(tmp_path):
+    file = saved(tmp_path / "a.json", report())
+    gc.collect()
+    gc.disable()
+    try:
+        before = count_histograms()
+        ycsbpy.read_document(file)
+        assert count_histograms() == before
+    finally:
+        gc.enable()
+
+
+def count_histograms():
+    return sum(type(each).__name__ == "HdrHistogram" for each in gc.get_objects())

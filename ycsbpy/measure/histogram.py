@@ -115,6 +115,7 @@ def decode_histogram_base64(
             histogram.get_min_value() if min_ns is None else min_ns,
             histogram.get_max_value() if max_ns is None else max_ns,
         )
+    vars(histogram).clear()  # a reference cycle would keep its 270 kB until a collection, which commands put off
     return counts
 
 
