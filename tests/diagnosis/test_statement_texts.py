@@ -18,6 +18,7 @@ from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, format_diagnosis
 from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section, render_session_activity_section
 from ycsbpy.report.page.run_report import render_run_report
+from ycsbpy.report.storage.report_sources import read_runs
 from ycsbpy.runner.client_estimate import _may_have_expensive_operations
 from ycsbpy.runner.run_problems import _detect_missed_target_rate
 
@@ -112,10 +113,8 @@ def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
     ],
 )
 def test_the_statement_whose_time_differs_most(old, new, ending):
-    text = describe_largest_change(
-        [DatabaseCallTotals.from_runs("before", [recorded(old)]), DatabaseCallTotals.from_runs("now", [recorded(new)])],
-        min_factor=1.5,
-    )
+    sides = [DatabaseCallTotals.from_runs(name, list(read_runs(recorded(name)))) for name in (old, new)]
+    text = describe_largest_change(sides, min_factor=1.5)
     assert text.endswith(ending)
     assert bool(text) == bool(ending)
 

@@ -73,7 +73,8 @@ def test_every_output_has_the_result_of_the_gate(tmp_path, speed, flags, code, r
     assert (done.exit_code, data["exit_code"], data["gates"]) == (code, code, {LOOSE: result})
     assert [case[0].tag for case in ET.parse(tmp_path / "xml").iter("testcase")] == ["system-out", outcome]
     assert all(f": {result}" in text for text in (done.stdout, (tmp_path / "page").read_text()))
-    assert ("runs of each side" in done.stderr) == (result == "inconclusive")
+    for text in (done.stdout, done.stderr, *((tmp_path / name).read_text() for name in ("out", "xml", "page"))):
+        assert ("runs of each side" in text) == (result == "inconclusive")
     allowed = {"fail_inconclusive": False} if "--allow-inconclusive" in flags else {}
     assert ycsbpy.compare(*files, fail_on=LOOSE, **allowed).exit_code == code
 

@@ -8,18 +8,20 @@ import random
 import pytest
 from simulated_runs import simulated_run
 
+from ycsbpy.comparison.levels import levels_of_independent_runs
+from ycsbpy.comparison.rows import Metric
 from ycsbpy.statistics.comparison import (
     THROUGHPUT_METRIC_KEY,
     MetricWithUncertainty,
     PerformanceVerdict,
-    bonferroni_significance_level,
     combine_estimates,
     compare,
     estimate_run_metrics,
 )
 from ycsbpy.statistics.student_t import critical_value
 
-LEVEL = bonferroni_significance_level(1)
+P99 = Metric("READ", 99.0)
+LEVEL = levels_of_independent_runs([P99], {P99}, runs=3, comparisons=1)[P99]
 DESIGNS = [(1, 1), (2, 1), (3, 1), (10, 1), (3, 3)]
 NOISES = {
     "calm": ({}, 0.03),

@@ -11,9 +11,16 @@ from ycsbpy.comparison.gate import Gate
 from ycsbpy.comparison.result import Comparison
 from ycsbpy.comparison.sides import compare_each_workload
 from ycsbpy.errors import UsageError
-from ycsbpy.report.export.comparison_formats import comparison_json, comparison_markdown, format_comparison_text
+from ycsbpy.measure.problems import ProblemKind
+from ycsbpy.report.export.comparison_formats import (
+    comparison_json,
+    comparison_markdown,
+    escape_markdown,
+    format_comparison_text,
+)
 from ycsbpy.report.export.junit import comparison_junit
 from ycsbpy.report.files import write_whole
+from ycsbpy.report.formatting.text_table import wrap_text
 from ycsbpy.report.page.comparison_report import comparison_report, with_latency_curves
 from ycsbpy.report.run_extract import extract_run
 from ycsbpy.report.storage.overwrite_checks import (
@@ -37,15 +44,20 @@ class ComparisonResult(Comparison):
     """The result of ``compare``. Print it, or read ``rows``, ``problems`` and ``exit_code``."""
 
     def __repr__(self) -> str:
-        return "\n".join(format_comparison_text(self))
+        return "\n".join(
+            [*format_comparison_text(self), *(line for text in self._advice() for line in wrap_text(text))]
+        )
 
     def to_markdown(self) -> str:
         """Format the comparison as Markdown, for example for a pull request."""
-        return comparison_markdown(self)
+        return "\n\n".join([comparison_markdown(self), *map(escape_markdown, self._advice())])
 
     def to_json(self) -> dict[str, Any]:
         """Return the comparison as a JSON-compatible dict."""
         return comparison_json(self)
+
+    def _advice(self) -> list[str]:
+        return [str(problem) for problem in self.problems if problem.kind == ProblemKind.INCONCLUSIVE]
 
     _repr_markdown_ = to_markdown
 

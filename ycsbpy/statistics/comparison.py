@@ -30,7 +30,6 @@ __all__ = [
     "MAX_RUN_TO_RUN_STDDEV",
     "MIN_TIME_SEGMENTS",
     "THROUGHPUT_METRIC_KEY",
-    "THROUGHPUT_P_VALUE_THRESHOLD",
     "TIME_SEGMENTS_PER_RUN",
     "BenchmarkTimeSeries",
     "IntervalEstimate",
@@ -40,7 +39,6 @@ __all__ = [
     "MetricWithUncertainty",
     "PerformanceVerdict",
     "PooledRunToRunVariance",
-    "bonferroni_significance_level",
     "combine_estimates",
     "compare",
     "estimate_mean",
@@ -53,12 +51,6 @@ MetricNameOrPercentile = str | float
 
 EQUIVALENCE_MARGIN = 0.1
 """Two benchmark results are reported as equal only if they are known to differ by less than this fraction."""
-THROUGHPUT_P_VALUE_THRESHOLD = 0.02
-"""The p-value below which a change in throughput is reported as real.
-
-It is stricter than the usual 0.05, because a report also tests latencies, and noise can be underestimated. The aim is
-that at most 5 % of reports show any false change.
-"""
 TIME_SEGMENTS_PER_RUN, MIN_TIME_SEGMENTS = 20, 5
 _MIN_OPS_FOR_STANDARD_ERROR = 20
 _DEFAULT_SLOW_OPS_PER_STALL = 10
@@ -196,19 +188,6 @@ class MetricChange:
         return math.expm1(
             (_critical_z(self._significance_level) + _Z_SCORE_FOR_80_PERCENT_POWER) * self.noise * math.sqrt(2 / runs)
         )
-
-
-def bonferroni_significance_level(operation_type_count: int, one_sided_test_count: int = 0) -> float:
-    """Return the p-value threshold for each metric, when several metrics are compared at once.
-
-    More tests give more false positives, so 5 % is divided by the number of tests (Bonferroni's correction). The
-    stricter of two thresholds is returned:
-
-    - 5 % divided by the number of operation types.
-    - 10 % divided by the number of metrics that ``--fail-on`` checks. Only slowdowns fail that check, and a two-sided
-      10 % equals a one-sided 5 %.
-    """
-    return 0.05 / max(operation_type_count, one_sided_test_count / 2, 1)
 
 
 # ---- one run

@@ -67,10 +67,10 @@ def shell(script, added_flags=""):
     return " ".join((done.stdout + done.stderr).split())
 
 
-def test_a_gate_with_a_setting_before_its_databases_keeps_its_sides_and_warns():
+def test_a_gate_with_a_setting_before_its_databases_is_refused_with_the_order_to_use():
     vary = "--vary env.cache=small,big --vary database=pr.store:Kv,pr.store:New"
-    output = shell(f"ycsbpy sweep {SMALL} {vary} --before true --fail-on 'rate -99.9%'")
-    assert ("comparing by env.cache" in output, "put --vary database first" in output) == (True, True)
+    output = shell(f"ycsbpy sweep {SMALL} {vary} --before true --fail-on 'rate -99.9%' || echo exit $?")
+    assert ("exit 2" in output, "put --vary database first" in output) == (True, True)
 
 
 @needs_redis

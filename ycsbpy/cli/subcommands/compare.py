@@ -18,6 +18,7 @@ from ycsbpy.cli.flags.options import (
 from ycsbpy.cli.terminal import echo
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
+from ycsbpy.report.export.comparison_formats import format_comparison_text
 from ycsbpy.report.storage.file_messages import files_written_message
 from ycsbpy.wording import WarningLine
 
@@ -83,7 +84,9 @@ def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], 
         raise UsageError("name two files, or the files of each side: --old A.json B.json --new C.json D.json")
     comparison = compare_reports.compare(old, new, **rest)
     stdout_is_data = "/dev/stdout" in (rest["json_file"], rest["junit_file"], rest["html_file"])
-    click.echo(comparison.to_markdown() if markdown else str(comparison), err=stdout_is_data)
+    click.echo(
+        comparison.to_markdown() if markdown else "\n".join(format_comparison_text(comparison)), err=stdout_is_data
+    )
     if line := files_written_message([rest["html_file"], rest["json_file"], rest["junit_file"]]):
         echo.notify(line)
     problems = comparison.problems

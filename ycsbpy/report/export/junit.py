@@ -7,6 +7,7 @@ from xml.etree import ElementTree as ET
 
 from ycsbpy.comparison.rows import CLIENT_LIMITED, format_row_verdict
 from ycsbpy.config.values import printable
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.export.comparison_formats import format_comparison_row
 from ycsbpy.report.files import write_file
 from ycsbpy.report.formatting.capacity_curve import describe_capacity
@@ -96,11 +97,14 @@ def _metrics_to_test_cases(comparison: Comparison) -> list[_JunitCase]:
     rows = [*(row for row in comparison.periods if row.figure == "during.downtime"), *comparison.rows]
     if not comparison.conditions:
         tests = [(row.name, row, format_row_verdict(row)) for row in rows]
+    advice = "".join(f"; {one.text}" for one in comparison.problems if one.kind == ProblemKind.INCONCLUSIVE)
     for name, row, result in tests:
         _, old, new, _, interval, _ = format_comparison_row(row)
         text = f"{result}: from {old} to {new}"
         if interval:
             text += f" ({interval})"
+        if result == "inconclusive":
+            text += advice
         cases.append(_JunitCase(name, text, outcomes.get(result, "")))
     return cases
 

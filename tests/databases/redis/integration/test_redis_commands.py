@@ -108,6 +108,7 @@ def test_a_comparison_names_the_scripts_of_an_older_report(redis, table, tmp_pat
     new, old = tmp_path / "new.json", tmp_path / "old.json"
     invoke(redis, f"load --json {new}", table=table, recordcount=50)
     document = json.loads(new.read_text())
+    document["phases"][-1]["started_wall_ns"] -= 10**9  # a copy would be the same run
     old.write_text(json.dumps(document))
     assert not [line for line in ycsbpy.compare(old, new).warnings if "Lua" in line]
     del document["driver"]["writes"]

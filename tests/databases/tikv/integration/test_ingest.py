@@ -136,9 +136,9 @@ def test_the_result_has_a_throughput_but_no_latency(table, service, tmp_path):
         summary.p99()
     shown = (ycsbpy.table(summary), str(summary), summary._repr_html_(), page.read_text().split("</style>")[1])
     assert all("records/s" in text and "p99" not in text for text in shown)
-    with pytest.raises(UsageError, match="--ingest"):
-        ycsbpy.compare(report, report)
     ycsbpy.run("workloadc", properties=table.where, operationcount=10, force=True, save=tmp_path / "run.json")
+    with pytest.raises(UsageError, match="--ingest"):
+        ycsbpy.compare(report, tmp_path / "run.json")
     both = CliRunner().invoke(app, ["report", str(report), str(tmp_path / "run.json"), "-o", str(page)])
     assert (both.exit_code, "load.json is left out" in both.stderr) == (0, True)
 
