@@ -122,7 +122,7 @@ def test_the_nightly_job_fails_when_the_stores_get_slower(tmp_path) -> None:
     assert [night("one", 100_000), night("two", 100_000), night("three", 600_000)] == [0, 0, 5]
     (failed,) = tmp_path.glob("nightly/*.failed.json")
     assert "<failure" in (tmp_path / "gate.xml").read_text()
-    assert "against 2 runs since one: three: slower" in (tmp_path / "trend.html").read_text()
+    assert "three, against 2 runs since one: slower" in (tmp_path / "trend.html").read_text()
     failed.rename(str(failed).replace(".failed", ""))
     assert night("four", 600_000) == 0
     assert len(list(tmp_path.glob("nightly/*[0-9].json"))) == 4

@@ -39,28 +39,49 @@ if TYPE_CHECKING:
 
 _MAX_RUNS_WITH_DOTS = 100
 _MAX_SENTENCES_UNFOLDED = 8
+_RECENT_S = 86_400
+"""A series whose last run is older than the newest of all by more than this may have been given up."""
 
 
 def trend_report(trend: Trend, all_series: Sequence[RunSeries]) -> str:
     """Render a history as a complete HTML page."""
     failures, steps = describe_failures(all_series), describe_steps(trend.steps, all_series)
     newest = describe_newest_runs(trend.newest, all_series)
-    has_newest_failed = any(not series.runs[-1].figures for series in all_series)
-    if has_newest_failed or (newest[0].level == "bad" and not trend.steps):
-        headline = newest[0]
-    else:
-        headline = steps[0] if trend.steps or not failures else failures[0]
+    headline = _choose_headline(trend, all_series)
     groups = [failures, steps, describe_breaks(trend.breaks, all_series), newest]
     groups.append(describe_caveats(trend.newest, all_series))
-    subject = format_report_title(series.runs[-1].subject for series in all_series if series.runs[-1].subject)
+    subject = _describe_subject(all_series)
     parts = [
         f'<p class="soft">ycsbpy report: {_describe_period(all_series)}</p>',
         render_heading(subject, headline.text, headline.level),
         _render_sentences(groups, headline),
         *(_render_series(trend, series, f"series-{number}") for number, series in enumerate(all_series, 1)),
         render_environment_section(SweepResult(tuple(SweepVariant({}, series.runs[-1:]) for series in all_series))),
+        '<p class="soft">This describes the newest run of each series.</p>',
     ]
     return render_standalone_page(format_browser_tab_title(subject, headline.text, headline.level), "\n".join(parts))
+
+
+def _choose_headline(trend: Trend, all_series: Sequence[RunSeries]) -> Sentence:
+    """Return the most urgent sentence: on a recent run without results, a step, a slower newest run, or a failure."""
+    recent_s = max(series.runs[-1].started_s for series in all_series) - _RECENT_S
+    current = [series for series in all_series if series.runs[-1].started_s >= recent_s]
+    if broken := [series for series in current if not series.runs[-1].figures]:
+        return describe_newest_runs(trend.newest, all_series, among=broken)[0]
+    steps = describe_steps(trend.steps, all_series)
+    if trend.steps:
+        return steps[0]
+    candidates = [*describe_newest_runs(trend.newest, all_series, among=current), *describe_failures(all_series)]
+    return next((sentence for sentence in candidates if sentence.level == "bad"), steps[0])
+
+
+def _describe_subject(all_series: Sequence[RunSeries]) -> str:
+    """Name the workloads and the newest servers, and the clients if they never changed."""
+    subjects = []
+    for series in all_series:
+        known = [run.subject for run in series.runs if run.subject]
+        subjects += [subject._replace(database=known[-1].database) for subject in known]
+    return format_report_title(subjects)
 
 
 def _describe_period(all_series: Sequence[RunSeries]) -> str:
@@ -73,7 +94,8 @@ def _render_sentences(groups: Sequence[Sequence[Sentence]], headline: Sentence) 
     """List the first sentences of each group, and fold the others away."""
     unfolded, folded = [], []
     for group in groups:
-        lines = [(each.level, str(each)) for each in group if each != headline or each.detail]
+        texts = ((each.level, each.detail if each == headline else str(each)) for each in group)
+        lines = [(level, text) for level, text in texts if text]
         unfolded += lines[:_MAX_SENTENCES_UNFOLDED]
         folded += lines[_MAX_SENTENCES_UNFOLDED:]
     more = f"<details><summary>{len(folded):,} more</summary>{render_verdict_list(folded)}</details>"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
+from dataclasses import replace
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from ycsbpy.comparison.rows import format_percent_change
@@ -40,7 +41,7 @@ class Sentence(NamedTuple):
 
 def describe_failure(run: Run) -> str:
     """Return why a run counts as failed; empty if it does not."""
-    return str(run.failure or ("saved as failed" if run.is_set_aside else ""))
+    return str(run.failure or ("kept as *.failed.json" if run.is_set_aside else ""))
 
 
 def describe_failures(all_series: Sequence[RunSeries]) -> list[Sentence]:
@@ -56,7 +57,7 @@ def describe_failures(all_series: Sequence[RunSeries]) -> list[Sentence]:
             count = f"{len(failed):,} of {format_count(len(series.runs), 'run')}"
             names = _join_first(name for name, _ in reversed(failed))
             text = f"{_prefix(series.name, all_series)}{count} failed ({names})"
-            found.append((latest.started_s, Sentence("bad", text, str(latest.failure or ""))))
+            found.append((latest.started_s, Sentence("bad", text, describe_failure(latest))))
     return [sentence for _, sentence in sorted(found, reverse=True)]
 
 
@@ -101,11 +102,13 @@ def describe_breaks(breaks: Sequence[Break], all_series: Sequence[RunSeries]) ->
     return [Sentence("warn", f"{_prefix(each.series, all_series)}{each}") for each in reversed(breaks)]
 
 
-def describe_newest_runs(newest: Mapping[str, Comparison], all_series: Sequence[RunSeries]) -> list[Sentence]:
-    """Give the verdict on the newest run of each series, the worst first."""
+def describe_newest_runs(
+    newest: Mapping[str, Comparison], all_series: Sequence[RunSeries], among: Sequence[RunSeries] = ()
+) -> list[Sentence]:
+    """Give the verdict on the newest run of each series, or of those ``among`` them, the worst first."""
     sentences = [
         sentence._replace(text=_prefix(series.name, all_series) + sentence.text)
-        for series in all_series
+        for series in among or all_series
         for sentence in _judge_newest_run(series, newest.get(series.name))
     ]
     return sorted(sentences, key=lambda sentence: ("bad", "warn", "good", "plain").index(sentence.level))
@@ -122,8 +125,9 @@ def _judge_newest_run(series: RunSeries, comparison: Comparison | None) -> Itera
         baseline = names[comparison.old[0]]
         if len(comparison.old) > 1:
             baseline = f"{len(comparison.old)} runs since {baseline}"
-        conclusions = list(comparison_conclusions(comparison))
-        text = f"The newest run against {baseline}: {'; '.join(each.text for each in conclusions)}"
+        conclusions = list(comparison_conclusions(replace(comparison, labels=("", name))))
+        verdicts = "; ".join(each.text.removeprefix(f"{name}: ") for each in conclusions)
+        text = f"The newest run, {name}, against {baseline}: {verdicts}"
         yield Sentence("bad" if conclusions[0].verdict is PerformanceVerdict.SLOWER else "plain", text)
 
 
