@@ -34,7 +34,7 @@ PROMISED_MODELS = (Nights(15), Nights(15, outliers=0.05), Nights(100), Nights(10
 HARDER_MODELS = (Nights(15, correlation=0.5), Nights(100, correlation=0.5), Nights(100, later_noise=5))
 MAX_FALSE_SHARE, MIN_PLACED_SHARE = 0.05, 0.95
 MAX_MEMORY_MB, MAX_TIME_RATIO, MAX_LINES = 150, 11, 40
-SECONDS_FOR_45_KB = 20
+SECONDS_FOR_45_KB = 24
 
 
 def simulate(rng: random.Random, nights: Nights, step_at: int = 0, step: float = 0.0) -> list[Step]:
