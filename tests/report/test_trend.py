@@ -7,8 +7,9 @@ import re
 from dataclasses import replace
 
 import pytest
+import reportkit
 from click.testing import CliRunner
-from nightly_reports import WORKLOAD_B, write_night
+from nightly_reports import WORKLOAD_A, WORKLOAD_B, write_night
 
 import ycsbpy
 from ycsbpy.cli.app import app
@@ -138,6 +139,15 @@ def test_a_broken_newest_run_is_the_heading_and_has_no_verdict(tmp_path) -> None
 def test_a_first_night_is_a_history(tmp_path, has_failed) -> None:
     write_night(tmp_path / "first.json", 1, has_failed=has_failed)
     assert "The newest run, first, has" in report(tmp_path)
+
+
+def test_a_search_that_ended_early_is_the_newest_of_its_series(tmp_path) -> None:
+    search = replace(reportkit.document(6), command="capacity", capacity=reportkit.capacity())
+    aborted = replace(search, capacity=None, phases=(), written_at="2026-12-18T14:00:00+00:00")
+    for name, document in (("found", search), ("aborted", aborted)):
+        ycsbpy.write_document(replace(document, everything=WORKLOAD_A), str(tmp_path / f"{name}.json"))
+    report(tmp_path)
+    assert heading(tmp_path) == "The newest run, aborted, has failed"
 
 
 def test_rivals_keep_the_table_of_variants(tmp_path) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 import zlib
 from dataclasses import replace
+from datetime import datetime
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
@@ -118,7 +119,7 @@ def _extract_setup(name: str, document: Document) -> Run:
         file=name,
         failure=_find_failure(document),
         label=printable(document.everything.get("label", ""), 60),
-        started_s=document.phases[-1].started_wall_ns / 1e9 if document.phases else 0.0,
+        started_s=_find_start_s(document),
         settings=_shared(settings),
         errors=sum(phase.accounting.failed + phase.accounting.unknown for phase in document.phases[-1:]),
         warnings=tuple(problem for problem in document.headlines if not problem.exit_code),
@@ -180,6 +181,16 @@ def _extract_settings(document: Document) -> dict[str, str]:
         if capacity.clients >= MIN_SEARCH_CLIENTS and settings.get("threadcount", "").isdecimal():
             settings["threadcount"] = str(max(int(settings["threadcount"]), MIN_SEARCH_CLIENTS))
     return settings
+
+
+def _find_start_s(document: Document) -> float:
+    """Return the Unix time at which the measured phase began, or else when the report was written; 0 if unknown."""
+    if document.phases:
+        return document.phases[-1].started_wall_ns / 1e9
+    try:
+        return datetime.fromisoformat(document.written_at).timestamp()
+    except ValueError:
+        return 0.0
 
 
 def _extract_conditions(document: Document, settings: Mapping[str, str]) -> dict[str, str]:

@@ -37,17 +37,10 @@ class RunSeries:
     variant: tuple[str, ...] = ()
 
     @property
-    def workload(self) -> str:
-        return _workload_of(self.runs[-1])
-
-    @property
-    def database(self) -> str:
-        return self.runs[-1].database
-
-    @property
     def name(self) -> str:
         """The name for readers, such as ``workload A on redis``."""
-        return ", ".join([f"{self.workload} on {printable(self.database)}", *self.variant])
+        subject = " on ".join(filter(None, [_workload_of(self.runs[-1]), printable(self.runs[-1].database)]))
+        return ", ".join([subject, *self.variant])
 
     @cached_property
     def run_names(self) -> list[str]:
@@ -101,7 +94,7 @@ def split_into_series(runs: Sequence[Run]) -> list[RunSeries]:
 
 def _workload_of(run: Run) -> str:
     work = run.subject.work if run.subject else "a run"
-    return f"the capacity for {work}" if run.capacity else work
+    return f"the capacity for {work}" if run.settings.get("command") == "capacity" else work
 
 
 def _group_by_workload_and_database(runs: Sequence[Run]) -> list[tuple[Run, ...]]:
