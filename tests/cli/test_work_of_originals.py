@@ -12,7 +12,9 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
+from ycsbpy.comparison.sides import is_same_workload
 from ycsbpy.config.length_histogram import read_length_histogram
+from ycsbpy.report.storage.report_sources import read_runs
 
 LINKS = ["go-ycsb", "ycsb"]
 READS = "-p readproportion=1 -p updateproportion=0 -p insertorder=ordered -p fieldcount=1 --seed 1"
@@ -144,3 +146,27 @@ def test_wrong_and_missing_records_are_counted_apart():
     }
     [phase] = json.loads(Path("run.json").read_text())["phases"]
     assert (phase["integrity_violations"], phase["integrity_missing"]) == (7, 3)
+
+
+@pytest.mark.parametrize(
+    ("name", "more", "is_other_work"),
+    [
+        ("go-ycsb", "-p requestdistribution=zipfian", True),
+        ("ycsbpy", "-p requestdistribution=zipfian -p profile=go-ycsb", True),
+        ("ycsb", "-p requestdistribution=zipfian", False),
+        ("ycsb", "-p requestdistribution=zipfian -p insertcount=10", True),
+        ("ycsb", "-p requestdistribution=latest", True),
+        ("go-ycsb", "-p requestdistribution=exponential", False),
+        ("go-ycsb", "-p requestdistribution=exponential -p insertstart=10", True),
+        ("go-ycsb", "-p fieldlengthdistribution=zipfian", True),
+        ("go-ycsb", "", False),
+    ],
+)
+def test_a_report_without_the_distributions_of_the_original_is_other_work(name, more, is_other_work):
+    ran(name, f"run memory -p recordcount=50 -p operationcount=200 --seed 1 --json new.json {more}")
+    earlier = json.loads(Path("new.json").read_text())
+    earlier["environment"].pop("distributions", None)
+    earlier["everything"]["insertfrom"] = "found"
+    Path("old.json").write_text(json.dumps(earlier))
+    old, new = read_runs(["old.json", "new.json"])
+    assert is_same_workload(old, new) != is_other_work

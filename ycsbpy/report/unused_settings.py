@@ -56,6 +56,7 @@ def _inapplicable_core_properties(document: Document) -> Iterator[tuple[str, str
         yield "minfieldlength fieldlengthhistogram", "it needs another fieldlengthdistribution"
     for patterns, operations in (
         ("*scanlength*", "scan"),
+        ("insertfrom", "insert"),
         ("writeallfields blindupdates", "update readmodifywrite"),
         ("readallfields* absentreadfraction", "read scan readmodifywrite"),
         ("requestdistribution zipfian.exponent", "read update scan readmodifywrite delete"),

@@ -36,6 +36,7 @@ def extract_work(document: Document, used_settings: Mapping[str, str], segments:
     )
     settings = {name: text for name, text in used_settings.items() if name in names or name.startswith("weight.")}
     settings["command"] = document.command
+    settings["key or length distributions"] = document.environment.get("distributions", "")  # those of an original
     if not document.phases:
         return Work(settings)
     run, blocks = document.phases[-1], list(map(_count_outcomes, segments))

@@ -116,7 +116,7 @@ def find_problems(summary: Summary, job: JobFacts | None = None) -> tuple[Proble
     if script_errors := find_script_errors(summary):  # they invalidate the metrics
         return worst_first([*script_errors, *filter(None, problems), *facts.observed])
     problems += [
-        missing_records_problem(facts.limits, summary.by_kind),
+        None if summary.integrity_missing else missing_records_problem(facts.limits, summary.by_kind),
         *_restart_and_eviction_problems(summary),
         _detect_always_empty_reads(summary),
         _missing_rows_problem(summary),
