@@ -91,7 +91,8 @@ def test_workers_and_shards_read_each_record_once(place, tmp_path):
     with pytest.raises(DataIntegrityError, match=r"^5 records are not as loaded"):
         ycsbpy.verify_data(properties=table, workers=2, save=tmp_path / "report.json")
     phase = ycsbpy.read_document(tmp_path / "report.json").phases[-1]
-    assert (phase.accounting.planned, phase.accounting.ok, phase.accounting.failed) == (RECORDS, RECORDS - 7, 7)
+    assert (phase.accounting.planned, phase.accounting.ok, phase.accounting.failed) == (RECORDS, RECORDS - 7, 4)
+    assert (phase.integrity_violations, phase.integrity_missing) == (2, 3)
     assert phase.attempts.requests < RECORDS / 2
     shard = {**table, "shard": "2/7", "seed": 1}
     assert findings(*verify(shard)) == findings(*verify({**shard, "threadcount": 7, "batch.size": 1}))

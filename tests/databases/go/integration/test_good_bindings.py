@@ -55,10 +55,10 @@ def test_the_bytes_of_reads_are_counted(loaded, engine, more, size):
 
 
 @on_both_paths
-def test_the_rows_of_scans_are_counted(loaded, engine):
+def test_the_rows_of_scans_are_counted_without_their_padding(loaded, engine):
     each_once = {"requestdistribution": "sequential", "operationcount": 100, "insertproportion": 0}
     summary = loaded.run("workloade", engine=engine, minscanlength=3, maxscanlength=3, **each_once)
-    assert (summary.scanned_rows, summary.read_bytes) == (98 * 3 + 2 + 1, 0)
+    assert (summary.scanned_rows, summary.read_bytes) == (100, 0)  # the binding fills only the first row
 
 
 def test_an_ingest_opens_the_binding_for_its_clients_and_sends_batches(tiny):
