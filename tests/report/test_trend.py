@@ -141,6 +141,13 @@ def test_a_first_night_is_a_history(tmp_path, has_failed) -> None:
     assert "The newest run, first, has" in report(tmp_path)
 
 
+def test_an_earlier_improvement_does_not_hide_a_slower_newest_run(tmp_path) -> None:
+    for night, speed in enumerate([1] * 5 + [2] * 6 + [1]):
+        write_night(tmp_path / f"n{night}.json", night, speed * wobble(night))
+    report(tmp_path)
+    assert heading(tmp_path).startswith("The newest run, n11, against 6 runs since n5: slower")
+
+
 def test_a_search_that_ended_early_is_the_newest_of_its_series(tmp_path) -> None:
     search = replace(reportkit.document(6), command="capacity", capacity=reportkit.capacity())
     aborted = replace(search, capacity=None, phases=(), written_at="2026-12-18T14:00:00+00:00")

@@ -54,6 +54,7 @@ def trend_report(trend: Trend, all_series: Sequence[RunSeries]) -> str:
     parts = [
         f'<p class="soft">ycsbpy report: {_describe_period(all_series)}</p>',
         render_heading(subject, headline.text, headline.level),
+        f"<p>{escape(headline.detail)}</p>" if headline.detail else "",
         _render_sentences(groups, headline),
         *(_render_series(trend, series, f"series-{number}") for number, series in enumerate(all_series, 1)),
         render_environment_section(SweepResult(tuple(SweepVariant({}, series.runs[-1:]) for series in all_series))),
@@ -63,16 +64,16 @@ def trend_report(trend: Trend, all_series: Sequence[RunSeries]) -> str:
 
 
 def _choose_headline(trend: Trend, all_series: Sequence[RunSeries]) -> Sentence:
-    """Return the most urgent sentence: on a recent run without results, a step, a slower newest run, or a failure."""
+    """Return the most urgent sentence: on a recent run without results, or else the first bad news, or a step."""
     recent_s = max(series.runs[-1].started_s for series in all_series) - _RECENT_S
     current = [series for series in all_series if series.runs[-1].started_s >= recent_s]
     if broken := [series for series in current if not series.runs[-1].figures]:
         return describe_newest_runs(trend.newest, all_series, among=broken)[0]
-    steps = describe_steps(trend.steps, all_series)
-    if trend.steps:
-        return steps[0]
-    candidates = [*describe_newest_runs(trend.newest, all_series, among=current), *describe_failures(all_series)]
-    return next((sentence for sentence in candidates if sentence.level == "bad"), steps[0])
+    step, *_ = describe_steps(trend.steps, all_series)
+    candidates = [step, *describe_newest_runs(trend.newest, all_series, among=current)]
+    if not trend.steps:
+        candidates += describe_failures(all_series)
+    return next((sentence for sentence in candidates if sentence.level == "bad"), step)
 
 
 def _describe_subject(all_series: Sequence[RunSeries]) -> str:
@@ -94,8 +95,7 @@ def _render_sentences(groups: Sequence[Sequence[Sentence]], headline: Sentence) 
     """List the first sentences of each group, and fold the others away."""
     unfolded, folded = [], []
     for group in groups:
-        texts = ((each.level, each.detail if each == headline else str(each)) for each in group)
-        lines = [(level, text) for level, text in texts if text]
+        lines = [(each.level, str(each)) for each in group if each != headline]
         unfolded += lines[:_MAX_SENTENCES_UNFOLDED]
         folded += lines[_MAX_SENTENCES_UNFOLDED:]
     more = f"<details><summary>{len(folded):,} more</summary>{render_verdict_list(folded)}</details>"
