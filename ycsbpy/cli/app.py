@@ -281,5 +281,5 @@ def app(config_file: str | None) -> None:
     After a command, -h shows its common flags, and --help all of them.
 
     Exit codes: 0 success, 1 the run failed, 2 bad input, 3 wrong data, 4 the database does not respond or failed a
-    check, 5 a missed SLO or a regression, 130 interrupted.
+    check, 5 a missed SLO or a failed gate, 6 an inconclusive gate, 130 interrupted.
     """

@@ -245,6 +245,8 @@ class SweepResult:
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
         if batches := describe_batches(point.work.batch_size for point in self.points):
             notes.append(batches)
+        if any(one.is_service and any(run.target for run in new.points) for _, new, one in self._pairs):
+            notes.append("where a run missed its target rate, the servers' latencies are compared from sending")
         return notes
 
     @property

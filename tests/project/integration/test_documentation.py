@@ -82,7 +82,7 @@ SHORTER_ON_SERVERS = {
     "'READ.p99<5ms' --slo 'errors<0.1%' --slo 'rate>=99%'": "'READ.p99<50s' --slo 'errors<0.1%' --slo 'rate>=1%'",
     "'5s:500, 10s:2000, 0s:1000, 10s:1000, 5s:0'": "'1s:100, 0s:50, 1s:50'",
     "'READ.p99 < 20ms'": "'READ.p99 < 1s' --minutes 0.5 --max-rate 100",
-    "'p99 +20%' --fail-on 'rate -10%'": "'p99 +100000%' --fail-on 'rate -99%'",
+    "'rate -30%' --fail-on 'p50 +50%'": "'rate -99%' --fail-on 'p50 +100000%'",
 }
 PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM generate_series(1, 200) AS aid"
 """Stands for ``pgbench -i``."""
