@@ -161,7 +161,8 @@ def describe_changes(changes: Sequence[ServerComparison]) -> dict[str, dict[str,
         column = columns[f"{title} against {baseline}"] = {}
         for row in rows:
             _, _, change, interval, verdict = _format_comparison_cells(row)
-            column[row.new_server_results.name] = f"{change} ({interval}), {verdict}" if change else verdict
+            measured = f"{change} ({interval})" if interval else change
+            column[row.new_server_results.name] = f"{measured}, {verdict}" if measured else verdict
     return columns
 
 

@@ -71,7 +71,8 @@ def markdown_table(rows: Sequence[SweepVariant], changes: Sequence[ServerCompari
 
 
 def markdown_list(texts: Iterable[str]) -> str:
-    return "\n".join(f"- {escape_markdown(text)}" for text in texts if text)
+    """Format sentences as a list. The mark of a warning needs no backslash, because no bracket follows it."""
+    return "\n".join(f"- {escape_markdown(text)}".replace("- \\! ", "- ! ", 1) for text in texts if text)
 
 
 def overall_metrics_table(rows: Sequence[SweepVariant]) -> list[list[str]]:
