@@ -104,10 +104,17 @@ def test_a_sweep_without_results_has_no_figure():
         result.plot()
 
 
-def test_a_curve_follows_the_target_rate_up_to_no_limit():
+def test_a_curve_follows_the_target_rate_and_leaves_out_a_closed_loop():
     variants = [SweepVariant({"target": str(rate)}, (run(rate or 900, target=rate or None),)) for rate in (0, 500, 80)]
-    [points] = figure_of(variants).panels[0].curves.values()
-    assert [point.label for point in points] == ["80", "500", "no limit"]
+    curves = figure_of(variants).panels[0].curves.values()
+    assert [[point.label for point in points] for points in curves] == [["80", "500"], ["no limit"]]
+
+
+@pytest.mark.parametrize(("factor", "is_log"), [(10, False), (100, True)])
+def test_all_panels_get_a_logarithmic_rate_if_one_has_a_much_slower_database(factor, is_log):
+    rates = {("a", "pg"): 50, ("a", "redis"): 50 * factor, ("b", "pg"): 50, ("b", "redis"): 50}
+    variants = [SweepVariant({"workload": w, "database": db}, (run(rate, db, w),)) for (w, db), rate in rates.items()]
+    assert [panel.rates.is_log for panel in figure_of(variants).panels] == [is_log] * 2
 
 
 def test_another_setting_gets_the_marker_and_leaves_the_colour_to_the_database():

@@ -22,7 +22,7 @@ _MARKERS = (
     "m0 5l4.8-8.3h-9.6z",  # triangle, upside down
 )
 _LEFT, _TOP, _RIGHT, _BOTTOM = 66, 8, 10, 42
-_SIZES = {1: (720, 380), 2: (490, 310), 3: (330, 250)}
+_SIZES = {1: (520, 320), 2: (490, 310), 3: (330, 250)}
 """The width and height of a panel, by the number of columns, so that text has about the same size on all pages."""
 
 

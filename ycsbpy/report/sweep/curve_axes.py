@@ -14,14 +14,14 @@ Position = tuple[float, float]
 """A place in a panel, from (0, 0) at the lower left to (1, 1)."""
 
 _MAX_LINEAR_TICKS, _MAX_LOG_TICKS = 5, 7
-_MIN_RATIO_FOR_LOG_RATES = 50
-"""On a linear axis, the curve of a database that is so much slower would lie on the other axis."""
 _MARGIN = 1.08
 _CORNERS = ((-1, 1), (1, -1), (1, 1), (-1, -1))
 """Where a label may stand, the best first. The intervals take the four sides of a point."""
 _LABEL_DISTANCE = 0.05
 _ENOUGH_ROOM = 0.035
 _SAMPLES_PER_LINE = 12
+_MAX_PLACED_LABELS = 60
+"""More labels overlap wherever they stand, and the search takes quadratic time."""
 
 
 class Axis(NamedTuple):
@@ -48,13 +48,13 @@ def latency_axis(name: str, latencies_ns: Collection[float]) -> Axis:
     return Axis(f"{name} latency (log scale)", low, high, texts, is_log=True)
 
 
-def rate_axis(unit: str, rates: Collection[float], bounds: Collection[float]) -> Axis:
-    """Return the axis for these throughputs, which also holds the ``bounds`` of their intervals."""
-    if max(rates) > _MIN_RATIO_FOR_LOG_RATES * min(rates):
-        low, high, ticks = _log_range([*rates, *bounds])
+def rate_axis(unit: str, rates: Collection[float], *, is_log: bool) -> Axis:
+    """Return the axis for these throughputs. A linear one begins at 0."""
+    if is_log:
+        low, high, ticks = _log_range(rates)
         texts = {tick: _format_rate_tick(tick) for tick in ticks}
         return Axis(f"Throughput ({unit}/s, log scale)", low, high, texts, is_log=True)
-    high = _MARGIN * max(*rates, *bounds)
+    high = _MARGIN * max(rates)
     step = next(step for step in _round_numbers(high / 100, high) if high / step <= _MAX_LINEAR_TICKS)
     texts = {step * index: _format_rate_tick(step * index) for index in range(int(high / step) + 1)}
     return Axis(f"Throughput ({unit}/s)", 0.0, high, texts, is_log=False)
@@ -68,6 +68,8 @@ def choose_label_corners(
     ``lines`` are the ends of the other things in the panel. A label keeps further away from other points than from
     those, so that it cannot be taken for theirs.
     """
+    if len(points) > _MAX_PLACED_LABELS:
+        return [_CORNERS[0]] * len(points)
     shares = [index / _SAMPLES_PER_LINE for index in range(_SAMPLES_PER_LINE + 1)]
     taken = [(x0 + share * (x1 - x0), y0 + share * (y1 - y0)) for (x0, y0), (x1, y1) in lines for share in shares]
     taken_by_text = list(points)

@@ -16,10 +16,12 @@ from ycsbpy.wording import format_count
 from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ycsbpy.report.sweep.variants import SweepVariant
 
+_MIN_RATIO_FOR_LOG_RATES = 25
+"""On a linear axis, a whole curve that is so much slower than another would lie on the other axis."""
 _MAX_INTERVAL_FACTOR = 2
 """An axis grows for an interval by at most this factor. A wider one is cut off at the panel's edge."""
 
@@ -86,7 +88,8 @@ def build_latency_figure(variants: Sequence[SweepVariant], percentile: str) -> L
     load = find_load_setting(variants)
     groups = group_by_workload_and_size(measured)
     of_panels = _settings_of_panels(groups)
-    styles = _choose_styles(measured, {load, *of_panels})
+    styles = _choose_styles(measured, load, of_panels)
+    is_log = any(_ratio_of_peaks(group, styles) > _MIN_RATIO_FOR_LOG_RATES for group in groups)
     latencies = latency_axis(percentile, _extent([each.figures[percentile] for each in measured]))
     legend, panels = list(dict.fromkeys(styles.values())), []
     for group in groups:
@@ -94,7 +97,7 @@ def build_latency_figure(variants: Sequence[SweepVariant], percentile: str) -> L
         for variant in sorted(group, key=lambda each: _load_of(each, load)):
             curves.setdefault(styles[variant.name], []).append(_make_point(variant, percentile, load))
         rates = [each.figures[THROUGHPUT_METRIC_KEY] for each in group]
-        axis = rate_axis(rate_unit(group), [rate.value for rate in rates], _extent(rates))
+        axis = rate_axis(rate_unit(group), _extent(rates), is_log=is_log)
         absent = [style.name for style in legend if style not in curves]
         note = (
             f"No result for {absent[0] if len(absent) == 1 else format_count(len(absent), 'curve')}" if absent else ""
@@ -124,19 +127,21 @@ def _settings_of_panels(groups: Sequence[Sequence[SweepVariant]]) -> list[str]:
     return [name for name in names if not is_address(name) and name not in LOAD_SETTINGS]
 
 
-def _choose_styles(variants: Sequence[SweepVariant], hidden: Collection[str]) -> dict[str, CurveStyle]:
-    """Return each variant's style, by its name. Variants share one if they differ only in the ``hidden`` settings.
+def _choose_styles(variants: Sequence[SweepVariant], load: str, of_panels: Collection[str]) -> dict[str, CurveStyle]:
+    """Return each variant's style, by its name. Variants share one if they differ only in their load and panel.
 
     The colour stands for the database, and the marker for the other settings. If only one of the two varies, it gets
     both, so that the figure also works without colours.
     """
     keys = {}
     for variant in variants:
-        shown = {name: text for name, text in variant.values.items() if name not in hidden}
+        shown = {name: text for name, text in variant.values.items() if name not in (load, *of_panels)}
+        if load == "target" and math.isinf(_load_of(variant, load)):
+            shown[load] = "none"  # its latencies have no wait for the schedule, so it is not on the others' curve
         database = tuple(text for name, text in shown.items() if is_address(name))
         others = tuple(text for name, text in shown.items() if not is_address(name))
-        subject = next((run.subject for run in variant.points if run.subject), None)
-        title = variant_name(shown) if shown or subject is None else subject.database
+        product = "" if database else next((run.subject.database for run in variant.points if run.subject), "")
+        title = " ".join(filter(None, [product, shown and variant_name(shown)])) or variant_name({})
         keys[variant.name] = (title, database, others)
     titles, databases, settings = (list(dict.fromkeys(column)) for column in zip(*keys.values(), strict=True))
     if len(databases) == 1 or len(settings) == 1:
@@ -145,6 +150,13 @@ def _choose_styles(variants: Sequence[SweepVariant], hidden: Collection[str]) ->
         name: CurveStyle(title, databases.index(database), settings.index(others))
         for name, (title, database, others) in keys.items()
     }
+
+
+def _ratio_of_peaks(variants: Sequence[SweepVariant], styles: Mapping[str, CurveStyle]) -> float:
+    """Return by what factor the curves of a panel differ in their highest throughput."""
+    by_rate = sorted(variants, key=lambda each: each.figures[THROUGHPUT_METRIC_KEY].value)
+    peaks = {styles[each.name]: each.figures[THROUGHPUT_METRIC_KEY].value for each in by_rate}
+    return max(peaks.values()) / min(peaks.values())
 
 
 def _load_of(variant: SweepVariant, load: str) -> float:
@@ -204,8 +216,6 @@ def _describe_workload(variant: SweepVariant, names: Collection[str]) -> tuple[s
         written = values.pop(WORKLOAD_SETTING_NAME)
         is_of_ycsb = work.replace(" ", "").lower() in (written.lower(), f"workload{written.lower()}")
         work = work if is_of_ycsb else f"workload {written}"
-    elif values:
-        work = ""
     title = ", ".join(filter(None, [work[:1].upper() + work[1:], values and variant_name(values)]))
     if run.settings.get(WORKLOAD_SETTING_NAME) not in CORE_WORKLOAD_NAMES:
         return title, ""
@@ -225,6 +235,8 @@ def _write_caption(variants: Sequence[SweepVariant], panels: Sequence[Panel], lo
         sentences.append("A hollow point's throughput is a lower bound, because the database was not the limit.")
     if any(each.low == each.high for point in points for each in (point.rate, point.latency)):
         sentences.append("Where a bar is missing, the runs had too few operations for an interval.")
+    if load == "target" and any(math.isinf(_load_of(each, load)) for each in variants):
+        sentences.append("Without a target rate, latencies count from the sending, not from the schedule.")
     if len(panels) > 1:
         sentences.append("The panels share the scale of latency, but not that of throughput.")
     return " ".join(sentences)

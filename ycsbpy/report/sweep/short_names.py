@@ -90,6 +90,7 @@ def _shorten(values: Collection[str]) -> dict[str, str]:
     long = [text for text in distinct if len(text) > _MAX_VALUE_CHARS]
     common = len(os.path.commonprefix(long)) if len(long) > 1 else 0  # noqa: RUF071  they are no paths
     start = common - _CONTEXT_CHARS if common > _MAX_VALUE_CHARS - _CONTEXT_CHARS else 0
+    start = min(start, max(map(len, long), default=0) - _MAX_VALUE_CHARS + 1) if start else 0  # fill the space
     short = {text: printable(f"…{text[start:]}" if start else text, _MAX_VALUE_CHARS) for text in long}
     counts = Counter(short.get(text, text) for text in distinct)
     return {
