@@ -36,6 +36,7 @@ from ycsbpy.measure.verdict_lines import list_verdict_lines
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -149,6 +150,13 @@ def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Map
         if name != _READ_MODIFY_WRITE and denotes_successful_operations(name)
     )
     return {**counted, **total}
+
+
+def describe_wrong_data(summary: Summary) -> str:
+    """Say how many reads found a wrong record, and how many found none. Empty if all were right."""
+    counts = {"returned wrong data": summary.integrity_violations, "found no record": summary.integrity_missing}
+    parts = [f"{format_count(count, 'read')} {what}" for what, count in counts.items() if count]
+    return f"{', and '.join(parts)}; the first: {summary.integrity_example}" if parts else ""
 
 
 def error_text(error: ErrorCount) -> str:

@@ -35,9 +35,8 @@ from ycsbpy.measure.script_errors import (
     format_rejected_statements,
     source_location,
 )
-from ycsbpy.measure.summary import TOTAL, Accounting
+from ycsbpy.measure.summary import TOTAL, Accounting, describe_wrong_data
 from ycsbpy.measure.window_index import get_time_series_cache
-from ycsbpy.measure.wrong_data import describe_wrong_data
 from ycsbpy.ops import READING_KINDS, OpKind, is_error_from_python_exception
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import (

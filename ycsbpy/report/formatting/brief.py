@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.store_info import is_on_this_machine
-from ycsbpy.measure.summary import compute_tps_qps_tpmc
-from ycsbpy.measure.wrong_data import describe_wrong_data
+from ycsbpy.measure.summary import compute_tps_qps_tpmc, describe_wrong_data
 from ycsbpy.report.document import ADDRESS_AT_END
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.details import format_report_footer, phase_details

@@ -13,9 +13,8 @@ from ycsbpy.measure.overview import INGEST_ENGINE, IngestMethod
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, error_text
+from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, describe_wrong_data, error_text
 from ycsbpy.measure.verdict_lines import stop_reason
-from ycsbpy.measure.wrong_data import describe_wrong_data
 from ycsbpy.report.document import ADDRESS_AT_END, is_table_ingested
 from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes, describe_hit_ratios_and_data_rates
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
