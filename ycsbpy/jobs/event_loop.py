@@ -52,7 +52,7 @@ class JobEventLoop(uvloop.Loop):
             super().default_exception_handler(context)
         elif not self._has_logged_memory_error:
             self._has_logged_memory_error = True
-            super().default_exception_handler({"message": "warning: the client has run out of memory"})
+            super().default_exception_handler({"message": "the client has run out of memory"})
 
     async def create_connection(self, protocol_factory: Any, *arguments: Any, **options: Any) -> Any:
         def new_protocol() -> Any:

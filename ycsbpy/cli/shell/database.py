@@ -12,6 +12,7 @@ import signal
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Self, TypeVar
 
 from ycsbpy.cli.shell.scenario_keys import ScenarioKeys
@@ -117,12 +118,10 @@ class ShellDatabase:
             self._writable_tables.add(table)
         if method == "insert" and table not in self._existing_tables:
             await self._create_if_missing(table)
-        function = getattr(self._driver, method)
-        result: Result
+        function: Callable[..., Any] = getattr(self._driver, method)
         if self._is_blocking:
-            result = await self._loop.run_in_executor(self._executor, function, table, *arguments)
-        else:
-            result = await function(table, *arguments)
+            function = partial(self._loop.run_in_executor, self._executor, function)
+        result: Result = await function(table, *arguments)
         return result
 
     async def scenario_keys(self, table: str) -> ScenarioKeys | None:
