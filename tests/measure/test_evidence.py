@@ -228,7 +228,9 @@ def test_a_baseline_without_its_warning_is_judged_by_its_share(tmp_path):
         simulate(Store(capacity), save=file, **run)
         old = ycsbpy.read_document(file)
         write_document(replace(old, phases=(replace(old.phases[0], problems=()),), warnings=()), file)
-        assert exit_code(simulate(Store(70), baseline=file, fail_on="rate -10%", **run)) == code
+        assert (
+            exit_code(simulate(Store(70), baseline=file, fail_on="rate -10%", fail_inconclusive=False, **run)) == code
+        )
 
 
 def test_the_burst_after_a_stall_is_not_the_normal_latency_of_an_overloaded_store():

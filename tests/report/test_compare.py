@@ -339,18 +339,8 @@ def test_bad_input_gives_one_line(folder: Path, arguments: list[str], line: str)
 
 
 def test_a_run_is_compared_with_a_baseline(folder: Path) -> None:
-    arguments = [
-        "run",
-        "memory",
-        "-P",
-        "workloadc",
-        "-p",
-        "operationcount=100",
-        "--threads",
-        "2",
-        "--baseline",
-        str(folder / "old.json"),
-    ]
+    words = "run memory -P workloadc -p operationcount=100 -p fieldcount=1 -p fieldlength=1 --threads 2 --baseline"
+    arguments = [*words.split(), str(folder / "old.json")]
     result = CliRunner().invoke(app, [*arguments, "--fail-on", "READ.p99 +5%"])
     assert result.exit_code == 0
     assert "this run: faster" in result.stderr

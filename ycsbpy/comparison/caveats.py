@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.periods import period_warnings
+from ycsbpy.comparison.run import is_client_limited
 from ycsbpy.comparison.settings import differing_settings, differing_values, scenarios_with_changed_statements
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.settings import INGEST_PROPERTIES
@@ -94,7 +95,10 @@ def _unequal_connections_and_loads(runs: Sequence[Run], varied: Collection[str],
 
 
 def _limited_clients(runs: Sequence[Run], name: NameRuns) -> Iterator[str]:
-    if names := _names(runs, lambda run: run.is_limited_by_client, name):
+    by_name: dict[str, list[Run]] = {}  # the runs of a sweep's variant have one name
+    for run in runs:
+        by_name.setdefault(run.file, []).append(run)
+    if names := _names(runs, lambda run: is_client_limited(by_name[run.file]), name):
         yield f"the client limited {names}: the database may do better; give the client more cores or its own machine"
 
 

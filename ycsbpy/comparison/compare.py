@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from dataclasses import replace
 from fnmatch import fnmatch
-from statistics import fmean
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.comparison.caveats import list_caveats_of_comparison
@@ -24,6 +23,7 @@ from ycsbpy.comparison.rows import (
     ComparisonRow,
     Metric,
 )
+from ycsbpy.comparison.run import is_client_limited
 from ycsbpy.comparison.settings import differing_values
 from ycsbpy.comparison.work import WorkDifference, find_work_difference
 from ycsbpy.config.settings import INGEST_PROPERTIES
@@ -203,11 +203,6 @@ def _compare_metrics(
             change = replace(change, speed=PerformanceVerdict.UNKNOWN)
         is_limited = is_limited and (is_old_limited or change.speed is not PerformanceVerdict.FASTER)
         yield ComparisonRow(metric.kind, metric.rank, change, _is_client_limited=is_limited, _decimals=int(is_paired))
-
-
-def is_client_limited(side: Sequence[Run]) -> bool:
-    """Whether the client was the bottleneck in at least half of a side's runs."""
-    return bool(side) and fmean(run.is_limited_by_client for run in side) >= 0.5
 
 
 # ---- the same work

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field, replace
+from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.comparison.work import Work
@@ -171,3 +172,8 @@ class Run(SweepRunResult):
         """Return the run without figures if it has failed, unless it has only missed an SLO."""
         has_failed = self.failure and self.failure.exit_code != ObjectiveMissed.exit_code
         return replace(self, figures={}, limit="", why="", limit_rule="") if has_failed else self
+
+
+def is_client_limited(side: Sequence[Run]) -> bool:
+    """Whether the client was the bottleneck in at least half of a side's runs."""
+    return bool(side) and fmean(run.is_limited_by_client for run in side) >= 0.5

@@ -14,6 +14,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.commands.html_report import read_sweep, write_functions_csv
 from ycsbpy.experiment import executed_code
+from ycsbpy.report.interleaved_result import InterleavedResult
 from ycsbpy.report.sweep.state import SweepState
 
 needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="it needs Linux")
@@ -55,13 +56,15 @@ def stored_arguments(folder):
 
 
 def verdicts_of(result):
+    """Up to 0.14.0, a sweep without turns compared only the throughput and the metrics of its gate."""
+    has_turns = isinstance(result, InterleavedResult)
     return {
         "exit_code": result.exit_code,
         "problems": [problem.kind for problem in result.problems],
         "runs": {variant.name: len(variant.points) for variant in result.variants},
         "best": [variant.name for variant in result.best],
         "comparisons": [
-            [*each.old, *each.new, {row.name: row.change.speed.value for row in each.rows}]
+            [*each.old, *each.new, {row.name: row.change.speed.value for row in each.rows if has_turns or not row.rank}]
             for each in result.comparisons
         ],
     }

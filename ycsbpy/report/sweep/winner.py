@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.comparison.compare import compare
 from ycsbpy.comparison.levels import comparisons_of_ranking
 from ycsbpy.comparison.rows import format_percent_change
+from ycsbpy.comparison.run import is_client_limited
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.comparison.work import find_work_difference
 from ycsbpy.report.sweep.comparability import (
@@ -119,8 +120,7 @@ def ranking_metric(variants: Sequence[SweepVariant]) -> str:
 
 
 def _limited_by_client(variants: Sequence[SweepVariant]) -> list[SweepVariant]:
-    """Return the tested configurations for which the client was the bottleneck in at least one run."""
-    return [each for each in variants if any(point.is_limited_by_client for point in each.points)]
+    return [each for each in variants if is_client_limited(each.points)]
 
 
 def _pick_fastest_variant(
@@ -151,7 +151,7 @@ def _pick_fastest_variant(
             )
         text = f"the client limited {len(limited)} of {len(candidates)} variants, whose {title} is {bound}"
         return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, limited)))
-    if unbounded := [each for each in others if any(run.at_least for run in each.estimates(metric))]:
+    if unbounded := [each for each in others if any(run.capacity and run.capacity.high is None for run in each.points)]:
         text = f"a search that ends below the database's limit gives {bound}"
         return WinnerDecision(None, f"No best {subject}: {text}", format_truncated_list(map(name, unbounded)))
     changes = [(one.rows + one.overall)[0].change for one in comparisons]
