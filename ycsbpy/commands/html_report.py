@@ -46,6 +46,7 @@ def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: N
         )
         write_html_report(document, output)
         return output
+    result: SweepResult | None
     if folder is not None and (folder / STATE_FILE).exists():
         result, output = read_sweep(folder, SweepState.read(folder)), output or str(folder / HTML_REPORT_FILE)
         runs = result.points

@@ -107,28 +107,26 @@ def describe_newest_runs(
 ) -> list[Sentence]:
     """Give the verdict on the newest run of each series, or of those ``among`` them, the worst first."""
     sentences = [
-        sentence._replace(text=_prefix(series.name, all_series) + sentence.text)
+        sentence
         for series in among or all_series
-        for sentence in _judge_newest_run(series, newest.get(series.name))
+        for sentence in _judge_newest_run(series, newest.get(series.name), _prefix(series.name, all_series))
     ]
     return sorted(sentences, key=lambda sentence: ("bad", "warn", "good", "plain").index(sentence.level))
 
 
-def _judge_newest_run(series: RunSeries, comparison: Comparison | None) -> Iterator[Sentence]:
-    run, name = series.runs[-1], series.run_names[-1]
-    if not run.figures:
-        yield Sentence("bad", f"The newest run, {name}, has failed")
+def _judge_newest_run(series: RunSeries, comparison: Comparison | None, prefix: str) -> Iterator[Sentence]:
+    subject = f"{prefix}The newest run, {series.run_names[-1]},"
+    if not series.runs[-1].figures:
+        yield Sentence("bad", f"{subject} has failed")
     elif comparison is None:
-        yield Sentence("plain", f"The newest run, {name}, has no earlier one to compare with")
+        yield Sentence("plain", f"{subject} has no earlier one to compare with")
     else:
-        names = {each.file: name for each, name in zip(series.runs, series.run_names, strict=True)}
-        baseline = names[comparison.old[0]]
+        baseline = series.run_names[[run.file for run in series.runs].index(comparison.old[0])]
         if len(comparison.old) > 1:
             baseline = f"{len(comparison.old)} runs since {baseline}"
-        conclusions = list(comparison_conclusions(replace(comparison, labels=("", name))))
-        verdicts = "; ".join(each.text.removeprefix(f"{name}: ") for each in conclusions)
-        text = f"The newest run, {name}, against {baseline}: {verdicts}"
-        yield Sentence("bad" if conclusions[0].verdict is PerformanceVerdict.SLOWER else "plain", text)
+        named = replace(comparison, labels=("", f"{subject} against {baseline}"), failed=())  # failures come earlier
+        for conclusion in comparison_conclusions(named):
+            yield Sentence("bad" if conclusion.verdict is PerformanceVerdict.SLOWER else "plain", conclusion.text)
 
 
 def describe_caveats(newest: Mapping[str, Comparison], all_series: Sequence[RunSeries]) -> list[Sentence]:
