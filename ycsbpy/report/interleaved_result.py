@@ -30,11 +30,11 @@ from ycsbpy.report.export.function_formats import (
     functions_markdown,
     list_function_notes,
 )
+from ycsbpy.report.export.sweep_markdown import markdown_list
 from ycsbpy.report.formatting.text_table import wrap_text
 from ycsbpy.report.sweep.comparability import pair_with_baseline_server
 from ycsbpy.report.sweep.function_changes import compare_functions
 from ycsbpy.report.sweep.records import append_columns, setting_columns, split_into_runs
-from ycsbpy.report.sweep.tables import markdown_list
 from ycsbpy.report.sweep.turn_notes import InterleavedRow, Pair, list_notes, list_warnings
 from ycsbpy.report.sweep.turn_totals import read_side, totals_of
 from ycsbpy.report.sweep.variant_pairs import runs_that_took_turns

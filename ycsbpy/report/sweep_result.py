@@ -18,6 +18,7 @@ from ycsbpy.measure import notebook
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.report.document import read_document
 from ycsbpy.report.export.comparison_formats import describe_regression_checks
+from ycsbpy.report.export.sweep_markdown import markdown_list, markdown_table
 from ycsbpy.report.formatting.spreadsheet import format_csv
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.report.run_extract import extract_run
@@ -43,8 +44,6 @@ from ycsbpy.report.sweep.short_names import with_short_names
 from ycsbpy.report.sweep.state import describe_skipped_scans
 from ycsbpy.report.sweep.tables import (
     list_hit_ratios_and_data_rates,
-    markdown_list,
-    markdown_table,
     narrow_variant_table,
     overall_metrics_table,
     store_costs_table,
@@ -326,7 +325,8 @@ class SweepResult:
             yield make_problem(ProblemKind.UNFINISHED, f"{text}; --resume makes the others", Interrupted.exit_code)
         if self._without_scans:
             yield make_problem(ProblemKind.SKIPPED, describe_skipped_scans(self._without_scans))
-        yield from list_problems_of_runs(self.rows)
+        for whose, problem in list_problems_of_runs(self.rows):
+            yield replace(problem, title=f"{whose}: {problem.title}")
         yield from self._comparability_warnings()
 
     def _comparability_warnings(self) -> Iterator[Problem]:

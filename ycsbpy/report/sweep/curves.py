@@ -141,7 +141,7 @@ def _choose_styles(variants: Sequence[SweepVariant], load: str, of_panels: Colle
         database = tuple(text for name, text in shown.items() if is_address(name))
         others = tuple(text for name, text in shown.items() if not is_address(name))
         product = "" if database else next((run.subject.database for run in variant.points if run.subject), "")
-        title = " ".join(filter(None, [product, shown and variant_name(shown)])) or variant_name({})
+        title = f"{product} {variant_name(shown)}".strip() if shown else product or variant_name({})
         keys[variant.name] = (title, database, others)
     titles, databases, settings = (list(dict.fromkeys(column)) for column in zip(*keys.values(), strict=True))
     if len(databases) == 1 or len(settings) == 1:
@@ -216,7 +216,7 @@ def _describe_workload(variant: SweepVariant, names: Collection[str]) -> tuple[s
         written = values.pop(WORKLOAD_SETTING_NAME)
         is_of_ycsb = work.replace(" ", "").lower() in (written.lower(), f"workload{written.lower()}")
         work = work if is_of_ycsb else f"workload {written}"
-    title = ", ".join(filter(None, [work[:1].upper() + work[1:], values and variant_name(values)]))
+    title = ", ".join(filter(None, [work[:1].upper() + work[1:], variant_name(values) if values else ""]))
     if run.settings.get(WORKLOAD_SETTING_NAME) not in CORE_WORKLOAD_NAMES:
         return title, ""
     weights = {name: float(text) for name, text in run.settings.items() if name.endswith("proportion") and float(text)}

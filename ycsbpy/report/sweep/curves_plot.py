@@ -28,7 +28,7 @@ def plot_latency_figure(data: LatencyFigure) -> Any:
     rows, width = math.ceil(len(data.panels) / data.columns), _WIDTH_INCHES[data.columns]
     with pyplot.rc_context({"text.parse_math": False}):  # a $ in a user's value is text
         figure = pyplot.figure(figsize=(width, 1.2 + 3.1 * rows), layout="constrained")
-        lines = {}
+        lines: dict[CurveStyle, Any] = {}
         for number, panel in enumerate(data.panels, 1):
             axes = figure.add_subplot(rows, data.columns, number)
             lines |= {style: _plot_curve(axes, style, points) for style, points in panel.curves.items()}

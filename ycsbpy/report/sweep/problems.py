@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -23,8 +22,11 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.variants import SweepVariant
 
 
-def list_problems_of_runs(rows: Sequence[SweepVariant]) -> Iterator[Problem]:
-    """Yield each variant's worst failure, the failed operations of the others, and each kind of warning."""
+def list_problems_of_runs(rows: Sequence[SweepVariant]) -> Iterator[tuple[str, Problem]]:
+    """Yield each variant's worst failure, the failed operations of the others, and each kind of warning.
+
+    Each comes after the name of the variants that have it.
+    """
     started = [row for row in rows if row.points]
     failed: dict[str, list[SweepVariant]] = {}
     warned: dict[str, dict[str, Problem]] = {}
@@ -34,16 +36,14 @@ def list_problems_of_runs(rows: Sequence[SweepVariant]) -> Iterator[Problem]:
         for warning in (warning for point in row.points for warning in point.warnings):
             warned.setdefault(warning.kind, {})[row.name] = warning
     for alike in failed.values():
-        failure = worst_first(alike[0].failures)[0]
-        yield replace(failure, title=f"{describe_variants(alike, rows)}: {failure.title}")
+        yield describe_variants(alike, rows), worst_first(alike[0].failures)[0]
     if with_errors := [row for row in rows if not row.failures and any(point.errors for point in row.points)]:
         errors = format_count(sum(point.errors for row in with_errors for point in row.points), "operation")
-        yield Problem(describe_variants(with_errors, started), f"{errors} failed", kind=ProblemKind.OPERATIONS_FAILED)
+        yield describe_variants(with_errors, started), make_problem(ProblemKind.OPERATIONS_FAILED, f"{errors} in all")
     for found in warned.values():
         (name, first), *_ = found.items()
         whose = describe_variants([row for row in rows if row.name in found], started)
-        example = f"for example with {name}, " if len({each.text for each in found.values()}) > 1 else ""
-        yield replace(first, title=f"{whose}: {first.title}", text=example + first.text)
+        yield (f"{whose}, for example {name}" if len(set(map(str, found.values()))) > 1 else whose), first
 
 
 def list_caveats_of_sweep(

@@ -9,19 +9,16 @@ from typing import TYPE_CHECKING
 from ycsbpy.comparison.rows import OVERALL_METRICS
 from ycsbpy.comparison.statement_changes import DatabaseCallTotals
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.export.comparison_formats import escape_markdown
 from ycsbpy.report.formatting.call_counts import format_hit_ratio_and_data_rates
 from ycsbpy.report.formatting.store_cost import mean_store_cost, store_cost_table
-from ycsbpy.report.sweep.server_comparison import describe_changes
 from ycsbpy.report.sweep.variants import format_metric, rate_unit
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Sequence
 
     from ycsbpy.measure.call_counts import CallCounts
-    from ycsbpy.report.sweep.server_comparison import ServerComparison
     from ycsbpy.report.sweep.variants import SweepVariant
 
 
@@ -54,25 +51,6 @@ def count_setting_columns(rows: Sequence[SweepVariant]) -> int:
 def measured_metrics(rows: Sequence[SweepVariant], names: Sequence[str]) -> list[str]:
     """Return those of the metrics that any row has."""
     return [name for name in names if any(name in row.figures for row in rows)]
-
-
-def markdown_table(rows: Sequence[SweepVariant], changes: Sequence[ServerComparison]) -> str:
-    """Format one table with each variant's throughput and latencies, and its changes against the first server."""
-    metrics = measured_metrics(rows, ("tpmc", "p50", "p95", "p99"))
-    head, *lines = variant_table(rows, metrics)
-    count, columns = count_setting_columns(rows), describe_changes(changes)
-    head = [*head, *columns]
-    rule = ["---"] * count + ["---:"] * (3 + len(metrics)) + ["---"] * (1 + len(columns))
-    table = [list(map(escape_markdown, head)), rule]
-    for row, cells in zip(rows, lines, strict=True):
-        of_changes = (texts.get(row.name, "") for texts in columns.values())
-        table.append([*map(escape_markdown, cells[:count]), *cells[count:-1], escape_markdown(cells[-1]), *of_changes])
-    return "\n".join(f"| {' | '.join(cells)} |" for cells in table)
-
-
-def markdown_list(texts: Iterable[str]) -> str:
-    """Format sentences as a list. The mark of a warning needs no backslash, because no bracket follows it."""
-    return "\n".join(f"- {escape_markdown(text)}".replace("- \\! ", "- ! ", 1) for text in texts if text)
 
 
 def overall_metrics_table(rows: Sequence[SweepVariant]) -> list[list[str]]:
