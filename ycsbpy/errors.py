@@ -113,6 +113,10 @@ class NotSupportedError(UsageError):
     """A known feature that this version, driver or build does not support."""
 
 
+class NoScansError(NotSupportedError):
+    """The workload has scans, and the database has none. A suite skips such a workload."""
+
+
 class DriverError(YcsbpyError):
     """A driver could not be loaded or opened."""
 

@@ -4,13 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ycsbpy.errors import NotSupportedError
-
 __all__ = ["DataLimits"]
-
-
-class NoScansError(NotSupportedError):
-    """The workload has scans, and the database has none. A suite skips such a workload."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

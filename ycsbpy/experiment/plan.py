@@ -25,13 +25,12 @@ from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerp
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.config.variable_expansion import defer_variables
-from ycsbpy.drivers.data_limits import NoScansError
 from ycsbpy.drivers.database_names import database_as_text, parse_database_name_or_url
 from ycsbpy.drivers.go_bindings import has_checkout
 from ycsbpy.drivers.registry import declared_capabilities, driver_properties, with_checkout
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.drivers.user_drivers import IsolatedPlugin
-from ycsbpy.errors import PropertyError, UsageError
+from ycsbpy.errors import NoScansError, PropertyError, UsageError
 from ycsbpy.experiment.plugins import check_isolated_jobs, describe_plugin_processes, isolate_plugins
 from ycsbpy.experiment.sides import can_give_sides, choose_sides
 from ycsbpy.experiment.store_rules import check_can_interleave, config_for_turns, has_own_store, store_variables

@@ -14,8 +14,7 @@ from ycsbpy.commands.find_capacity import make_capacity_search_executor
 from ycsbpy.conclusion.report import with_later_problems
 from ycsbpy.config.masking import make_record_text_printable, mask_command_line
 from ycsbpy.config.property_class import Section
-from ycsbpy.drivers.data_limits import NoScansError
-from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
+from ycsbpy.errors import ClusterError, NoScansError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import execute_pre_run_command
 from ycsbpy.experiment.clusters import SweepClusterManager
 from ycsbpy.experiment.data_plan import config_for_load

@@ -11,8 +11,7 @@ from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import JobToValidate, capabilities_of
-from ycsbpy.drivers.data_limits import NoScansError
-from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory

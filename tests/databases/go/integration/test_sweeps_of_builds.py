@@ -36,7 +36,7 @@ def test_only_the_same_build_repeats_or_extends_a_sweep(loaded, tmp_path, capsys
     edit_driver(report, build="", server="tiny of go-ycsb, commit 0123456789ab")  # as version 0.11 wrote it
     with pytest.raises(UsageError, match="0123456789ab"):
         sweep(loaded)
-    commit = point._run_info.server_version.partition(f"{build} of ")[2].replace("changes", "changes 1a2b3c")
+    commit = point.server_version.partition(f"{build} of ")[2].replace("changes", "changes 1a2b3c")
     edit_driver(report, server=f"tiny of go-ycsb, {commit}")
     assert len(sweep(loaded).points) == 1
     assert "an earlier release" in capsys.readouterr().err
