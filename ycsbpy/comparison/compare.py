@@ -28,7 +28,7 @@ from ycsbpy.comparison.settings import differing_values
 from ycsbpy.comparison.work import WorkDifference, find_work_difference
 from ycsbpy.config.settings import INGEST_PROPERTIES
 from ycsbpy.errors import ObjectiveMissed
-from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import TOTAL
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
 from ycsbpy.wording import format_rate, format_truncated_list
@@ -38,7 +38,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.comparison.gate import Gate
     from ycsbpy.comparison.run import Run
-    from ycsbpy.measure.problems import Problem
 
 _Row = TypeVar("_Row", bound=ComparisonRow)
 _SETTINGS_BY_CONDITION = {
@@ -117,7 +116,7 @@ def _obstacle(reason: str) -> Problem:
 def _list_failures(side: Sequence[Run], *, counts_outages: bool) -> Iterator[Problem]:
     for run in side:
         if worst := run.failure if counts_outages else run.failure_beside_outages:
-            yield replace(worst, title=f"{run.file}: {worst.title}", exit_code=ObjectiveMissed.exit_code)
+            yield Problem(f"{run.file}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
 
 
 def _explain_lack_of_metrics(old: Sequence[Run], new: Sequence[Run]) -> str:

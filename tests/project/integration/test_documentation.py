@@ -82,7 +82,7 @@ SHORTER_ON_SERVERS = {
     "'READ.p99<5ms' --slo 'errors<0.1%' --slo 'rate>=99%'": "'READ.p99<50s' --slo 'errors<0.1%' --slo 'rate>=1%'",
     "'5s:500, 10s:2000, 0s:1000, 10s:1000, 5s:0'": "'1s:100, 0s:50, 1s:50'",
     "'READ.p99 < 20ms'": "'READ.p99 < 1s' --minutes 0.5 --max-rate 100",
-    "'rate -30%' --fail-on 'p50 +50%'": "'rate -99%' --fail-on 'p50 +100000%'",
+    "'rate -40%' --fail-on 'p50 +70%'": "'rate -99%' --fail-on 'p50 +100000%'",
 }
 PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM generate_series(1, 200) AS aid"
 """Stands for ``pgbench -i``."""
@@ -165,7 +165,8 @@ def to_run(block: Block) -> str:
     return "".join(line for line in block.text.splitlines(keepends=True) if line.strip() not in NOT_RUN)
 
 
-WITH_URLS = [block for block in COMMANDS if any(word in block.text for word in (*URLS, "compare old.json", "results/"))]
+SIGNS_OF_SERVERS = (*URLS, "compare old.json", "old*.json", "results/")
+WITH_URLS = [block for block in COMMANDS if any(word in block.text for word in SIGNS_OF_SERVERS)]
 """The blocks that name a database server, or its reports. Those of a page go on from each other."""
 RUN = [block for block in COMMANDS if block.page not in ELSEWHERE and block not in WITH_URLS and to_run(block).strip()]
 

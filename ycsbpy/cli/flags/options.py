@@ -560,7 +560,7 @@ def regression_threshold_option(command: Callable[..., None]) -> Callable[..., N
         multiple=True,
         metavar="CHANGE",
         is_eager=True,  # --fail-inconclusive looks at it
-        help="Fail unless the runs prove that this limit holds: 'p50 +50%', 'READ.p99 +100%' or 'rate -30%'. Can be "
+        help="Fail unless the runs prove that this limit holds: 'p50 +50%', 'READ.p99 +100%' or 'rate -40%'. Can be "
         "repeated.",
     )(command)
 
@@ -569,7 +569,7 @@ def _check_has_gate(context: click.Context, parameter: click.Parameter, fails: b
     is_typed = context.get_parameter_source(str(parameter.name)) is click.core.ParameterSource.COMMANDLINE
     if is_typed and not context.params.get("fail_on"):
         flag = "--fail-inconclusive" if fails else "--allow-inconclusive"
-        raise UsageError(f"{flag} needs a condition; add for example --fail-on 'rate -30%'")
+        raise UsageError(f"{flag} needs a condition; add for example --fail-on 'rate -40%'")
     return fails
 
 

@@ -76,7 +76,7 @@ def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], 
 
     \b
     ycsbpy compare old.json new.json
-    ycsbpy compare --old a*.json --new b*.json --fail-on 'rate -30%'
+    ycsbpy compare --old a*.json --new b*.json --fail-on 'rate -40%'
     """
     if len(files) == 2 and not old and not new:
         old, new = files[:1], files[1:]
