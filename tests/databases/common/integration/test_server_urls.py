@@ -99,8 +99,8 @@ def test_workers_get_the_password(secured, table, command, tmp_path):
 @on_one
 @pytest.mark.release
 def test_a_sweep_varies_urls(secured, command, tmp_path):
-    line = "sweep -P workloada -p recordcount=20 -p operationcount=20 --vary database=memory,{}"
-    outputs = [command(line, url_of(secured)) for _ in range(2)]
+    line = "sweep -P workloada -p recordcount=20 -p operationcount=20 --vary database=memory,{} --out out"
+    outputs = [command(f"{line} {flag}", url_of(secured)) for flag in ("", "--resume")]
     assert "2 of 2 runs are in the folder" in outputs[1]
     assert f":***@{secured.address}" in outputs[0]
     assert_no_password(tmp_path, *outputs)
