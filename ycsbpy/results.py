@@ -22,12 +22,11 @@ from ycsbpy.measure.windows import Window
 from ycsbpy.report.sweep.function_changes import FunctionChange
 from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.trend.result import Trend
-from ycsbpy.report.trend.steps import Break, Step
+from ycsbpy.report.trend.steps import Step
 from ycsbpy.statistics.comparison import MetricChange
 from ycsbpy.tables.actions.drop import Dropped
 
 __all__ = [
-    "Break",
     "Breakdown",
     "CallCounts",
     "CapacitySearchResult",

@@ -110,7 +110,6 @@ API_PAGES = (
             PublicName("ycsbpy.trend", "Find out when the performance changed in a history of runs."),
             _received("ycsbpy.results.Trend", "Get a history's steps, breaks and failed runs."),
             _received("ycsbpy.results.Step", "Read when a metric changed, and by how much."),
-            _received("ycsbpy.results.Break", "Read when the work or the clients changed."),
             PublicName("ycsbpy.sweep", "Run each combination of some settings."),
             PublicName("ycsbpy.SweepResult", "Rank a sweep's variants, or open its folder."),
             _received("ycsbpy.results.SweepVariant", "Get the settings and the runs of one variant."),

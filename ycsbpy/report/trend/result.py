@@ -36,7 +36,8 @@ class Trend:
 
     - ``failed``: the runs that failed, or were saved as ``*.failed.json``.
     - ``steps``: the lasting changes, one for each metric that changed.
-    - ``breaks``: the changes of the work or of the clients.
+    - ``breaks``: the changes of the work or of the clients. Each has ``series``, ``at``, ``file`` and ``settings``, as
+      a ``Step`` has.
     - ``newest``: by the name of each series, its newest run against up to ten runs since its last step. A series is
       missing if its newest run has no results, or no earlier run to compare with.
 
