@@ -266,8 +266,10 @@ def _format_record_counts(document: Document, count: int) -> str:
     phase = document.phases[-1]
     ended, wrong = phase.accounting, phase.integrity_violations
     good = f"{ended.ok:,} of {format_count(count, 'record')} {'is' if count == 1 else 'are'}"
-    lacking = f"{ended.not_found:,} missing, {ended.failed - wrong:,} could not be read"
-    return f"{good} correct, {wrong:,} wrong, {lacking}" if wrong else f"{good} there, {lacking}"
+    missing, unread = f"{ended.not_found:,} missing", f"{ended.failed - wrong:,} could not be read"
+    if wrong or phase.integrity_missing:
+        return f"{good} correct, {missing}, {wrong:,} wrong, {unread}"
+    return f"{good} there, {missing}, {unread}"
 
 
 def check_all_records_read(document: Document, expected: int) -> int:

@@ -147,7 +147,7 @@ def test_where_values_are_checked_a_record_that_is_missing_or_wrong_is_told_from
         client.put(second, value[:-1] + bytes([value[-1] ^ 1]))
     done = verify("data", "-P", "workloada", *properties)
     assert done.exit_code == 3
-    assert done.stdout == "data: 98 of 100 records are correct, 1 wrong, 1 missing, 0 could not be read\n"
+    assert done.stdout == "data: 98 of 100 records are correct, 1 missing, 1 wrong, 0 could not be read\n"
     assert done.stderr.splitlines()[-1].startswith("ycsbpy: 2 records are not as loaded; the first: user")
 
 
