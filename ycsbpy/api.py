@@ -367,8 +367,12 @@ def drop(
 ) -> Dropped:
     """Delete the benchmark table and ycsbpy's metadata about it, without asking for confirmation.
 
-    The property ``table`` names the table. Keys that merely share the table's prefix are kept, and the result counts
-    them. ``all_keys`` deletes them too.
+    The property ``table`` names the table. Keys that merely share the table's prefix are kept, unless
+    ``all_keys`` is set.
+
+    The result has the ``table``, the numbers of ``deleted`` and ``kept`` keys, the first kept key as ``example``, and
+    ``remarks`` for the user. ``is_whole`` means that the table was dropped in one step, without counting keys, and
+    ``was_described`` that it had a manifest.
 
     Raises ``ClusterError`` if there is no cluster or the cluster fails. If a drop fails halfway, call ``drop`` again to
     finish it.

@@ -8,10 +8,9 @@ from ycsbpy.comparison.rows import ComparisonRow
 from ycsbpy.comparison.run import SweepRunResult
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.capacity import CapacitySearchResult
-from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.measure.diagnosis import Breakdown, Diagnosis, Finding
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.impacts import DowntimeStretch, Impact, Period
+from ycsbpy.measure.impacts import Impact, Period
 from ycsbpy.measure.objectives import Verdict
 from ycsbpy.measure.overview import Glance
 from ycsbpy.measure.problems import Problem
@@ -24,7 +23,6 @@ from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.trend.result import Trend
 from ycsbpy.report.trend.steps import Step
 from ycsbpy.statistics.comparison import MetricChange
-from ycsbpy.tables.actions.drop import Dropped
 
 __all__ = [
     "Breakdown",
@@ -35,9 +33,6 @@ __all__ = [
     "ComparisonResult",
     "ComparisonRow",
     "Diagnosis",
-    "DowntimeStretch",
-    "Dropped",
-    "ErrorCount",
     "Finding",
     "FunctionChange",
     "Glance",

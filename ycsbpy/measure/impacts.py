@@ -69,7 +69,9 @@ class Period:
     - ``lowest_rate``: the rate in the worst second; ``None`` in reports before version 0.12.0.
     - ``downtime_count``, ``longest_downtime_s``: the number of stretches in ``downtime_s``, and the longest of them;
       0 in reports before version 0.14.0.
-    - ``downtime_stretches``: these stretches, in the order of time; empty in reports before version 0.15.0.
+    - ``downtime_stretches``: these stretches, in the order of time; empty in reports before version 0.15.0. Each has
+      ``start_s`` and ``end_s``, the same times since 1970 as ``start_wall_ns`` and ``end_wall_ns``, and the ``kind`` of
+      operation that did not succeed, which is ``TOTAL`` for all.
     """
 
     start_s: float

@@ -219,6 +219,8 @@ class Summary:
     - ``elapsed_ns``: the time from the start of the phase to the end of its last operation.
     - ``cpu_ns``: this process's CPU time during the phase.
     - ``accounting``, ``by_kind``: the operation counts by outcome, in total and for each operation type.
+    - ``errors``: the failures of each ``kind`` of operation with one ``error``, such as ``timeout``. Each also has
+      their ``outcome``, their ``count``, the first message as ``example``, and ``is_mistake`` for a script error.
     - ``series``: the latency histograms, by names such as ``READ`` and ``READ-FAILED``.
     - ``integrity_example``: a description of one read that returned wrong data, or lacked its record.
     - ``stopped_by``: why the phase was stopped; empty if it completed. Values include ``time limit``, ``interrupt``,
