@@ -81,8 +81,11 @@ def of_modules(tree: ast.Module, text: str) -> Iterator[tuple[int, str]]:
 
 
 def exports() -> Iterator[str]:
-    """What ``__all__`` names is there, once and in order: constants, classes, functions."""
-    for _, name, _ in pkgutil.walk_packages([str(ROOT)], "ycsbpy."):
+    """Only packages and public modules have ``__all__``. What it names is there, once and in order: constants, classes,
+    functions."""
+    pages = importlib.import_module("ycsbpy.docgen.api_pages").API_PAGES
+    public = {name.module for page in pages for name in page.names} | {"ycsbpy.api", "ycsbpy.ops"}
+    for _, name, is_package in pkgutil.walk_packages([str(ROOT)], "ycsbpy."):
         if name.endswith(("_pb2", "__main__")):
             continue
         try:
@@ -92,6 +95,8 @@ def exports() -> Iterator[str]:
                 yield f"{name}: {error}"
             continue  # it needs a package that is not installed
         names = list(getattr(module, "__all__", ()))
+        if names and not is_package and name not in public:
+            yield f"{name}: an internal module has __all__"
         if names != sorted(set(names), key=lambda one: (not one.isupper(), not one[0].isupper(), one)):
             yield f"{name}: __all__ is not sorted"
         yield from (f"{name}: __all__ has {one}, which is not there" for one in names if not hasattr(module, one))

@@ -36,10 +36,10 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.measure.collector import make_time_series_entry
+from ycsbpy.measure.count_types import Accounting, ErrorCount, Series
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.sinks import MeasurementSinks
-from ycsbpy.measure.summary import Accounting, ErrorCount, Series
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import StoreWindow, Window
 from ycsbpy.ops import Phase

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.experiment.library import sweep
     from ycsbpy.jobs.program_control import Progress
-    from ycsbpy.measure.summary import Accounting, LatencyStats, Series, Summary
+    from ycsbpy.measure.count_types import Accounting, Series
+    from ycsbpy.measure.summary import LatencyStats, Summary
     from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
     from ycsbpy.report.document import Document, read_document, write_document
     from ycsbpy.report.sweep_result import SweepResult

@@ -51,8 +51,9 @@ from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_files
 from ycsbpy.jobs.program_control import Progress, with_progress_callback, with_stop_signal
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.measure.summary import Accounting, Summary, problems_with_those_of_job
+from ycsbpy.measure.summary import Summary, problems_with_those_of_job
 from ycsbpy.report.document import Document, deduplicated_warnings, write_document
 from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
@@ -66,12 +67,12 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
     from typing import Any
 
-    from ycsbpy.commands.drop import Dropped
     from ycsbpy.config import Command
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job, JobExecutor
     from ycsbpy.report.storage.report_sources import ReportSources
+    from ycsbpy.tables.actions.drop import Dropped
 
 __all__ = ["capacity", "compare", "drop", "load", "load_async", "replay", "run", "run_async", "table", "verify_data"]
 

@@ -11,8 +11,6 @@ from ycsbpy.version import __version__
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["VersionedFormat"]
-
 
 @dataclass(frozen=True, slots=True)
 class VersionedFormat:

@@ -9,8 +9,6 @@ from __future__ import annotations
 import atexit
 import gc
 
-__all__ = ["restore_gc_for_user_code", "restore_gc_threshold", "suppress_gc"]
-
 _STARTUP_GC_THRESHOLD = 200_003
 """A GC threshold high enough to prevent collections during startup. The odd value distinguishes it from a threshold
 that other code has set."""

@@ -8,8 +8,6 @@ import os
 import time
 import weakref
 
-__all__ = ["TimerFd"]
-
 TFD_TIMER_ABSTIME = 1
 
 

@@ -12,8 +12,6 @@ if TYPE_CHECKING:
     from http.client import HTTPResponse
     from ssl import SSLContext
 
-__all__ = ["http_request"]
-
 
 @contextmanager
 def http_request(

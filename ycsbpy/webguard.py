@@ -18,8 +18,6 @@ from urllib.parse import urlsplit
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-__all__ = ["rejection_reason"]
-
 LOCAL_DOMAIN_SUFFIXES = (".localhost", ".internal")
 """Domain suffixes that are trusted in an HTTP ``Host`` header, because no attacker can register such a domain."""
 

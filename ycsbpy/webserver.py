@@ -27,18 +27,6 @@ from tornado.netutil import add_accept_handler
 
 from ycsbpy.webguard import rejection_reason
 
-__all__ = [
-    "Handler",
-    "Request",
-    "Response",
-    "Route",
-    "json_response",
-    "listen",
-    "make_router",
-    "page_router",
-    "serve_http",
-]
-
 log = logging.getLogger(__name__)
 
 MAX_BODY_BYTES = 8 << 20

@@ -7,20 +7,6 @@ from typing import TYPE_CHECKING, Self
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = [
-    "WarningLine",
-    "format_bytes",
-    "format_command",
-    "format_count",
-    "format_elapsed_hms",
-    "format_go_duration",
-    "format_latency",
-    "format_rate",
-    "format_seconds",
-    "format_truncated_list",
-    "without_warning_prefix",
-]
-
 _LATENCY_UNITS = ((1e9, "s"), (1e6, "ms"), (1e3, "µs"))
 
 

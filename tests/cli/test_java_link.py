@@ -16,7 +16,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.cli.java.results import Counted, format_remaining_time, format_status_latencies
 from ycsbpy.config import Latency
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.measure.summary import Series
+from ycsbpy.measure.count_types import Series
 from ycsbpy.ops import Outcome, Result
 
 SMALL = "-P workloads/workloada -p recordcount=25 -p operationcount=40"

@@ -22,7 +22,7 @@ from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.processes.child import python_environment
-from ycsbpy.report.document import write_whole
+from ycsbpy.report.files import write_whole
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:

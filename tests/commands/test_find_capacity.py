@@ -22,9 +22,9 @@ from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import CapacityLimitReason, CapacityPoint, CapacitySearchResult
+from ycsbpy.measure.count_types import ClientLoad
 from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.formatting.capacity_curve import describe_capacity, format_capacity_result
 from ycsbpy.report.summary_json import summary_from_json, summary_to_json

@@ -19,13 +19,13 @@ from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import validate_and_merge_reports
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.running_job import RunningJob
+from ycsbpy.measure.count_types import Accounting, ErrorCount
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.facts import ConnectionBreak, Limits, with_facts, with_observed
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_info import ServerCounters, WriteCheck
-from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.page.run_report import render_run_report

@@ -11,10 +11,10 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.breakdown import tikv_latency_by_stage
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.key_heatmap import KeySamples
+from ycsbpy.measure.count_types import Series
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, IN_STORES
 from ycsbpy.measure.server_info import DatabaseSetup, WriteCheck
 from ycsbpy.measure.store_info import diff_stores, summarize_stores
-from ycsbpy.measure.summary import Series
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.page.run_report import render_run_report
 from ycsbpy.report.storage.report_sources import NamedReport

@@ -9,11 +9,12 @@ from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
 from ycsbpy.diagnosis.rules import find_tikv_bottlenecks
 from ycsbpy.diagnosis.store_metrics import THREAD_POOLS
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, Series
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.objectives import Objective, Verdict
 from ycsbpy.measure.store_info import Store, StoreMetricsSample
-from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, Series, Summary
+from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import StoreWindow, Window
 
 SECONDS, RATE, MS = 60, 9000, 10**6

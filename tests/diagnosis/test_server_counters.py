@@ -11,9 +11,9 @@ from simulated_store import Outage, Store, simulate
 
 from ycsbpy.databases.common.watcher import CounterSample, ServerStatsMonitor, ServerStatsSnapshot
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, metrics_of_merged_shards
+from ycsbpy.measure.count_types import Accounting, ClientLoad, ErrorCount
 from ycsbpy.measure.diagnosis import Diagnosis, get_server_counters
 from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
-from ycsbpy.measure.summary import Accounting, ClientLoad, ErrorCount
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.formatting.diagnosis import describe_missing_diagnosis_data
 from ycsbpy.report.formatting.durability import describe_durability

@@ -14,8 +14,9 @@ from comparekit import compared, run_of
 import ycsbpy
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.conclusion import diagnose, diagnose_from_recorded_metrics, metrics_of_merged_shards
+from ycsbpy.measure.count_types import Accounting, Attempts, Series
 from ycsbpy.measure.store_info import Store, StoreMetricsSample
-from ycsbpy.measure.summary import Accounting, Attempts, Series, Summary
+from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
 from ycsbpy.report.formatting.details import phase_details

@@ -23,13 +23,13 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.measure.collector import make_time_series_entry
+from ycsbpy.measure.count_types import Accounting, Series
 from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.progress import PhaseProgress
-from ycsbpy.measure.summary import TOTAL, Accounting, Series
-from ycsbpy.ops import Phase
+from ycsbpy.ops import TOTAL, Phase
 from ycsbpy.report.export.go_ycsb_output import format_interval_metrics
 from ycsbpy.runner.phase_runner import RunPhaseArguments
 from ycsbpy.runner.plan import PhasePlan

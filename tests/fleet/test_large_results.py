@@ -10,8 +10,8 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.fleet.merge import merge_shard_reports
 from ycsbpy.measure.collector import LatencyCollector
+from ycsbpy.measure.count_types import ClientLoad, LoadGenerator
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery_stats

@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import json
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 from click.testing import CliRunner
@@ -23,13 +23,16 @@ from ycsbpy.fleet.merge import validate_and_merge_reports
 from ycsbpy.fleet.merge_concurrent import merge_concurrent_reports
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
+from ycsbpy.measure.count_types import Accounting, Series
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.server_info import RegionCounts
-from ycsbpy.measure.summary import Accounting, Series, Summary
 from ycsbpy.report.document import Document, from_json, to_json, write_document
 from ycsbpy.report.formatting.details import format_report_footer
 from ycsbpy.runner.run_problems import is_client_bound
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.summary import Summary
 
 VALUES: dict[str, Any] = {
     "recordcount": 50, "operationcount": 100, "fieldcount": 1, "fieldlength": 3, "seed": 5, "threadcount": 3,

@@ -9,10 +9,10 @@ from phasekit import MS, SECOND, go, taking
 
 from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.measure.collector import make_time_series_entry
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.measure.sinks import MeasurementSinks
-from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import Phase
 from ycsbpy.report.storage.journal_folder import ReportAutosaveFolder, _read_saved_run
 from ycsbpy.runner.plan import PhasePlan

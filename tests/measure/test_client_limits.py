@@ -8,11 +8,11 @@ from simulated_timelines import ORIGIN_S, SECOND, TimeLine, command, counts_of, 
 
 from ycsbpy.jobs.command_config import read_command_config
 from ycsbpy.jobs.database import make_database
+from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.outages.client_limits import with_client_limits
 from ycsbpy.measure.outages.period_metrics import measure_impacts
 from ycsbpy.measure.server_info import LivenessProbe, ServerCounters
-from ycsbpy.measure.summary import ErrorCount
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.report.formatting.impacts import describe_cost
 

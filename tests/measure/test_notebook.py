@@ -16,7 +16,7 @@ from phasekit import SECOND
 import ycsbpy
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.measure import notebook
-from ycsbpy.measure.summary import ErrorCount
+from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.measure.windows import Window
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.page.run_report import render_run_report

@@ -6,18 +6,10 @@ import pytest
 import reportkit
 
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
+from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.summary import (
-    Accounting,
-    Attempts,
-    ClientLoad,
-    ErrorCount,
-    LoadGenerator,
-    Summary,
-    summary_from_counts,
-    to_raw_phase_counts,
-)
+from ycsbpy.measure.summary import Summary, summary_from_counts, to_raw_phase_counts
 
 RUN = reportkit.summary(3)
 READS = RUN.series["READ"]

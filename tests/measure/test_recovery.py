@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import pytest
 import reportkit
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.outages.recovery import measure_recovery
 from ycsbpy.measure.recovery import Recovery
-from ycsbpy.measure.summary import ErrorCount, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.report.legacy import mark_recoveries_in_legacy_report
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.summary import Summary
 
 SECOND = 1_000_000_000
 START = 5_000 * SECOND

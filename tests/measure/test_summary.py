@@ -8,16 +8,8 @@ from hypothesis import strategies as st
 from strategies import accountings, attempts, errors, summaries
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.measure.summary import (
-    Accounting,
-    Attempts,
-    ClientLoad,
-    ErrorCount,
-    LatencyStats,
-    Summary,
-    merge_errors,
-    series_name,
-)
+from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, merge_errors
+from ycsbpy.measure.summary import LatencyStats, Summary, series_name
 from ycsbpy.ops import OpKind, Outcome
 
 

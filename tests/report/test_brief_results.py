@@ -8,10 +8,10 @@ from result_rules import changes_in_table, claims_against_table, why
 from simulated_store import Outage, Store, simulate
 
 from ycsbpy.config.values import Latency
+from ycsbpy.measure.count_types import Attempts, ClientLoad, ErrorCount
 from ycsbpy.measure.diagnosis import PARTS, Breakdown, Diagnosis
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
-from ycsbpy.measure.summary import Attempts, ClientLoad, ErrorCount
 from ycsbpy.report.document import ADDRESS_AT_END
 from ycsbpy.report.formatting.brief import brief_phase_details, brief_report_footer
 from ycsbpy.report.formatting.details import describe_next_step

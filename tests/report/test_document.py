@@ -13,19 +13,12 @@ from strategies import summaries, windows
 
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.errors import RunError, UsageError
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.summary import Accounting, Summary
+from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
-from ycsbpy.report.document import (
-    Document,
-    check_writable,
-    environment,
-    from_json,
-    read_document,
-    to_json,
-    write_document,
-    write_whole,
-)
+from ycsbpy.report.document import Document, environment, from_json, read_document, to_json, write_document
+from ycsbpy.report.files import check_writable, write_whole
 
 if TYPE_CHECKING:
     from pathlib import Path

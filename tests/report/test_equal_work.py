@@ -13,7 +13,7 @@ from ycsbpy.config.properties import names_with_role
 from ycsbpy.config.property_class import Role
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.summary import Accounting
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.report.document import Document
 from ycsbpy.report.storage.report_sources import NamedReport
 from ycsbpy.report.sweep.server_comparison import server_comparison_table

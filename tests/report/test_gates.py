@@ -17,9 +17,9 @@ from ycsbpy.cli.app import app
 from ycsbpy.comparison.gate import Gate
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.baseline import Baseline
+from ycsbpy.measure.count_types import ClientLoad
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.report.document import Document, write_document
 from ycsbpy.report.run_extract import extract_run
 from ycsbpy.report.storage import report_sources

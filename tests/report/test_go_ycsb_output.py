@@ -10,7 +10,9 @@ import pytest
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.summary import TOTAL, Accounting, Attempts, ClientLoad, ErrorCount, Interval, Series, Summary
+from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, Series
+from ycsbpy.measure.summary import Interval, Summary
+from ycsbpy.ops import TOTAL
 from ycsbpy.report.export.go_ycsb_output import (
     format_end_of_run_banner,
     format_interval_metrics,

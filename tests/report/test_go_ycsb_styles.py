@@ -10,7 +10,8 @@ import pytest
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.summary import LatencyStats, Series
+from ycsbpy.measure.count_types import Series
+from ycsbpy.measure.summary import LatencyStats
 from ycsbpy.report.export.go_ycsb_styles import (
     OperationStatsRow,
     build_stats_rows,

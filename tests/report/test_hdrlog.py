@@ -16,8 +16,9 @@ from hdrh.log import HistogramLogReader
 
 from ycsbpy._native.recording import MAX_TRACKABLE_NS, MIN_TRACKABLE_NS, SIGNIFICANT_DIGITS, LatencyCounts
 from ycsbpy.errors import RunError, UsageError
+from ycsbpy.measure.count_types import Series
 from ycsbpy.measure.histogram import percentiles
-from ycsbpy.measure.summary import TOTAL, Series
+from ycsbpy.ops import TOTAL
 from ycsbpy.report.export.hdrlog import CombinedHdrLog, PerSeriesHdrLogs
 
 if TYPE_CHECKING:

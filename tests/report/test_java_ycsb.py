@@ -11,7 +11,9 @@ import pytest
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.summary import TOTAL, Accounting, Series, Summary
+from ycsbpy.measure.count_types import Accounting, Series
+from ycsbpy.measure.summary import Summary
+from ycsbpy.ops import TOTAL
 from ycsbpy.report.export.java_ycsb import ExportEntry, export_summary, format_entries, format_percentile_ordinal
 
 SAMPLES = Path(__file__).parents[1] / "samples"

@@ -12,8 +12,8 @@ import pytest
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.errors import RunError
+from ycsbpy.measure.count_types import Series
 from ycsbpy.measure.histogram import to_hdr
-from ycsbpy.measure.summary import Series
 from ycsbpy.report.export.percentile_files import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
 
 if TYPE_CHECKING:

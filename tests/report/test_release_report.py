@@ -12,8 +12,8 @@ from comparekit import compared, run_of, server_changes
 
 import ycsbpy
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
+from ycsbpy.measure.count_types import Accounting, ClientLoad
 from ycsbpy.measure.problems import Problem, ProblemKind
-from ycsbpy.measure.summary import Accounting, ClientLoad
 from ycsbpy.report.document import Document, from_json, to_json
 from ycsbpy.report.export.comparison_formats import comparison_json, format_comparison_text
 from ycsbpy.report.page.sweep_report import sweep_report

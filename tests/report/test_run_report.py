@@ -9,8 +9,8 @@ import pytest
 import reportkit
 from reportkit import data_of
 
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.summary import Accounting
 from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.details import format_report_footer
 from ycsbpy.report.page.run_report import render_run_report

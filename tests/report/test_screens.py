@@ -27,16 +27,9 @@ from ycsbpy.cli.terminal.printers import (
 )
 from ycsbpy.config import make_config
 from ycsbpy.jobs.job import Job
+from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, Series
 from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.summary import (
-    Accounting,
-    Attempts,
-    ClientLoad,
-    ErrorCount,
-    Interval,
-    Series,
-    Summary,
-)
+from ycsbpy.measure.summary import Interval, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import Document

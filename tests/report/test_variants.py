@@ -10,10 +10,10 @@ from comparekit import compared, run_of
 
 from ycsbpy.comparison.run import Run
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
+from ycsbpy.measure.count_types import ClientLoad, LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis, Finding
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.server_info import DatabaseSetup
-from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.report.document import Document
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.page.run_report import render_run_report

@@ -14,9 +14,9 @@ from ycsbpy.comparison.ratios import unequal_amounts, unequal_shortfalls, varian
 from ycsbpy.comparison.work import find_work_difference
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.merge_rules import WORK_KEY, Ratio, WorkCounter, declared_work
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.summary import Accounting
 from ycsbpy.measure.windows import Window, WindowSeries, added
 from ycsbpy.report.document import Document
 from ycsbpy.report.storage.report_sources import NamedReport

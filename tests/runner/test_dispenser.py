@@ -4,8 +4,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ycsbpy._native import workload as native
+from ycsbpy._native.workload import START_DELAY_TOLERANCE_NS
 from ycsbpy.runner.dispenser import OperationDispenser, PlannedOperationCounts
-from ycsbpy.runner.pacing import START_DELAY_TOLERANCE_NS, Schedule
+from ycsbpy.runner.pacing import Schedule
 
 
 def per_second(rate: int) -> Schedule:

@@ -12,8 +12,8 @@ from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.measure.count_types import Accounting, Attempts, ErrorCount
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.summary import Accounting, Attempts, ErrorCount
 from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.plan import PhasePlan

@@ -14,8 +14,8 @@ from phasekit import MS, OK, SECOND, Numbered, Scripted, go, taking
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.summary import TOTAL, Interval, LatencyStats
-from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
+from ycsbpy.measure.summary import Interval, LatencyStats
+from ycsbpy.ops import TOTAL, Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.report.export.go_ycsb_styles import build_stats_rows
 from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.plan import PhasePlan

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 import ycsbpy
-from ycsbpy.measure.summary import ClientLoad
+from ycsbpy.measure.count_types import ClientLoad
 from ycsbpy.runner import python_delays
 from ycsbpy.runner.python_delays import detect_thread_saturation
 

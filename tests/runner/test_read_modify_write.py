@@ -25,7 +25,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from ycsbpy.measure.summary import Series, Summary
+    from ycsbpy.measure.count_types import Series
+    from ycsbpy.measure.summary import Summary
 
 RECORDS: dict[str, Any] = {"recordcount": 100, "fieldcount": 2, "fieldlength": 3}
 

@@ -11,7 +11,7 @@ from concluding import run_phase
 
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryTables
-from ycsbpy.measure.summary import Attempts
+from ycsbpy.measure.count_types import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 from ycsbpy.runner.retries import InsertRetrier

@@ -12,9 +12,10 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.count_types import Accounting, ErrorCount
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS_COUNTER_NAME
-from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore, summary_from_counts, to_raw_phase_counts
+from ycsbpy.measure.summary import LostStore, summary_from_counts, to_raw_phase_counts
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import _format_max_rate, has_stall_or_slowdown
 from ycsbpy.runner.plan import PhasePlan

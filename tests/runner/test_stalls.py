@@ -10,11 +10,10 @@ from simulated_timelines import queue
 
 import ycsbpy
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.count_types import LoadGenerator
+from ycsbpy.measure.count_types import ClientLoad, LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.outages.stalls import find_stalls, stall_warning
 from ycsbpy.measure.server_info import LivenessProbe, ServerCounters
-from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients

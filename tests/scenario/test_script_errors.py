@@ -13,9 +13,8 @@ from ycsbpy.cli.app import app
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.count_types import merge_errors
+from ycsbpy.measure.count_types import Accounting, ErrorCount, merge_errors
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import Phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import PhaseMonitor

@@ -39,8 +39,9 @@ if TYPE_CHECKING:
 
     from realcluster import RealCluster
 
+    from ycsbpy.measure.count_types import Accounting
     from ycsbpy.measure.progress import PhaseProgress
-    from ycsbpy.measure.summary import Accounting, Summary
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.minicluster import MiniCluster
 
     Cluster = MiniCluster | RealCluster

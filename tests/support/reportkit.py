@@ -16,11 +16,12 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.capacity import CapacityLimitReason, CapacityPoint, CapacitySearchResult
+from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, Series
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.outages.recovery import measure_recovery
 from ycsbpy.measure.problems import Problem, worst_first
-from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, ErrorCount, Series, Summary
+from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.report.document import Document, environment
 

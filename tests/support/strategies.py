@@ -7,8 +7,9 @@ import itertools
 from hypothesis import strategies as st
 
 from ycsbpy._native.recording import MAX_TRACKABLE_NS, LatencyCounts
+from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, Series
 from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, ErrorCount, Series, Summary
+from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 
 latencies = st.integers(1, MAX_TRACKABLE_NS)

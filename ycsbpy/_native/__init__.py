@@ -12,8 +12,6 @@ from pathlib import Path
 
 from ycsbpy.wording import format_command
 
-__all__ = ["NativeModuleMissingError"]
-
 _REQUIRED_MODULES = ("workload", "recording")
 
 

@@ -22,8 +22,6 @@ if TYPE_CHECKING:
 
     from click.shell_completion import CompletionItem
 
-__all__ = ["COMMANDS", "app"]
-
 COMPLETION_ENV_VAR = "_YCSBPY_COMPLETE"
 """The environment variable that click's completion scripts set."""
 _PATH_METAVARS = ("FILE", "FOLDER", "DIR", "PREFIX")

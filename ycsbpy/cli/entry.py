@@ -11,8 +11,6 @@ import sys
 
 from ycsbpy.garbage import suppress_gc
 
-__all__ = ["main"]
-
 
 def main() -> None:
     """Run the ``ycsbpy`` command."""

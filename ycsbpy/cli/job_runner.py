@@ -40,8 +40,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.terminal.live_progress import LiveProgress
 
-__all__ = ["execute_load", "execute_run", "run_and_report"]
-
 _CLOSED_OUTPUT_ERRNOS = (errno.EPIPE, errno.EIO)
 _LONG_RUN_MIN_TIME_SERIES_POINTS = 10_000
 """The number of time-series samples above which a run's summary is printed before its reports are saved.

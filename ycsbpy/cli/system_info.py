@@ -12,8 +12,6 @@ from typing import NamedTuple
 
 from ycsbpy.version import __version__
 
-__all__ = ["NATIVE_MODULE_NAMES", "NativeModule", "native_modules", "version_lines"]
-
 NATIVE_MODULE_NAMES = ("workload", "recording", "engine", "calls", "channels", "nullstore")
 
 _GCC_VERSION_PATTERN = re.compile(rb"GCC: \([^)\0]{1,80}\) ([0-9.]+)")

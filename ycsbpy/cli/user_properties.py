@@ -9,8 +9,6 @@ import click
 
 from ycsbpy.errors import UsageError
 
-__all__ = ["find_user_config_file"]
-
 USER_PROPERTIES_FILE_NAME = "ycsbpy.properties"
 
 

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.statedir import PlaygroundDir
     from ycsbpy.measure.progress import PhaseProgress
 
-__all__ = ["DashboardMetricsSender", "find_playground_by_pd"]
-
 RESPONSE_TIMEOUT_S = 2.0
 
 

@@ -26,8 +26,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.topology import Instance, Topology
 
-__all__ = ["stop_and_remove_cluster", "surviving_processes"]
-
 STOP_TIMEOUT_S = 60.0
 KILL_TIMEOUT_S = 30.0
 

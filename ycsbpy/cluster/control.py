@@ -27,8 +27,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.statedir import PlaygroundDir
 
-__all__ = ["CommandHandler", "ControlServer", "send_command", "stop", "to_json_line"]
-
 MAX_SOCKET_PATH_BYTES = 100
 MAX_LINE_BYTES = 1 << 24
 CONNECT_TIMEOUT_S = 5.0

@@ -53,8 +53,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.backends.base import Backend
 
-__all__ = ["DATA_LOCK", "Host", "main", "run"]
-
 PROCESS_CHECK_INTERVAL_S = 1.0
 _PARENT_POLL_S = 0.2
 STOP_GRACE_S = 10.0

@@ -28,15 +28,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = [
-    "ClusterSource",
-    "LocatedCluster",
-    "PdInfo",
-    "find_tikv_cluster",
-    "probe_pd",
-    "running_playground",
-]
-
 DEFAULT_PD_PORT = 2379
 """The port where go-ycsb and TiKV's tools expect PD."""
 

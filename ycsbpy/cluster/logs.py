@@ -12,8 +12,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.topology import Instance
 
-__all__ = ["save_logs"]
-
 
 def save_logs(data: Path, instances: Iterable[Instance], target: Path) -> None:
     """Copy the servers' logs into the folder ``target``, ignoring I/O errors."""

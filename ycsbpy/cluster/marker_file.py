@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.topology import Instance
 
-__all__ = ["TOPOLOGY_FILE_NAME", "read_data_dir_topology", "record_new_store", "write_data_dir_topology"]
-
 TOPOLOGY_FILE_NAME = "playground.json"
 
 

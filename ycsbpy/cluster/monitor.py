@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.topology import Topology
     from ycsbpy.observe.benchmarks import BenchmarkMetrics
 
-__all__ = ["prometheus_targets", "serve_dashboard", "write_prometheus_config"]
-
 SCRAPE_INTERVAL = "15s"
 
 

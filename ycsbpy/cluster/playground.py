@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-__all__ = ["Playground"]
-
 STOP_TIMEOUT_S = 60.0
 
 

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-__all__ = ["PortRegistry", "is_port_free", "with_port_offset"]
-
 PORT_OFFSET_ENV_VAR = "YCSBPY_PORT_OFFSET"
 
 MAX_PORT_ATTEMPTS = 200

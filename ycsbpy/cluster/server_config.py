@@ -34,20 +34,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-__all__ = [
-    "ServerFolderAndPorts",
-    "format_size",
-    "merge_configs",
-    "parse_region_size",
-    "pd_command",
-    "pd_config",
-    "read_toml",
-    "size_in_bytes",
-    "tikv_command",
-    "tikv_config",
-    "write_toml",
-]
-
 KIB, MIB, GIB = 1 << 10, 1 << 20, 1 << 30
 BYTES_PER_UNIT = {"": 1, "B": 1} | {
     letter + more: KIB**power for power, letter in enumerate("KMGTP", 1) for more in ("", "B", "IB")

@@ -41,22 +41,6 @@ from ycsbpy.report.files import write_whole
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = [
-    "STATE_FILE_FORMAT",
-    "AlreadyRunningError",
-    "PlaygroundDir",
-    "boot_id",
-    "create_playground_dir",
-    "find_running_playground",
-    "list_playgrounds",
-    "mark_stopped",
-    "playgrounds_root",
-    "read_json",
-    "validate_playground_name",
-    "with_current_process_identity",
-    "write_state_file",
-]
-
 STATE_FILE_FORMAT = VersionedFormat("playground folder")
 CLUSTER_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LOCK_TRIES, LOCK_PAUSE_S = 40, 0.05

@@ -18,8 +18,6 @@ from ycsbpy.measure.dataclass_json import InvalidFieldError, dataclass_from_json
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["Display", "Instance", "Phase", "Role", "Row", "Spec", "Topology"]
-
 
 class Role(enum.StrEnum):
     """The role of a process, named as in ``tiup playground display``."""

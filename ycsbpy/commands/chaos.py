@@ -41,14 +41,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import RegionFacts
     from ycsbpy.report.document import Document
 
-__all__ = [
-    "Fault",
-    "generate_fault_schedule",
-    "inject_faults",
-    "run_consistency_checks",
-    "run_jobs_under_faults",
-]
-
 """The message that a successful replication check returns."""
 
 _FAULT_KINDS = ("pause", "kill", "cut connections", "move leaders", "split")

@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["ChaosPlan", "PreparedChaosTest"]
-
 _REPLICATION_TIMEOUT_S = 120.0
 _LINEARIZABILITY_TEST_PROPERTIES = {"table": "history", "recordcount": "10"}
 _BANK_TRANSFER_TEST_PROPERTIES = {"table": "economy", "recordcount": "100"}

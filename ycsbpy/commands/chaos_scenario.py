@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.report.document import Document
 
-__all__ = ["run_checks_after_recovery", "validate_chaos_scenario"]
-
 
 def validate_chaos_scenario(config: Config) -> None:
     """Raise ``UsageError`` if the workload cannot run under ``ycsbpy chaos``, or defines no data check."""

@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.comparison.run import Run
     from ycsbpy.report.storage.report_sources import ReportSources
 
-__all__ = ["ComparisonResult", "compare"]
-
 
 class ComparisonResult(Comparison):
     """The result of ``compare``. Print it, or read ``rows``, ``problems`` and ``exit_code``."""

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["Dropped", "drop"]
-
 _METADATA_TABLE = "ycsbpy.tables"
 
 

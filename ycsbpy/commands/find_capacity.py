@@ -34,8 +34,9 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.sinks import MeasurementSinks
-from ycsbpy.measure.summary import TOTAL, summary_from_counts, to_raw_phase_counts
+from ycsbpy.measure.summary import summary_from_counts, to_raw_phase_counts
 from ycsbpy.measure.windows import added
+from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import clients_needed
 from ycsbpy.runner.run_problems import (
     advice_for_cpu_bound_client,
@@ -57,22 +58,15 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import JobExecutor, Notify
+    from ycsbpy.measure.count_types import Series
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
-    from ycsbpy.measure.summary import Series, Summary
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.statistics.capacity_search import SearchResult, SearchStep
     from ycsbpy.workload.base import Workload
-
-__all__ = [
-    "RateSearch",
-    "build_capacity_job",
-    "make_capacity_search_executor",
-    "max_rate_search_from_config",
-    "validate_slos",
-]
 
 _ENOUGH_DATA = "the search"
 _FULL_SPEED_RUN_DURATION_S = 2

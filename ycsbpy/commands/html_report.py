@@ -26,8 +26,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["make_html_report", "read_sweep", "write_functions_csv", "write_sweep_reports"]
-
 
 def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: Notify) -> str:
     """Build an HTML report from JSON reports or a folder, and return its path. Raises ``YcsbpyError``.

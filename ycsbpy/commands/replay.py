@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.workload.trace_formats.request import TraceRequest
 
-__all__ = ["prepare_trace_replay"]
-
 _ASSUMED_MAX_OPS_PER_SECOND = 300_000
 """The highest replay rate that is expected in practice.
 

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
 
-__all__ = ["plan_fast_reads"]
-
 DEFAULT_TIKV_CLIENTS = 16
 
 

@@ -42,14 +42,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "FULL_TABLE_READ_PROPERTIES",
-    "Verification",
-    "check_all_records_read",
-    "verify_data",
-    "verify_workload_invariants",
-]
-
 FULL_TABLE_READ_PROPERTIES = {
     "requestdistribution": "sequential",
     "readproportion": "1",

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["verify_total_balance"]
-
 _ROWS_PER_SCAN = 10_000
 """The number of rows per scan, small enough to stay within the operation timeout."""
 

@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.history.calls import LoggedOperation
 
-__all__ = ["check_linearizability"]
-
 
 def check_linearizability(file: Path, show: Callable[[str], None]) -> str:
     """Check that a history file is linearizable, and return a one-line summary.

@@ -41,11 +41,12 @@ from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop
 from ycsbpy.jobs.execute import most_severe_error, run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.dataclass_json import to_json_value
-from ycsbpy.measure.summary import TOTAL, LatencyStats
+from ycsbpy.measure.summary import LatencyStats
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.observe.timeline import ClusterStateSample, PdSampler, Timeline
 from ycsbpy.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
+from ycsbpy.ops import TOTAL
 from ycsbpy.runner.plan import AUTOMATIC_READS_PER_BATCH
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.wording import format_command, format_count, format_rate

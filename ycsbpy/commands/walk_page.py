@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.commands.walk import Proof, Step
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["render_tutorial_report_html"]
-
 COLUMN_TITLE_BY_STEP = {
     "replication": "After the first load",
     "replication again": "After the second load",

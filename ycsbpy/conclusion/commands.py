@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Impact
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["with_command_costs"]
-
 
 def with_command_costs(summary: Summary, commands: CommandFacts) -> Summary:
     """Return the summary with an impact for each started command, and a verdict for each command and period SLO."""

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["has_signs_of_failover", "probe_problems", "qualify_proofs", "unchecked_writes_warning"]
-
 _SIGNS_OF_FAILOVER = (
     ProblemKind.CONNECTIONS_RENEWED,
     ProblemKind.SERVER_LEFT_OUT,

@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["explain_disruptions", "relate_to_disruptions"]
-
 _RULES_THAT_ASSUME_A_STEADY_RUN = (
     *(FEW_CLIENTS, SLOW_STORES_RULE_ID, UNEXPLAINED_TIME_RULE_ID, "slow_store", "slow_statement", "slow_timestamps"),
     *("full_host", "full_pool", "full_tidb", "other_programs", "one_stream", "uneven_leaders", "hot_region"),

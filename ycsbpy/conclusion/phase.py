@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["conclude_phase"]
-
 
 def conclude_phase(summary: Summary, document: Document) -> Summary:
     """Return a phase of ``document`` with all that follows from its facts. Its problems may still be superseded."""

@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["conclude", "with_later_problems", "with_later_warnings", "without_measurements"]
-
 
 def conclude(document: Document, **later_facts: Any) -> Document:
     """Return the report with its problems, outages, SLO verdicts and diagnosis. Keywords set fields of ``JobFacts``."""

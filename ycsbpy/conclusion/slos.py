@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["with_downtime_counted", "with_slo_verdicts"]
-
 
 def with_slo_verdicts(summary: Summary) -> Summary:
     """Return the summary with a verdict for each SLO that names no period."""

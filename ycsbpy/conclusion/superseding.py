@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.problems import Problem
 
-__all__ = ["find_superseded_kinds"]
-
 
 class _Rule(NamedTuple):
     """A problem of this ``kind`` supersedes others, if it has the given ``cause`` and the job was so ``stopped_by``."""

@@ -8,14 +8,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-__all__ = [
-    "OLTP_TEST_BY_SYSBENCH_NAME",
-    "builtin_scenario_paths",
-    "builtin_workload_names",
-    "find_builtin_workload",
-    "is_scenario_script",
-]
-
 _PACKAGE_DIR = Path(__file__).resolve().parents[1]
 _WORKLOAD_FOLDERS = (_PACKAGE_DIR / "_workloads", _PACKAGE_DIR.parent / "workloads")
 _OLTP_TESTS = (

@@ -48,8 +48,6 @@ from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageEr
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
-__all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", "written_value"]
-
 
 _CLIENTS_ASSUMED_FOR_AUTO = 64
 """Stands in for ``threadcount=auto`` where it only sizes something, such as a pool."""

@@ -15,8 +15,6 @@ from urllib.parse import unquote
 from ycsbpy.config.origins import Origin
 from ycsbpy.errors import UsageError
 
-__all__ = ["BAD_PORT_PATTERN", "DatabaseUrl", "check_ports", "drop_empty_values", "is_url", "scheme_of"]
-
 _SCHEME_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9+.:_-]{0,40})://")
 _URL_PATTERN = re.compile(
     r"(?:(?P<user>[^:/?]*)(?::(?P<password>[^/?]*))?@)?(?P<address>[^/?@]*)(?:/(?P<db>[^?@]*))?(?:\?(?P<query>.*))?",

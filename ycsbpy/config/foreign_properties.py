@@ -14,8 +14,6 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["ANY_PROPERTY", "ForeignProperty", "define_foreign_property", "is_foreign", "near_miss_hint"]
-
 ANY_PROPERTY = Property(ANY_PROPERTY_NAME, Kind.TEXT, None, "", ignored="it stands for the binding's own properties")
 """A driver that declares this gets each property that ycsbpy does not know, or ignores."""
 _NEVER_PASSED_ON = ("command", "dotransactions")

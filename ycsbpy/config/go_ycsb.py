@@ -9,17 +9,6 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from ycsbpy.config.property_class import Property
 
-__all__ = [
-    "ANY_PROPERTY_NAME",
-    "GO_YCSB_MODE_DEFAULTS",
-    "GO_YCSB_ONLY_DATABASES",
-    "NON_TIKV_PROPERTY_PREFIXES",
-    "PROGRAM_NAME",
-    "WORKLOAD_OVERRIDES",
-    "normalize_disabled_setting",
-    "should_use_default",
-]
-
 PROGRAM_NAME = "go-ycsb"
 ANY_PROPERTY_NAME = "go.any"
 """Stands for all properties of a binding; see ``foreign_properties``."""

@@ -28,19 +28,6 @@ if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
     from os import PathLike
 
-__all__ = [
-    "MIB",
-    "NOT_UTF8",
-    "is_utf8",
-    "numbered_line_batches",
-    "numbered_lines",
-    "parse_json",
-    "path_for_display",
-    "read_json",
-    "read_text",
-    "require_utf8",
-]
-
 MIB = 2**20
 NOT_UTF8 = "the text is not UTF-8, but perhaps Latin-1 or Windows-1252; save the file as UTF-8"
 

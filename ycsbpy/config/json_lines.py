@@ -11,8 +11,6 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["field_error", "get_enum_field", "get_field_of_type", "parse_json_object"]
-
 _ChoiceT = TypeVar("_ChoiceT")
 
 _MAX_BRACKETS = 4_000_000

@@ -25,8 +25,6 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["LengthHistogram", "read_length_histogram"]
-
 _MAX_BUCKETS = 1_000_000
 _MAX_FILE_SIZE = 16 * MIB
 _COLUMN_VALUE_PATTERN = re.compile(r'[^\s,;"]+')

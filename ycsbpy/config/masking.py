@@ -34,22 +34,6 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
-__all__ = [
-    "MASK",
-    "is_secret",
-    "make_record_text_printable",
-    "mask_command_line",
-    "mask_secrets",
-    "mask_secrets_by_legacy_rules",
-    "mask_unless_property_name",
-    "masked",
-    "register_secrets",
-    "replace_control_chars",
-    "resembles_secret_name",
-    "sanitize_for_output",
-    "secret_fingerprint",
-]
-
 MASK = "***"
 _SECRET_NAME_PATTERN = re.compile(
     r"passw|passphrase|pwd|secret|token|credential|authorization|(^|[._-])(pass|auth|sig|signature)$"

@@ -5,8 +5,6 @@ from __future__ import annotations
 from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.values import Kind
 
-__all__ = ["MEASUREMENT_PROPERTIES"]
-
 _TOOLS_GO_YCSB, _TOOLS_JAVA_YCSB, _TOOLS_BOTH_YCSBS = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
 _MEASUREMENT_DOC_SECTION = Section.MEASUREMENT
 _JAVA_CLASS_PREFIX_BY_EXPORTER = {"text": "Text", "json": "JSON", "jsonarray": "JSONArray"}

@@ -6,8 +6,6 @@ with different settings, uses them to avoid recommending a value that cannot hav
 
 from __future__ import annotations
 
-__all__ = ["NoEffectWarning", "no_effect_warning"]
-
 
 class NoEffectWarning(str):
     """A warning message about settings that have no effect. ``reasons`` maps each setting's name to the reason."""

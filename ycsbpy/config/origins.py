@@ -10,14 +10,6 @@ from __future__ import annotations
 from enum import StrEnum, unique
 from typing import Self
 
-__all__ = [
-    "ConfigFileLocation",
-    "Origin",
-    "builtin_workload_name_of",
-    "is_setting_from_resumed_load",
-    "is_setting_source_one_of",
-]
-
 
 @unique
 class Origin(StrEnum):

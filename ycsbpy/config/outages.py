@@ -7,13 +7,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = [
-    "outage_timeout_s_for_load",
-    "outage_timeout_s_for_run",
-    "retry_delays_for_load",
-    "stops_on_permanent_errors",
-]
-
 _LOAD_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8)
 _MAX_OUTAGE_WHILE_LOADING_S = 600.0
 

@@ -13,8 +13,6 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = ["OutputSettings"]
-
 _RAW_MEASUREMENT_TYPES = ("raw", "csv", "hdrhistogram+raw")
 _DEFAULT_PERCENTILES = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
 _EXPORTER_PERCENTILES = (50.0, 95.0, 99.0)

@@ -27,16 +27,6 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = [
-    "MAX_FIELD_BYTES",
-    "MAX_PRE_SPLIT_REGIONS",
-    "MAX_RECORDS_OR_OPERATIONS",
-    "PROPERTIES",
-    "PROPERTY_TABLE",
-    "find_property",
-    "names_with_role",
-]
-
 MAX_RECORDS_OR_OPERATIONS = 2**60
 """The maximum number of records or operations. It is far below 2^64, so sums of counts cannot overflow."""
 MAX_FIELD_BYTES = 2**30

@@ -14,8 +14,6 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["PGBENCH_SCRIPT_ADVICE", "PropertyEntry", "parse_properties", "read_properties"]
-
 PGBENCH_SCRIPT_ADVICE = "to translate a pgbench script, see docs/coming-from/pgbench.md"
 _SQL_SCRIPT_PATTERN = r"""(?isx)
     (?> \s | (?:--|\#)[^\r\n]* | /\*.*?\*/ )*+

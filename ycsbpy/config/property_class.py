@@ -11,8 +11,6 @@ from dataclasses import dataclass, field
 
 from ycsbpy.config.values import Bounds, Kind, Value, format_value, parse_value
 
-__all__ = ["Property", "Refusal", "Role", "Section", "Tool"]
-
 ENDLESS = "inf"
 """The ``maxexecutiontime`` of a run that lasts until it is stopped. It stays a word, because JSON has no infinity."""
 AUTO_CLIENTS = "auto"

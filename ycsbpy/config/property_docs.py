@@ -5,13 +5,6 @@ from __future__ import annotations
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind, format_value
 
-__all__ = [
-    "describe_allowed_values",
-    "describe_support_in_other_tools",
-    "format_ycsb_compatibility",
-    "unsupported_values",
-]
-
 _POWER_OF_TWO_LABELS: dict[int, str] = {2**30: "2^30", 2**31 - 1: "2^31-1", 2**60: "2^60", 2**64 - 1: "2^64-1"}
 
 

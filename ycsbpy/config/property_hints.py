@@ -13,8 +13,6 @@ from ycsbpy.errors import did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["UnsupportedDriverProperty", "guess_property", "hint_for_misspelt_kwarg", "hint_for_property"]
-
 _PROPERTY_SYNONYMS = {
     "threadcount": ("thread", "clients", "client", "concurrency", "numthreads", "vus", "users"),
     "recordcount": ("records", "rows", "rowcount", "tablesize", "scale"),

@@ -5,8 +5,6 @@ from __future__ import annotations
 from ycsbpy.config.property_class import Property, Role, Section, Tool
 from ycsbpy.config.values import Kind
 
-__all__ = ["RATE_PROPERTIES"]
-
 _RUN_DOC_SECTION = Section.RUN
 _TOOLS_BOTH_YCSBS = (Tool.GO, Tool.JAVA)
 

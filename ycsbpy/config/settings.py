@@ -27,21 +27,6 @@ from ycsbpy.errors import PropertyError, UsageError
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
-__all__ = [
-    "INGEST_PROPERTIES",
-    "PROPORTION_PROPERTIES",
-    "Command",
-    "RunSettings",
-    "TikvSettings",
-    "WorkloadSettings",
-    "add_property_names_to_error",
-    "allowed_misses",
-    "conflicting_properties_error",
-    "database_may_evict_records",
-    "format_setting",
-    "ingest_property",
-]
-
 Command = Literal["load", "run"]
 
 PROPORTION_PROPERTIES = (

@@ -7,8 +7,6 @@ from datetime import UTC, datetime, timedelta
 
 from ycsbpy.clock import NS_PER_SECOND
 
-__all__ = ["MAX_SHARDS", "UNSHARDED", "Shard", "parse_start_time_ns"]
-
 MAX_SHARDS = 1000
 
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import re
 
-__all__ = ["describe_function_error", "program_of"]
-
 _SINGLE_QUOTED = r"'[^']*'"
 _VARIABLE = r"\$(?:\w++|\{\w+\})"
 _DOUBLE_QUOTED = rf'"(?:[^"\\$`]|\\.|{_VARIABLE})*"'

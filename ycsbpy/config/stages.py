@@ -13,8 +13,6 @@ from ycsbpy.config.values import parse_duration, printable
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["MAX_RATE", "RateRamp", "mean_rate", "parse_stages"]
-
 MAX_RATE = 1e9
 
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.values import Kind
 
-__all__ = ["TIKV_PROPERTIES"]
-
 _TOOLS_GO_YCSB = (Tool.GO,)
 _TIKV_DOC_SECTION = Section.TIKV
 

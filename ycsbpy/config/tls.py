@@ -14,8 +14,6 @@ from urllib.parse import unquote
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["TlsFiles", "explain_connection_error", "find_tls_file_error"]
-
 
 @dataclass(frozen=True)
 class TlsFiles:

@@ -19,15 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import ModuleType
 
-__all__ = [
-    "call_from_config",
-    "format_error_with_location",
-    "hint_if_not_utf8",
-    "hint_if_shadowed",
-    "import_path_for",
-    "location_of",
-]
-
 PluginT = TypeVar("PluginT")
 
 

@@ -6,8 +6,6 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-__all__ = ["cache_folder", "config_folder", "new_private_log", "state_folder"]
-
 
 def state_folder() -> Path:
     """Return ``$XDG_STATE_HOME/ycsbpy``, the folder for local clusters and the shell history. It may not exist yet."""

@@ -19,19 +19,6 @@ from ycsbpy.errors import did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = [
-    "AllowedErrors",
-    "Bounds",
-    "Kind",
-    "Latency",
-    "MeasurementInterval",
-    "Value",
-    "format_value",
-    "parse_duration",
-    "parse_value",
-    "printable",
-]
-
 
 class Kind(enum.Enum):
     """The data type of a property. Each member's value is the type's description in the documentation.

@@ -18,8 +18,6 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-__all__ = ["defer_variables", "deferred_variables", "expand_references", "find_references", "substitute"]
-
 _REFERENCE_PATTERN = re.compile(r"\$\{([^{}]{1,200})\}")
 _MAX_REFERENCES = 100
 _MAX_VARIABLE_VALUE_CHARS = 2**16

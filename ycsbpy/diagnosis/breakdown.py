@@ -22,10 +22,9 @@ from ycsbpy.ops import TOTAL, Outcome
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
+    from ycsbpy.measure.count_types import Series
     from ycsbpy.measure.store_info import Store
-    from ycsbpy.measure.summary import Series, Summary
-
-__all__ = ["compute_latency_breakdowns", "latency_breakdown_of", "tikv_latency_by_stage"]
+    from ycsbpy.measure.summary import Summary
 
 LatencyByComponent = dict[str, float]
 

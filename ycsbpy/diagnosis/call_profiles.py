@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Finding
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["BottleneckCause", "StatementProfile", "build_statement_profiles", "choose_most_time_consuming_call"]
-
 _STATEMENT_PATTERN_BY_LOCK_TYPE = {
     SessionActivity.TABLE_LOCK: re.compile(
         r"^(LOCK|ALTER|TRUNCATE|OPTIMIZE|REFRESH|createIndexes|collMod)\b", re.IGNORECASE

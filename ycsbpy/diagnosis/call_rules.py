@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["LARGE_RESULT_BYTES", "detect_large_results", "detect_many_round_trips", "detect_slow_network"]
-
 _MIN_OP_TIME_FRACTION_TO_REPORT = 0.5
 _MIN_STATEMENT_REPEATS_TO_REPORT = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""

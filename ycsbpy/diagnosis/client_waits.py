@@ -11,24 +11,16 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
+from ycsbpy.measure.count_types import ClientLoad
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.runner.run_problems import has_missed_target, is_client_bound
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.measure.summary import Summary
-
-__all__ = [
-    "add_client_side_delays",
-    "busiest_thread_load",
-    "is_builtin_scenario",
-    "thread_time_fraction_in_scenario_code",
-    "with_latency_components",
-]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
 _MAX_TURN_NS = 100_000_000

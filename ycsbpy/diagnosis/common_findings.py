@@ -11,18 +11,6 @@ from ycsbpy.wording import format_latency, format_rate
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.phase_metrics import LatencyComponent
 
-__all__ = [
-    "CONTENTION_ADVICE",
-    "MIN_BOTTLENECK_TIME_FRACTION",
-    "SLOW_ROUND_TRIP_NS",
-    "SPREAD_WRITES_ADVICE",
-    "cache_miss_finding",
-    "format_percent_of_latency",
-    "format_possible_causes",
-    "other_traffic_finding",
-    "slow_disk_finding",
-]
-
 MIN_BOTTLENECK_TIME_FRACTION = 0.25
 """The reporting threshold for bottlenecks: a bottleneck must account for at least this fraction of an operation type's
 latency."""

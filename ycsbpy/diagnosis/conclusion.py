@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["diagnose", "diagnose_from_recorded_metrics", "metrics_of_merged_shards"]
-
 _MIN_OPERATIONS_TO_DIAGNOSE = 30
 _MIN_SLOW_CALLS_TO_DIAGNOSE, _MIN_TOTAL_WAIT_TO_DIAGNOSE_S = 3, 2.0
 """The thresholds for diagnosing a phase that made only a few slow database calls.

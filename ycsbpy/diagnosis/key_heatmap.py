@@ -13,8 +13,6 @@ from ycsbpy.measure.diagnosis import KeyMap
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["KeySamples"]
-
 KeySample: TypeAlias = tuple[bytes, int, int]
 """A sampled request: its key, Region ID and store ID."""
 

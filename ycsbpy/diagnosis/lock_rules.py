@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["detect_conflicts", "detect_frequent_aborts", "may_have_slow_lock_holders"]
-
 _SLOW_SCENARIO_CODE_NS = 1_000_000
 """How long a scenario must compute or sleep inside a transaction before the diagnosis reports that it holds locks
 needlessly."""

@@ -27,17 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import StoreWindow
 
-__all__ = [
-    "HostLoad",
-    "LatencyComponent",
-    "PhaseMetrics",
-    "StoreRequestStats",
-    "estimate_network_rtt_ns",
-    "ping_times_s",
-    "sum_stall_latencies_ns",
-    "thread_pool_size",
-]
-
 _PROBE_WRITES_PER_S = 21
 """The probes, and the renewal of their metadata entry."""
 _MAX_REQUESTS_PER_PROBE = 4

@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
-__all__ = ["ScrapeResult", "StoreWatcher", "watch_stores"]
-
 _SCRAPER_START_DELAY_S = 0.5
 """How long a phase must run before the scraper is started. If the phase ends sooner, the stores are read only once."""
 _SCRAPER_TIMEOUT_S = 5.0

@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["find_poorly_cached_statements"]
-
 _MIN_MISSES_TO_REPORT, _MIN_MISS_RATIO_TO_REPORT = 30, 0.1
 _UNAVOIDABLE_PLAN_CACHE_MISSES = 2
 """The number of unavoidable plan cache misses for each plan on each connection.

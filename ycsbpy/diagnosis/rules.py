@@ -46,17 +46,6 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.phase_metrics import HostLoad, LatencyComponent, PhaseMetrics
     from ycsbpy.measure.store_info import Store
 
-__all__ = [
-    "CPU_SATURATION_THRESHOLD",
-    "TIKV_DIAGNOSIS_RULES",
-    "detect_client_cpu_bottleneck",
-    "detect_too_few_clients",
-    "find_overloaded_store",
-    "find_tikv_bottlenecks",
-    "format_stores",
-    "top_bottlenecks",
-]
-
 CPU_SATURATION_THRESHOLD = 0.8
 """The utilisation from which a thread or core counts as saturated, because queues then grow quickly."""
 _YCSB_DEFAULT_RECORD_COUNT = 1000

@@ -37,16 +37,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = [
-    "Scraper",
-    "fetch_status_page",
-    "fetch_store_settings",
-    "flatten_settings",
-    "parse_store",
-    "scrape_interval_s",
-    "status_address",
-]
-
 HTTP_TIMEOUT_S = 5.0
 FINAL_SCRAPE_WAIT_S = 0.5
 """How long to wait for the stores' metrics at the end of a phase. The wait is extended by 10 ms per store."""

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_info import Store
 
-__all__ = ["compute_server_latency_breakdowns"]
-
 
 def compute_server_latency_breakdowns(server: ServerMetrics) -> tuple[Breakdown, ...]:
     """Return a latency breakdown for each operation type, with the time in database calls split into server, network

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
 
     ActivityTimesByCall = dict[StatementProfile, dict[str, float]]
 
-__all__ = ["MAX_SERVER_TO_CLIENT_TIME_RATIO", "MIN_EVENTS_TO_DIAGNOSE", "ServerMetrics"]
-
 MAX_SERVER_TO_CLIENT_TIME_RATIO = 1.25
 MIN_EVENTS_TO_DIAGNOSE = 10
 """How often an event, such as a conflict or an fsync, must occur before the diagnosis draws conclusions from it."""

@@ -38,8 +38,6 @@ if TYPE_CHECKING:
 
     Rule = Callable[[ServerMetrics, Breakdown], BottleneckCause | None]
 
-__all__ = ["find_server_bottlenecks", "server_event_findings"]
-
 _MIN_TIME_FRACTION_TO_DIAGNOSE = 0.1
 """The fraction of the total service time that an operation type must account for to be diagnosed."""
 

@@ -24,14 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.server_metrics import ActivityTimesByCall, ServerMetrics
 
-__all__ = [
-    "attribute_server_time",
-    "find_profile_of_redis_command",
-    "is_generated_by_redis_driver",
-    "mean_fsync_ns",
-    "statements_matching_fingerprint",
-]
-
 Key = TypeVar("Key")
 
 _MIN_SESSION_SAMPLES = 5

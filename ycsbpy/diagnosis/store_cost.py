@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["compute_store_cost"]
-
 _MIN_SCRAPED_S = 2.5
 _MIN_SCRAPED_FRACTION = 2 / 3
 """How much of the phase must lie between a store's first and last scrape, and the other way round."""

@@ -19,16 +19,6 @@ from ycsbpy.observe.downsampled import DownsampledList
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = [
-    "READ_REQUEST_TYPES",
-    "SLOW_FSYNC_THRESHOLD_S",
-    "THREAD_POOLS",
-    "WRITE_REQUEST_TYPES",
-    "MetricDeltas",
-    "TikvThreadPool",
-    "parse_metrics",
-]
-
 READ_REQUEST_TYPES = ("raw_get", "raw_batch_get", "raw_scan", "kv_get", "kv_batch_get", "kv_scan", "coprocessor")
 WRITE_REQUEST_TYPES = (
     *("raw_put", "raw_batch_put", "raw_delete", "raw_batch_delete", "raw_compare_and_swap"),

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["round_trip_s"]
-
 _HTTP2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
 """The HTTP/2 connection preface and an empty SETTINGS frame."""
 _PING_FRAME, _PING_ACK_FRAME = (bytes([0, 0, 8, 6, flags, 0, 0, 0, 0]) + b"ycsbpy.." for flags in (0, 1))

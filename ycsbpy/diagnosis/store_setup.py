@@ -12,8 +12,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.store_info import Store
 
-__all__ = ["summarize_store_settings"]
-
 _SYNC_LOG_SETTING = "raftstore.sync-log"
 """The setting that can disable Raft log syncs. Only embedded stores and TiKV before 5.0 have it; later ones always
 sync."""

@@ -37,15 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_info import Store
 
-__all__ = [
-    "TIDB_AND_TIKV_LATENCY_SOURCES",
-    "detect_cluster_bottleneck",
-    "detect_old_mvcc_versions",
-    "detect_slow_timestamps",
-    "diagnose_retry_backoff",
-    "diagnose_throttling",
-]
-
 TIDB_AND_TIKV_LATENCY_SOURCES = ("tidb", *TIDB_WAITING_FOR_TIKV_LABELS, *IN_STORES)
 """The names of the latency components that arise inside TiDB or TiKV.
 

@@ -27,15 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = [
-    "detect_exhausted_pooler",
-    "detect_frequent_cache_misses",
-    "detect_latch_contention",
-    "detect_slow_replicas",
-    "detect_slow_syncs",
-    "diagnose_cache_misses",
-]
-
 _DOMINANT_WAIT_THRESHOLD = 0.5
 _MIN_CACHE_MISSES_TO_REPORT = 500
 """The minimum number of cache misses to report. Even with enough cache, a server reads about this many system pages

@@ -36,16 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = [
-    "detect_latency_of_unknown_cause",
-    "detect_slow_command",
-    "detect_slow_statement",
-    "detect_wasteful_scans",
-    "diagnose_sleep_call_in_sql",
-    "is_slow_statement",
-    "rows_per_call",
-]
-
 _QUERY_EXECUTION_ACTIVITIES = (
     *(
         SessionActivity.RUNNING,

@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-__all__ = ["API_PAGES", "ApiPage", "PublicName"]
-
 
 class PublicName(NamedTuple):
     """A function or a class, as users import it."""

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.docgen.api_pages import ApiPage, PublicName
 
-__all__ = ["parse_module", "render_api_reference_pages"]
-
 _INDEX_HEADER = """# Python API
 
 This reference lists the public functions and classes by task. Most programs need only [`load`](api/run.md#load),

@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.capabilities import Capabilities
 
-__all__ = ["render_features_page"]
-
 _PAGE_INTRO = """# Features by database
 
 Every database has YCSB's workloads, traces, batches, target rates, workers, `--resume`, `--during`, `--check-writes`,

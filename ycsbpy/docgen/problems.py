@@ -6,8 +6,6 @@ import re
 
 from ycsbpy.measure.problems import ProblemKind
 
-__all__ = ["render_problems_page"]
-
 _PAGE_INTRO_MARKDOWN = """# Problems and warnings
 
 A [result](../guide/results.md#errors-warnings-and-exit-codes) lists its problems first.

@@ -31,8 +31,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.property_class import Property
 
-__all__ = ["RENDERERS_BY_OUTPUT_PATH", "main", "properties_page", "render_default_properties_file"]
-
 _COMMENT_WRAP_WIDTH = 100
 _PROPERTIES_TO_COMMENT_OUT = ("giveupafter", "core_workload_insertion_retry")
 """The name prefixes of the properties that are commented out in the generated example configuration.

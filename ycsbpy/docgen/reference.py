@@ -13,8 +13,6 @@ import click
 from ycsbpy.cli.app import app
 from ycsbpy.docgen import api_reference, features, problems
 
-__all__ = ["render_cli_reference"]
-
 DOCS = Path(__file__).parents[2] / "docs" / "reference"
 _HELP_WIDTH = 110  # the same as in app
 _PAGE_HEADER = """# Commands

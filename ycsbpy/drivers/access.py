@@ -15,29 +15,11 @@ import time
 from abc import abstractmethod
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from ycsbpy.drivers.write_overlay import UncommittedWrites
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-
-__all__ = [
-    "CONFLICT_ERRORS",
-    "ISOLATION_LEVELS",
-    "MAX_BACKOFFS_MS",
-    "WRITE_CONFLICT",
-    "AccessError",
-    "AutoCommitKeyValueApi",
-    "KeyValueApi",
-    "KeyValueReadWriteApi",
-    "Pair",
-    "Transaction",
-    "UncommittedWrites",
-    "aborted_transaction_error",
-    "require_bytes",
-    "unsupported_call_error",
-]
 
 Pair = tuple[bytes, bytes]
 ResultT = TypeVar("ResultT")

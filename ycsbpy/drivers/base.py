@@ -52,8 +52,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.ops import Operation, Row
 
-__all__ = ["Driver", "DriverBase", "SyncDriver", "modified"]
-
 _NO_SCANS = Result(Outcome.FAILED, error="not_supported", detail="the driver has no method scan")
 
 

@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.ops import Operation, Result
 
-__all__ = ["PrintingDriver"]
-
 _LETTERS = LETTER_OF_BYTE.replace(b"r", b"s").replace(b"R", b"S")
 """Random values are printed as letters. They never spell "error", for which scripts search the output."""
 

@@ -5,14 +5,8 @@ from __future__ import annotations
 from abc import abstractmethod
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import (
-    WRITE_CONFLICT,
-    AccessError,
-    Transaction,
-    UncommittedWrites,
-    require_bytes,
-    unsupported_call_error,
-)
+from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, Transaction, require_bytes, unsupported_call_error
+from ycsbpy.drivers.write_overlay import UncommittedWrites
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome
 
@@ -20,8 +14,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ycsbpy.drivers.access import Pair
-
-__all__ = ["BufferedTransaction", "validate_and_sort_key_values", "validate_and_sort_keys", "write_conflict_error"]
 
 
 def validate_and_sort_keys(keys: Iterable[bytes]) -> list[bytes]:

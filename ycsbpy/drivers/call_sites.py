@@ -13,8 +13,6 @@ from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 if TYPE_CHECKING:
     from types import FrameType
 
-__all__ = ["MAX_CALL_SITE_SAMPLES", "record_call_site", "user_frame"]
-
 MAX_CALL_SITE_SAMPLES = 50
 """The number of times that a database call's source line is looked up for the report. Later executions skip the lookup,
 because walking the stack is slow."""

@@ -25,16 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Result
 
-__all__ = [
-    "Capabilities",
-    "IngestBatches",
-    "JobToValidate",
-    "ServerStatsWatcher",
-    "capabilities_of",
-    "engine_adapter_of",
-    "get_table_admin",
-]
-
 _DECLARED_CAPABILITIES = ("needs_tikv", "keeps_data", "batches", "has_server", "any_loop", "data_limits")
 """The capabilities that a plugin declares as attributes of its driver."""
 

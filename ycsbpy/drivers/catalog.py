@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Row
 
-__all__ = ["NOTES", "UNMEASURED_S", "Catalog", "Selection"]
-
 UNMEASURED_S = 7 * 24 * 3600.0
 """The timeout for unmeasured calls that may process a whole table, such as schema changes, checks and drops."""
 NOTES = "ycsbpy_notes"

@@ -15,16 +15,6 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = [
-    "UNLIMITED_LENGTH",
-    "ColumnCatalog",
-    "LockWaitError",
-    "TableColumns",
-    "WorkloadColumns",
-    "describe_columns",
-    "view_error",
-]
-
 UNLIMITED_LENGTH = sys.maxsize
 
 

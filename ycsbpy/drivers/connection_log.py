@@ -16,8 +16,6 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-__all__ = ["ConnectionLog", "LoginRejectedError", "current_connection_log", "use_connection_log"]
-
 _SAME_BREAK_NS = 2 * NS_PER_SECOND
 
 

@@ -23,14 +23,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import Driver, SyncDriver
 
-__all__ = [
-    "DatabaseSource",
-    "database_as_text",
-    "describe_other_address",
-    "parse_database_name_or_url",
-    "unknown_database_hint",
-]
-
 DatabaseSource: TypeAlias = "type[Driver | SyncDriver] | str"
 """How a program names a database: by its name, its URL, or the class of its driver."""
 

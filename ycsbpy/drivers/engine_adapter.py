@@ -17,16 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.ops import Operation, Phase
 
-__all__ = [
-    "NativeEngineAdapter",
-    "NativeLoadGenerator",
-    "PlannedStatement",
-    "RecordEncodingLimits",
-    "RequiredWorkloadFeatures",
-    "SqlPlanner",
-    "UnsupportedByNativeEngineError",
-]
-
 
 class UnsupportedByNativeEngineError(NotSupportedError):
     """Raised if the native engine cannot connect or run a scenario, but Python can. ``remedy`` tells the user what to

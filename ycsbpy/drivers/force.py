@@ -11,8 +11,6 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["is_forced", "refuse_unless_forced"]
-
 
 def is_forced(config: Config) -> bool:
     """Return whether the user gave ``--force``.

@@ -10,17 +10,6 @@ from typing import NamedTuple, Self
 
 from ycsbpy.errors import UsageError
 
-__all__ = [
-    "BINDING_PREFIX",
-    "LETTER_OF_BYTE",
-    "MAIN_PACKAGE",
-    "BindingName",
-    "Build",
-    "as_binding",
-    "has_checkout",
-    "unused_checkout_warning",
-]
-
 BINDING_PREFIX = "go:"
 MAIN_PACKAGE = "cmd/go-ycsb"
 LETTER_OF_BYTE = (string.ascii_letters * 5)[:256].encode()

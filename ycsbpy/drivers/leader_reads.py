@@ -13,8 +13,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["force_leader_reads", "must_read_from_leader"]
-
 _MUST_READ_FROM_LEADER = ContextVar("reads_the_leader", default=False)
 
 

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.ops import Operation
 
-__all__ = ["MemoryDriver", "MemoryTables"]
-
 _OK_RESULT = Result(Outcome.OK)
 _NOT_FOUND_RESULT = Result(Outcome.NOT_FOUND)
 

@@ -13,14 +13,8 @@ from typing import TYPE_CHECKING
 
 from sortedcontainers import SortedList
 
-from ycsbpy.drivers.access import (
-    AccessError,
-    AutoCommitKeyValueApi,
-    Transaction,
-    UncommittedWrites,
-    require_bytes,
-    unsupported_call_error,
-)
+from ycsbpy.drivers.access import AccessError, AutoCommitKeyValueApi, Transaction, require_bytes, unsupported_call_error
+from ycsbpy.drivers.write_overlay import UncommittedWrites
 from ycsbpy.ops import Outcome
 from ycsbpy.processes.memory_limit import MemoryLimitChecker
 
@@ -28,8 +22,6 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
 
     from ycsbpy.drivers.access import Pair
-
-__all__ = ["InMemoryKeyValueApi", "MemoryKeyValueStore", "track_memory_use"]
 
 _VALUE_AND_EXPIRY_IF_MISSING = (None, math.inf)
 _VALUE_OVERHEAD_BYTES = 150

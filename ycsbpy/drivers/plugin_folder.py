@@ -12,8 +12,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from importlib.machinery import ModuleSpec
 
-__all__ = ["PluginFolder"]
-
 
 class PluginFolder:
     """An import finder for the folder of a plugin's module. Only the standard library comes before it.

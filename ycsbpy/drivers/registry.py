@@ -47,23 +47,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = [
-    "DATABASE_TIKV",
-    "ENTRY_POINT_GROUP",
-    "SelectedDriver",
-    "choose_driver",
-    "credential_files",
-    "declared_capabilities",
-    "driver_class",
-    "driver_names",
-    "driver_properties",
-    "driver_specific_properties",
-    "link_properties",
-    "plugin_module",
-    "prints_operations",
-    "with_checkout",
-]
-
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
 DATABASE_TIKV = "tikv"
 """TiKV's name on the command line, as in ``ycsbpy run tikv``. The property ``tikv.driver`` selects the driver."""

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["RowCodec", "field_names", "record_key", "table_prefix", "table_range"]
-
 _MAX_COLUMNS_BEYOND_FIELD_COUNT = 1024
 """The maximum number of columns beyond ``fieldcount`` that an update preserves in a stored row. Such columns exist if
 the data was loaded with a larger ``fieldcount``."""

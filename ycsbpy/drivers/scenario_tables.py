@@ -20,20 +20,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.sessions import SessionFactory
 
-__all__ = [
-    "ACTIVE_DESTRUCTIVE_SQL_GUARD",
-    "FSTRING_FIELD_PLACEHOLDER",
-    "CommittedBatchLog",
-    "DatabaseObject",
-    "DdlHookKind",
-    "DestructiveStatementGuard",
-    "ObjectsNamedInDdl",
-    "ScenarioOwnedObjects",
-    "ScenarioTableManager",
-    "ScriptDdlPermissions",
-    "ScriptRefusedError",
-]
-
 FSTRING_FIELD_PLACEHOLDER = "__computed__"
 """The text that replaces a computed part, such as an f-string field, when SQL strings are extracted from a scenario's
 source code."""

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["DatabaseRegistryEntry", "UrlSyntax", "install_command"]
-
 
 @dataclass(frozen=True, kw_only=True)
 class UrlSyntax:

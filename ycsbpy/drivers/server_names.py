@@ -10,8 +10,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.drivers.server_entry import DatabaseRegistryEntry
 
-__all__ = ["BUILT_IN_DATABASES", "SERVER_DRIVERS", "aliases", "missing_library_message", "missing_packages_message"]
-
 _REGISTRY_ENTRY_IMPORT_PATHS = (
     "ycsbpy.databases.mysql.entry:MYSQL",
     "ycsbpy.databases.postgres.entry:POSTGRESQL",

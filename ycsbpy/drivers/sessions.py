@@ -13,7 +13,6 @@ from ycsbpy._native.channels import PerStatementStats
 from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.drivers.access import AccessError, KeyValueApi
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
-from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_groups import statement_group_key
 from ycsbpy.measure.statement_names import statement_name
@@ -24,18 +23,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair, Transaction
     from ycsbpy.errors import NotSupportedError
-
-__all__ = [
-    "MAX_RESULT_BYTES",
-    "NO_KEY_VALUE_API_MESSAGE",
-    "READ_ONLY_HOOK_MESSAGE",
-    "UNMEASURED_S",
-    "ExampleStatement",
-    "Session",
-    "SessionFactory",
-    "StatementCountersByText",
-    "StatementError",
-]
 
 ExampleStatement = tuple[str, tuple[object, ...]]
 """An SQL text with sample parameter values, used to prepare the statement before a run."""

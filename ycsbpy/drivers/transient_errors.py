@@ -5,16 +5,6 @@ from __future__ import annotations
 from ycsbpy.drivers.access import CONFLICT_ERRORS, AccessError
 from ycsbpy.errors import ClusterError
 
-__all__ = [
-    "ALWAYS_RETRIED_ERRORS",
-    "NOT_IDEMPOTENT_ERROR_NAME",
-    "READ_MODIFY_WRITE_ERROR_NAME",
-    "READ_ONLY_ERRORS",
-    "TRANSIENT_ERRORS",
-    "DatabaseCallError",
-    "database_error_name",
-]
-
 NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME = "not_repeatable", "changes_what_it_read"
 """The error names for writes that are unsafe to repeat: a non-idempotent statement, and a read-modify-write of a key. A
 resumed load rejects them, because the interrupted load may already have applied them."""

@@ -18,18 +18,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
 
-__all__ = [
-    "IsolatedPlugin",
-    "import_class",
-    "is_class_name",
-    "is_installed",
-    "locate_mistake",
-    "mistakes_as_driver_errors",
-    "name_of_class",
-    "source_files",
-    "unimportable_classes",
-]
-
 unimportable_classes: dict[str, type] = {}
 """The driver classes that the program has passed and that no import would find, by their ``name_of_class``."""
 _imported_files: set[str] = set()

@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     Pairs = list[tuple[bytes, bytes]]
 
-__all__ = ["UncommittedWrites"]
-
 _MAX_SCAN_OVERFETCH_KEYS = 64
 """The maximum number of extra pairs that a scan's first request fetches to make up for keys deleted in the
 transaction."""

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.experiment.plan import PreRunHook, SweepRun
 
-__all__ = ["execute_pre_run_command"]
-
 _STDERR_FD = 2
 _SHELL = "/bin/sh"
 

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import PinnedBuild
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["SweepBuilds"]
-
 
 class SweepBuilds:
     """Gives each run its build, and refuses one that differs from that of the reports in the folder.

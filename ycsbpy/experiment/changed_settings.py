@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
     from ycsbpy.report.document import Document
 
-__all__ = ["describe_changed_settings"]
-
 _MAX_VALUES_SHOWN = 3
 _MAX_VALUE_CHARS = 40
 

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["SweepClusterManager"]
-
 
 class SweepClusterManager:
     """Finds or starts the database clusters for a series of benchmark runs.

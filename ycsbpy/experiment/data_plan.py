@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
     from ycsbpy.report.sweep.state import SweepState
 
-__all__ = ["SweepDatasetPlanner", "config_for_load", "config_with_writes_enabled"]
-
 _TIKV_LOCATION_PROPERTIES = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
 _LOAD_PHASE_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
 _SIZE_PROPERTIES = {name for name in names_with_role(Role.RECORDS, Role.LOAD) if PROPERTY_TABLE[name].kind is Kind.INT}

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.experiment.plan import SweepPlan
 
-__all__ = ["EqualClients"]
-
 _CLIENTS_PER_THREAD = 16
 
 

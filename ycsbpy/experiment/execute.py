@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep_result import SweepResult
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["run_sweep"]
-
 
 async def run_sweep(
     plan: SweepPlan,

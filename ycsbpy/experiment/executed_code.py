@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["ExecutedCode", "ExecutedFile", "describe_server_files", "with_executed_files"]
-
 _REPORT_ENTRY = "executed_files"
 _DIGEST_CHARS = 16
 

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.state import SweepState
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["PreloadedTableInfo", "check_table_names_unused", "find_existing_data", "has_table_metadata"]
-
 
 class PreloadedTableInfo(NamedTuple):
     """Information about the tables that the user has already loaded, including whether a benchmark run can reuse

@@ -31,8 +31,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
-__all__ = ["SweepFolder", "check_resume_has_folder", "lock_folder", "new_folder_name"]
-
 
 class SweepFolder:
     """A sweep's output folder, with its saved state and remaining runs. Nothing is written before ``save``.

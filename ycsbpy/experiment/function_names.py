@@ -11,8 +11,6 @@ from ycsbpy.report.sweep.function_samples import CLIENT, KERNEL, STORE
 if TYPE_CHECKING:
     from ycsbpy.processes.perf import Location
 
-__all__ = ["function_name", "function_owner"]
-
 _COMPILERS_ADDITIONS = re.compile(
     r"""
       \ \[clone\ [^]]*]                                               # C++: a copy that GCC has specialised

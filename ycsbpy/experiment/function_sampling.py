@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["FunctionSampler"]
-
 
 class FunctionSampler:
     """Samples each pair of a sweep, and keeps the latest recording of each side in ``folder``."""

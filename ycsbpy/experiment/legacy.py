@@ -15,8 +15,6 @@ from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
-__all__ = ["LegacyTableSettingsHashInput", "legacy_settings_checksums", "may_be_same_build"]
-
 _LEGACY_BATCH_SIZE_BY_WORKLOAD = {"scenario tpcb": "10000"}
 
 

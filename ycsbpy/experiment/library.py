@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.workload.base import Workload
 
-__all__ = ["sweep"]
-
 
 def sweep(
     files: str | Path | Scenario | type[Workload] | Sequence[str | Path | Scenario | type[Workload]] = (),

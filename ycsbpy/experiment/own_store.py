@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.processes.child import Child
     from ycsbpy.report.document import Document
 
-__all__ = ["OwnStore"]
-
 _NO_CONTAINERS = "; run the server itself, and not a container or a service"
 _POLL_INTERVAL_S = 0.05
 _STOP_TIMEOUT_S = 5.0

@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
 
-__all__ = ["PairRunner"]
-
 _SEED_BITS = 53
 _SOURCE = "--interleave"
 _MAX_REPEATS = 2

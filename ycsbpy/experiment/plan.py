@@ -71,18 +71,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from pathlib import Path
 
-__all__ = [
-    "RELOAD_MODES",
-    "PreRunHook",
-    "SweepCase",
-    "SweepOptions",
-    "SweepPlan",
-    "SweepRun",
-    "declared_property_names",
-    "parse_vary_option",
-    "short_hash",
-]
-
 PreRunHook = str | Callable[[dict[str, str]], object]
 ConfigFactory = Callable[[str, Sequence[Any], Mapping[str, str], Callable[[str], bool]], Config]
 """A function that builds a configuration from a database name, workload files, overriding values, and a test for the

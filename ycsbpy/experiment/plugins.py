@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities
 
-__all__ = ["StandInDatabase", "check_isolated_jobs", "describe_plugin_processes", "isolate_plugins"]
-
 
 class _Declarations(NamedTuple):
     """What a plugin's own process has found out about its class."""

@@ -46,8 +46,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.report.document import Document
 
-__all__ = ["SweepRunner"]
-
 
 class SweepRunner:
     """Gives each run its build and its loaded table or store, runs it, and records its report or its failure."""

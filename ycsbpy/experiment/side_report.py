@@ -17,11 +17,9 @@ from ycsbpy.runner.stop import MEASURED
 
 if TYPE_CHECKING:
     from ycsbpy.experiment.turns import SideResult
-    from ycsbpy.measure.summary import Series
+    from ycsbpy.measure.count_types import Series
     from ycsbpy.report.document import Document
     from ycsbpy.report.sweep.function_samples import FunctionSamples
-
-__all__ = ["SideHistory", "count_operations", "report_of_side", "with_samples"]
 
 _WARNINGS_ABOUT_TIMING = (
     ProblemKind.NO_ANSWERS,

@@ -9,8 +9,6 @@ from ycsbpy.report.sweep.comparability import choose_side_setting, find_side_set
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["can_give_sides", "choose_sides"]
-
 
 def choose_sides(settings: Sequence[Mapping[str, str]], *, is_interleaved: bool) -> tuple[str, list[str]]:
     """Return the setting whose values are compared, and a warning if it is not the one that the user has put first."""

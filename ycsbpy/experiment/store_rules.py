@@ -22,16 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.jobs.job import Job
 
-__all__ = [
-    "DATA_VARIABLE",
-    "PORT_VARIABLE",
-    "check_can_interleave",
-    "config_for_turns",
-    "env_var_name",
-    "has_own_store",
-    "store_variables",
-]
-
 DATA_VARIABLE, PORT_VARIABLE = "SWEEP_DATA", "SWEEP_PORT"
 _STAND_INS = {DATA_VARIABLE: "/SWEEP_DATA", PORT_VARIABLE: "1"}
 """The values with which the plan is validated. Nothing connects to them."""

@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["SweepTableManager"]
-
 _SWEEP_NAME_IN_MESSAGES = "the sweep"
 
 

@@ -30,8 +30,6 @@ if TYPE_CHECKING:
 
     _AroundTurns = Callable[[Sequence[list[int]]], AbstractAsyncContextManager[object]]
 
-__all__ = ["LateSweepError", "SideError", "SideResult", "finish_all", "run_in_turns"]
-
 _T = TypeVar("_T")
 _TURN_NS = 50_000_000
 """Shorter turns remove hardly more noise, and cost more throughput."""

@@ -26,12 +26,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.fleet.messages import OneSecondLatencyHistograms, ProgressUpdate
     from ycsbpy.fleet.worker_state import WorkerState
+    from ycsbpy.measure.count_types import Series
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import PhaseProgress
-    from ycsbpy.measure.summary import Series
     from ycsbpy.runner.phase_runner import RunPhaseArguments
-
-__all__ = ["CombinedProgress"]
 
 _POLL_INTERVAL_S = 0.1
 

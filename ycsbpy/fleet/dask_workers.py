@@ -26,8 +26,6 @@ from ycsbpy.version import __version__
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 
-__all__ = ["connect_to_dask_workers"]
-
 _DASK_EVENT_TOPIC = "ycsbpy"
 _CONNECT_TIMEOUT_S = 10
 _POLL_INTERVAL_S = 0.25

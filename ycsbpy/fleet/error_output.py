@@ -12,8 +12,6 @@ from contextlib import suppress
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 
-__all__ = ["ErrorOutput"]
-
 _MAX_LINE_BYTES = 1 << 16
 _MAX_CAUSE_CHARS = 300
 _LAST_OUTPUT_TIMEOUT_S = 1.0

@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_turns import TurnTimes
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["IsolatedWorker", "PhaseStart"]
-
 
 class PhaseStart:
     """A worker's phase whose clients are connected, and wait for ``begin``."""

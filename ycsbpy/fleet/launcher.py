@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
-__all__ = ["check_dask_workers_usable", "make_launcher", "make_worker_executor"]
-
 _MAIN_MODULE_PREFIX = "__main__:"
 
 

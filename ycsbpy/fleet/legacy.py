@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["merge_legacy_reports"]
-
 _NO_TIMELINE_PROBLEM = make_problem(
     ProblemKind.NO_TIME_LINE, "the seconds of schema 1 have no histograms, so they cannot be merged"
 )

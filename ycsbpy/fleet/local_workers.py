@@ -29,8 +29,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.user_drivers import IsolatedPlugin
 
-__all__ = ["start_local_workers"]
-
 _EXIT_TIMEOUT_S = 5.0
 _BOOTSTRAP_CODE = """\
 import gc, json, sys; gc.disable(); sys.path[:], sys.argv[:], *start = json.load(sys.stdin); \

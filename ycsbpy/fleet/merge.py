@@ -20,10 +20,11 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import metrics_of_merged_shards
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.collector import truncated_time_series_warnings
+from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.facts import JobFacts, Limits, PhaseFacts, facts_of, with_facts
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, ProblemKind, has_problem, make_problem, problem_group_key, quote_problem
-from ycsbpy.measure.summary import LoadGenerator, summary_from_counts, to_raw_phase_counts
+from ycsbpy.measure.summary import summary_from_counts, to_raw_phase_counts
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.report.document import deduplicated_warnings, job_facts_of
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
@@ -34,13 +35,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-
-__all__ = [
-    "align_time_series",
-    "merge_shard_reports",
-    "validate_and_merge_reports",
-    "with_load_generator_info",
-]
 
 MAX_START_SKEW_NS = NS_PER_SECOND
 """The largest difference between shards' start times that still counts as a simultaneous start."""

@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["merge_concurrent_reports"]
-
 
 def merge_concurrent_reports(documents: Mapping[str, Document]) -> Document:
     """Merge reports, given by their names. Raises ``UsageError`` unless they are alike and all overlap in time."""

@@ -26,8 +26,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["merge_files"]
-
 _DAY_NS = 86_400 * NS_PER_SECOND
 
 

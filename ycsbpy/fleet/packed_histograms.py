@@ -10,14 +10,13 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from ycsbpy._native.recording import BUCKET_COUNT, LatencyCounts, add_sparse_histogram
+from ycsbpy.measure.count_types import Series
 from ycsbpy.measure.series_names import denotes_successful_operations
-from ycsbpy.measure.summary import TOTAL, Series
 from ycsbpy.measure.windows import added
+from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
-
-__all__ = ["LatencySeriesAccumulator", "PackedHistogramsByOperation", "add_total_across_operations", "pack_series"]
 
 
 class _PackedHistogram(NamedTuple):

@@ -23,8 +23,9 @@ from ycsbpy.fleet.packed_histograms import pack_series
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
-from ycsbpy.measure.summary import Accounting, to_raw_phase_counts
+from ycsbpy.measure.summary import to_raw_phase_counts
 from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import PhaseStartBarrier
 from ycsbpy.runner.stop import INTERRUPT, StopSignal, clear_stop_after_measurement
@@ -37,14 +38,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from ycsbpy.clock import Clock
+    from ycsbpy.measure.count_types import Series
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.summary import Series, Summary
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
-
-__all__ = ["IS_WORKER", "Worker"]
 
 _HEARTBEAT_INTERVAL_S = 3.0
 

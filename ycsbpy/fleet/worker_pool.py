@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["WorkerPool"]
-
 _START_DELAY_PER_WORKER_NS = 5_000_000
 _FORCED_STOP_TIMEOUT_S = 10.0
 """How long workers may take to exit after a forced stop, which abandons their operations in flight."""

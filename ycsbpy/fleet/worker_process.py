@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     import asyncio
     from collections.abc import Sequence
 
-__all__ = ["FRAME_HEADER", "main"]
-
 FRAME_HEADER = struct.Struct("!Q")
 """The encoding of each message's length prefix, and of the process id that a worker sends first."""
 _SIGTERM_GRACE_S = 1.0

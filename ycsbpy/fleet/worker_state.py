@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, add_total_across_operations
+from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.facts import with_observed
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.summary import LoadGenerator
 from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.wording import format_count
 
@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.phase_turns import TurnTimes
     from ycsbpy.runner.plan import PhasePlan
-
-__all__ = ["HEARTBEAT_TIMEOUT_S", "STARTUP_TIMEOUT_S", "WorkerLink", "WorkerMetrics", "WorkerState"]
 
 STARTUP_TIMEOUT_S = 60
 """The timeout for a worker's response before the first phase, while it imports ycsbpy and runs user code."""

@@ -28,8 +28,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Row
 
-__all__ = ["LoggedOperation", "hash_row", "read_history", "write_call", "write_end_marker"]
-
 
 _END_MARKER_LINE = '{"kind": "end"}\n'
 _HISTORY_FILE_FORMAT = VersionedFormat("history")

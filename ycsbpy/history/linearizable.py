@@ -27,8 +27,6 @@ from ycsbpy.history.calls import LoggedOperation
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["Violation", "find_violations"]
-
 
 class Violation(NamedTuple):
     """A linearizability violation on one record. ``calls`` is the smallest part of the history that shows it."""

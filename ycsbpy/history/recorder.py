@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Row
 
-__all__ = ["HistoryFile", "config_for_linearizability_check", "require_async_driver"]
-
 _REQUIRED_SETTINGS = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
 _SCAN_AND_DELETE_PROPERTIES = ("scanproportion", "deleteproportion")
 _MIN_FIELD_BYTES = 8

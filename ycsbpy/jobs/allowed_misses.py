@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["MissWatcher"]
-
 _TIMEOUT_S = 5.0
 _DELETES = {OpKind.DELETE.name, OpKind.BATCH_DELETE.name}
 _INSERTS = {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}

@@ -14,8 +14,6 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import RunSettings
     from ycsbpy.workload.base import Workload
 
-__all__ = ["max_auto_clients"]
-
 _CLIENT_OVERHEAD_BYTES = 4096
 
 

@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.storage.report_sources import ReportSources
 
-__all__ = ["Baseline"]
-
 
 @dataclass(frozen=True, slots=True)
 class Baseline:

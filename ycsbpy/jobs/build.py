@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["LoadAlreadyComplete", "build_job", "build_job_for_run_command", "build_resume_job"]
-
 _DUMMY_RECORDCOUNT_SETTING = {"recordcount": "1000"}
 _DUMMY_RECORDCOUNT_AND_SEED = {**_DUMMY_RECORDCOUNT_SETTING, "seed": "0"}
 """Dummy values for required properties, so that a resumed load can be validated before it has read the real values from

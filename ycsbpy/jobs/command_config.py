@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["Files", "WorkloadSource", "list_workload_sources", "read_command_config"]
-
 WorkloadSource: TypeAlias = "str | Path | Scenario | Workload | type[Workload]"
 Files: TypeAlias = "WorkloadSource | Sequence[WorkloadSource]"
 

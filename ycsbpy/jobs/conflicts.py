@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["allowed_conflicts_warning"]
-
 _CONFLICT_ERRORS = (WRITE_CONFLICT, "deadlock")
 
 

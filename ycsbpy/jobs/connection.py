@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["connect_driver"]
-
 
 @asynccontextmanager
 async def connect_driver(

@@ -35,8 +35,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher
 
-__all__ = ["DatabaseUnderTest", "PinnedBuild", "make_database"]
-
 
 def make_database(name: str, config: Config, driver: DriverBase | None = None) -> DatabaseUnderTest:
     """Create the ``DatabaseUnderTest`` for a database name or an open driver, without connecting.

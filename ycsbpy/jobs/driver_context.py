@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.measure.problems import Problem
 
-__all__ = ["open_driver", "wait_for_cancellations"]
-
 CLOSE_TIMEOUT_S = 5.0
 
 

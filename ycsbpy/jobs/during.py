@@ -40,8 +40,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.settling import ClusterChange, SettlingWatcher
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
-__all__ = ["DuringRun"]
-
 _STATUS_INTERVAL_S = 30.0
 _LAST_RESPONSES_TIMEOUT_S = 60.0
 _END_WITHOUT_PD = "so the command's return and the clients' recovery mark the end"

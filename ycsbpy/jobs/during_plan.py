@@ -17,8 +17,6 @@ from ycsbpy.wording import format_seconds
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["Action", "DuringPlan", "plan_during"]
-
 Action = str | Callable[[], object]
 """A shell command, or a function without arguments."""
 

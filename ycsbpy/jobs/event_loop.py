@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["JobEventLoop", "run_and_close_loop", "run_blocking", "stop_on_signals"]
-
 T = TypeVar("T")
 
 _CLEANUP_TIMEOUT_S = 2.0

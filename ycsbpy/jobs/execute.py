@@ -59,8 +59,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.phase_runner import PhaseRunner
 
-__all__ = ["most_severe_error", "run_job", "run_job_async"]
-
 
 def run_job(
     job: Job,

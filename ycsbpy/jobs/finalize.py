@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.storage.report_sources import ReportSources
 
-__all__ = ["check_output_paths", "finalize_report", "read_baseline", "with_report_files", "with_resume_advice"]
-
 _RESUME_ADVICE = "Load can continue: --resume starts at the first missing record"
 _SCENARIO_RESUME_ADVICE = "To go on: --resume continues the load if that is safe, or says how to start over"
 _SCRIPT_ERROR_ADVICE = (

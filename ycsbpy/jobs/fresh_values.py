@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Job
 
-__all__ = ["noop_update_warning", "set_seed_for_field_values"]
-
 _UPDATE_OPERATION_NAMES = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 
 

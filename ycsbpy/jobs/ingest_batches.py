@@ -11,8 +11,6 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import WorkloadSettings
     from ycsbpy.drivers.capabilities import IngestBatches
 
-__all__ = ["config_with_batches"]
-
 _FIELD_OVERHEAD_BYTES = 32
 """About what a field's name and framing take."""
 

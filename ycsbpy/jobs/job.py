@@ -48,8 +48,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["IncompleteJobConfig", "Job", "JobExecutor", "Notify"]
-
 Notify = Callable[[str], None]
 """A callback that shows a status message to the user."""
 

@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.jobs.job import Job
 
-__all__ = ["input_files", "measurement_output_files", "playground_files"]
-
 _FILE_OPTION_PATTERN = re.compile(r"(file|path|cert|key|[._-]ca)$", re.IGNORECASE)
 _URL_OPTION_PATTERN = re.compile(r"[?&;]([\w.-]+)=([^&;]+)")
 _CREDENTIAL_FILE_VARIABLES = (

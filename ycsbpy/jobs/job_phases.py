@@ -46,8 +46,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["finish_output_files", "run_phases"]
-
 
 async def run_phases(
     running: RunningJob,

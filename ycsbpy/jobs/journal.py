@@ -23,16 +23,15 @@ from ycsbpy.wording import WarningLine, format_seconds
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from ycsbpy.measure.count_types import Series
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.sinks import MeasurementSinks
-    from ycsbpy.measure.summary import Series, Summary
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
-
-__all__ = ["PartialResultsJournal"]
 
 _FIRST_SAVE_DELAY_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
 """How soon a run first saves its partial results for crash recovery, and the maximum interval between later saves.

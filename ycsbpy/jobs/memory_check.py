@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.registry import SelectedDriver
     from ycsbpy.jobs.job import Job
 
-__all__ = ["check_records_fit_in_memory"]
-
 _RECORD_OVERHEAD_BYTES, _FIELD_OVERHEAD_BYTES = 250, 55
 """The overhead of Python objects in the memory driver, in bytes."""
 _FREE_MEMORY_CHECK_MIN_BYTES = 8 * 2**20

@@ -35,13 +35,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = [
-    "check_auto_clients_have_rate",
-    "check_driver_supports_job",
-    "to_job_to_validate",
-    "validate_job_without_connecting",
-]
-
 _MAX_KEY_HASH_DIGITS = 19
 
 

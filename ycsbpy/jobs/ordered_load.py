@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["check_end_of_load", "confirm_load_step", "enforce_load_step_order", "finish_load", "stop_after_lost_writes"]
-
 _CONNECTION_LOSS_MESSAGE = "connections broke at the end of the load"
 
 

@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
     from ycsbpy.workload.base import Workload
 
-__all__ = ["phase_plans", "with_load_steps"]
-
 
 def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     """Plan the phases of a job: an optional preload, an optional warm-up, and finally the measured phase."""

@@ -19,8 +19,6 @@ from ycsbpy.errors import DriverError, Interrupted, YcsbpyError, of_exit_code
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["CannotIsolateError", "call_where_driver_runs", "serve"]
-
 P = ParamSpec("P")
 T = TypeVar("T")
 

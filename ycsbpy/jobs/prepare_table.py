@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import JobConnection
 
-__all__ = ["create_table_and_mark_in_use", "drop_data"]
-
 
 @asynccontextmanager
 async def create_table_and_mark_in_use(

@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import ServerStatsWatcher
     from ycsbpy.measure.progress import PhaseProgress
 
-__all__ = ["LivenessProber"]
-
 _PROBE_TIMEOUT_S = 3.0
 _PROBE_INTERVAL_NS = 5 * NS_PER_SECOND
 """The minimum time between two checks of whether the server is alive, while operations get no responses."""

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.report.document import Document
 
-__all__ = ["Progress", "with_progress_callback", "with_stop_signal"]
-
 _CALLBACK_THREAD_NAME = "ycsbpy-on-progress"
 _LAST_CALLS_TIMEOUT_S = 5.0
 _MAX_CALLBACK_CPU_FRACTION = 0.01

@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.tables.progress.checkpoints import Checkpointer
 
-__all__ = ["RunningJob", "file_write_problem"]
-
 
 def file_write_problem(reason: str) -> Problem:
     """Build the report's error entry for a failure to write an output file. ``reason`` includes the file name."""

@@ -51,14 +51,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "JobConnection",
-    "connect_job_to_database",
-    "find_or_start_database",
-    "make_heartbeat_info",
-    "validate_job_against_server",
-]
-
 _TABLE_READ_TIMEOUT_S = 5.0
 
 

@@ -26,14 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
     from ycsbpy.workload.gaps import MissingRecordRange
 
-__all__ = [
-    "DataIntegrityResult",
-    "RecordMismatch",
-    "build_data_verification_workload",
-    "collect_verification_result",
-    "save_write_log",
-]
-
 
 def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
     """Save the log of acknowledged writes, and return any error messages. ``began_ns`` is the job's Unix start time."""

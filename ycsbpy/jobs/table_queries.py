@@ -24,17 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.manifest import Manifest
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = [
-    "add_unreadable_manifest_warning",
-    "fetch_dataset_manifest",
-    "fetch_record_ranges_to_verify",
-    "fetch_table_config",
-    "is_dataset_metadata_enabled",
-    "is_table_empty",
-    "needs_settings_from_database",
-    "query_table",
-]
-
 T = TypeVar("T")
 DefaultT = TypeVar("DefaultT")
 

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.during_plan import Action
 
-__all__ = ["UserCommand", "describe_action"]
-
 
 def describe_action(action: Action) -> str:
     """Return a command's program, or the name of a function."""

@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.settling import SettlingWatcher
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher, RunPhaseArguments
 
-__all__ = ["list_watchers", "serve_live_metrics_over_http"]
-
 _MONITORING_TIME_BEFORE_RUN_S = 3.0
 
 

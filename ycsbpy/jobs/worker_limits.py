@@ -11,8 +11,6 @@ from ycsbpy.errors import NotSupportedError, UsageError
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
 
-__all__ = ["error_if_job_cannot_use_workers"]
-
 
 def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:  # noqa: PLR0911  one for each reason
     """Return the error that explains why the job cannot run on workers, or ``None`` if it can."""

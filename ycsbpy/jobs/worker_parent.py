@@ -32,14 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.export.measurement_writers import MeasurementWriters
 
-__all__ = [
-    "WorkerLauncher",
-    "WorkerPoolProtocol",
-    "run_on_workers",
-    "set_up_database_for_workers",
-    "try_connect_to_database",
-]
-
 
 class WorkerLauncher(Protocol):
     """The interface for starting a job's worker processes."""

@@ -26,13 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
-__all__ = [
-    "ensure_consistency_checks_can_run",
-    "ensure_writes_can_be_checked",
-    "run_workload_checks",
-    "with_consistency_check_hint",
-]
-
 _POST_RUN_CHECK_PROPERTY = "check.after"
 _WRITE_CHECK_PROPERTY = "check.writes"
 _RUN_ONLY_PROPERTY_SECTIONS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)

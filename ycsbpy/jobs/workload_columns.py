@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
     from ycsbpy.workload.trace import ReplayWorkload
 
-__all__ = ["JobColumns"]
-
 _ADVICE_FOR_STREAMED_TRACE = (
     "only the beginning of the trace was read before the run; pass it through a pipe, which is read at once"
 )

@@ -16,18 +16,6 @@ from ycsbpy.measure.windows import added
 if TYPE_CHECKING:
     from ycsbpy.measure.count_types import Accounting
 
-__all__ = [
-    "BEGINNINGS",
-    "OTHER_STATEMENTS",
-    "CallCounts",
-    "StatementCounts",
-    "count_missing_rows",
-    "first_attempts",
-    "reads_rows",
-    "sends_deletes",
-    "timed_calls",
-]
-
 OTHER_STATEMENTS = "(all others)"
 """The name under which statements are counted together once an operation has sent too many distinct ones."""
 

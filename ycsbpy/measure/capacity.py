@@ -11,8 +11,6 @@ from ycsbpy.measure.objectives import Objective
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["MIN_SEARCH_CLIENTS", "CapacityLimitReason", "CapacityPoint", "CapacitySearchResult"]
-
 MIN_SEARCH_CLIENTS = 64
 """A search begins with this many clients if ``threadcount`` is lower, unless the database does not allow more."""
 

@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import LatencyCounts, LatencyRecorder
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.measure.count_types import Accounting, ErrorCount, Series
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.success_gaps import WindowActivity, slot_times, success_spans
-from ycsbpy.measure.summary import TOTAL, Accounting, ErrorCount, Interval, Series, series_name
+from ycsbpy.measure.summary import Interval, series_name
 from ycsbpy.measure.window_index import append_window
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
-from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
+from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -23,14 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencySampleQueue
     from ycsbpy.measure.sinks import HistogramSink
     from ycsbpy.measure.windows import StoreWindow
-
-__all__ = [
-    "ErrorLog",
-    "LatencyCollector",
-    "make_time_series_entry",
-    "new_latency_recorder",
-    "truncated_time_series_warnings",
-]
 
 _EARLIEST_TIME_WINDOWS_TO_KEEP = 60
 

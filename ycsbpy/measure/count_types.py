@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.recording import LatencyCounts
 
-__all__ = ["FAILURES", "Accounting", "Attempts", "ClientLoad", "ErrorCount", "LoadGenerator", "Series", "merge_errors"]
-
 FAILURES = WorkCounter(
     "of the operations failed", lambda ended, _: Ratio(ended.failed + ended.unknown, ended.done), tolerance=0.01
 )

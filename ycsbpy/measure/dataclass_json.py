@@ -20,15 +20,6 @@ from typing import Any, Literal, TypeVar, Union, get_args, get_origin, get_type_
 
 from ycsbpy.config.masking import replace_control_chars
 
-__all__ = [
-    "InvalidFieldError",
-    "dataclass_from_json",
-    "dataclass_to_json",
-    "from_json_value",
-    "register_types_for_json_parsing",
-    "to_json_value",
-]
-
 _DataclassT = TypeVar("_DataclassT")
 
 _MAX_JSON_NUMBER = 1e24

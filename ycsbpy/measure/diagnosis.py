@@ -12,8 +12,6 @@ from ycsbpy.measure.store_info import Store, stores_from_json, stores_to_json
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["FEW_CLIENTS", "IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Finding", "KeyMap"]
-
 FEW_CLIENTS = "few_clients"
 """The name of the diagnosis rule that recommends more clients."""
 

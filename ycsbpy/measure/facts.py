@@ -24,21 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "CommandFacts",
-    "ConnectionBreak",
-    "JobFacts",
-    "Limits",
-    "PhaseFacts",
-    "count_misses",
-    "facts_of",
-    "has_misses",
-    "has_observed",
-    "observations_among",
-    "with_facts",
-    "with_observed",
-]
-
 _DERIVED_KINDS = (
     ProblemKind.WRONG_DATA,
     ProblemKind.INTERRUPTED,

@@ -23,8 +23,6 @@ from ycsbpy._native.recording import BUCKET_COUNT, MAX_TRACKABLE_NS, MIN_TRACKAB
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-__all__ = ["decode_histogram_base64", "encode_histogram_base64", "encode_histogram_in_us", "percentiles", "to_hdr"]
-
 
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
     """Convert the counts to an ``HdrHistogram`` of nanoseconds (1 ns to 1 h, 3 digits)."""

@@ -10,19 +10,6 @@ from ycsbpy.ops import TOTAL
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = [
-    "BUCKET_WIDTH",
-    "DEFAULT_STEADY_S",
-    "LOW_SHARE",
-    "MIN_DELAY_NS",
-    "PERIOD_NAMES",
-    "RESTART_NOTE",
-    "DowntimeStretch",
-    "Impact",
-    "Period",
-    "period_rows",
-]
-
 PERIOD_NAMES = ("before", "during", "after")
 DEFAULT_STEADY_S = 60.0
 RESTART_NOTE = "there were signs of a restart or failover"

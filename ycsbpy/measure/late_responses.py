@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["late_responses_warning"]
-
 _MIN_WAIT_SHARE = 0.02
 _MIN_WAIT_TO_P90_RATIO = 5
 """A shorter wait is the tail of a store that is slow for all operations."""

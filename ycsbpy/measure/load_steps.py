@@ -12,15 +12,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.objectives import OperationLatencies
 
-__all__ = [
-    "DataLoadStepPlan",
-    "LoadedRecordCounter",
-    "batch_count_to_record_count",
-    "mean_batch_sizes",
-    "mean_planned_batch_size",
-    "record_count_to_batch_count",
-]
-
 
 class DataLoadStepPlan(NamedTuple):
     """The number of records that a load step writes, and its batch size."""

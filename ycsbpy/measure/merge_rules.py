@@ -16,21 +16,6 @@ from ycsbpy.measure.windows import added
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = [
-    "WORK_KEY",
-    "Ratio",
-    "WorkCounter",
-    "counter_delta",
-    "declared_work",
-    "make_counter_field",
-    "make_first_nonempty_field",
-    "make_mergeable_field",
-    "make_optional_mergeable_field",
-    "make_summed_dict_field",
-    "make_summed_field",
-    "merge_fields",
-]
-
 _DataclassT = TypeVar("_DataclassT")
 
 WORK_KEY = "work"

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from typing import Any
 
-__all__ = ["import_optional", "plot", "to_data_frame"]
-
 render_summary_html: Callable[[Any], str]
 """Renders a ``Summary`` as HTML. The renderer is in a higher layer, so ``ycsbpy/__init__.py`` sets this hook."""
 save_report: Callable[[Any, str], None]

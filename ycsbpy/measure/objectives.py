@@ -24,20 +24,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = [
-    "LatencyHistogram",
-    "Objective",
-    "OperationLatencies",
-    "PeriodObjective",
-    "SloMetricsSource",
-    "SloMissCount",
-    "TimeSpanMetrics",
-    "Verdict",
-    "count_responses",
-    "parse_slos",
-    "resolve_slo_operations",
-]
-
 _SLO_PATTERN = re.compile(
     r"(?:(?P<kind>[^\W\d][\w-]*)\.)?(?P<figure>[pP](?P<rank>[0-9]+(?:\.[0-9]+)?)|[A-Za-z]+)"
     r"\s*(?P<sign><=|>=|<|>|≤|≥)\s*(?P<value>[0-9]+(?:\.[0-9]+)?|\.[0-9]+)\s*(?P<unit>[^\s0-9.]*)"

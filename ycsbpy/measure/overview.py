@@ -13,19 +13,6 @@ from ycsbpy.wording import format_count, format_elapsed_hms, format_latency, for
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = [
-    "INGEST_ENGINE",
-    "Glance",
-    "HeadlineMetric",
-    "IngestMethod",
-    "ResultColumn",
-    "downsample_max",
-    "format_headline_metrics",
-    "in_records",
-    "result_columns",
-    "untimed_glance",
-]
-
 INGEST_ENGINE = "ingest"
 """``Summary.engine`` of a load that sends files. Its operations are records, and they have no latencies."""
 

@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     _RatePoints = tuple[tuple[float, float], ...]
     _TimesByKind = Mapping[str, Mapping[str, int]]
 
-__all__ = ["EMPTY_READS", "PhaseCounts"]
-
 
 def _share_of_empty_reads(counts: PhaseCounts, _ended: Accounting) -> Ratio:
     reads = sum(ended.done for kind, ended in counts.by_kind.items() if "READ" in kind or kind == OpKind.SCAN.name)

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Impact, Period
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["ProbeTimes"]
-
 _MIN_GAP_S = MIN_GAP_NS / NS_PER_SECOND
 _STALL_S = 1.0
 _MIN_LEAD_S = 1.0

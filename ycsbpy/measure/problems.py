@@ -25,8 +25,6 @@ from ycsbpy.measure.diagnosis import KEYS_EVICTED_RULE_ID, SERVER_RESTARTED_RULE
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["Problem", "worst_first"]
-
 
 class ProblemKind(StrEnum):
     """All kinds of problems and warnings. Code must branch on the kind, never on a title or a message.

@@ -24,15 +24,14 @@ from ycsbpy.ops import TOTAL
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ycsbpy.measure.count_types import ErrorCount
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.load_steps import DataLoadStepPlan
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.problems import Problem
-    from ycsbpy.measure.summary import ErrorCount, Interval, LostStore
+    from ycsbpy.measure.summary import Interval, LostStore
     from ycsbpy.measure.windows import Window
     from ycsbpy.ops import Phase
-
-__all__ = ["CompositeProgressObserver", "NullObserver", "PhaseProgress", "ProgressObserver"]
 
 
 def _merge_lost_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]) -> tuple[LostStore, ...]:

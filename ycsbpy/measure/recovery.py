@@ -7,8 +7,6 @@ from dataclasses import dataclass
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.wording import format_count, format_elapsed_hms, format_rate, format_seconds
 
-__all__ = ["REPLICAS_RESTORED_TEXT", "Recovery", "describe_replicas"]
-
 REPLICAS_RESTORED_TEXT = "all replicas are complete"
 """The text of the cluster event that marks all missing replicas as restored."""
 

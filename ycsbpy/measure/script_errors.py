@@ -25,17 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.count_types import Accounting, ErrorCount
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "SCRIPT_ERROR_RATE_TO_ABORT_RUN",
-    "ScriptError",
-    "ScriptErrorResult",
-    "always_failing_operations",
-    "describe_script_errors",
-    "format_rejected_statements",
-    "select_user_script_errors",
-    "source_location",
-]
-
 SCRIPT_ERROR_RATE_TO_ABORT_RUN = 0.1
 """The fraction of a run's operations that must fail because of bugs in the user's script to abort the run.
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-__all__ = ["denotes_successful_operations", "operation_name_of", "split_series_name"]
-
 _OUTCOME_SUFFIXES = ("-NOT_FOUND", "-FAILED", "-UNKNOWN")
 
 

@@ -10,17 +10,6 @@ from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.waits import SessionWaitStats  # noqa: TC001  the same
 from ycsbpy.wording import format_count, format_elapsed_hms
 
-__all__ = [
-    "TIDB_STORAGE_ENGINE_SETTING",
-    "DatabaseSetup",
-    "DdlJob",
-    "LivenessProbe",
-    "RegionCounts",
-    "ServerCounters",
-    "StatementPlanCacheStats",
-    "WriteCheck",
-]
-
 TIDB_STORAGE_ENGINE_SETTING = "store"
 """The name of TiDB's storage engine setting. Its value is ``tikv`` if the data is in TiKV."""
 

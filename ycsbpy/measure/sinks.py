@@ -12,9 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy._native.recording import LatencySampleQueue
-    from ycsbpy.measure.summary import Series
-
-__all__ = ["HistogramSink", "MeasurementSinks"]
+    from ycsbpy.measure.count_types import Series
 
 
 class HistogramSink(Protocol):

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.call_counts import CallCounts
 
-__all__ = ["SKIPPED_RECORDS_COUNTER_NAME", "count_already_loaded_records"]
-
 SKIPPED_RECORDS_COUNTER_NAME = "records that were there already"
 """The name of the counter for records that a resumed data load skips because they already exist."""
 

@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import CallCounts
 
-__all__ = ["THROUGHPUT_TITLES", "count_queries"]
-
 THROUGHPUT_TITLES = {"tps": "TPS", "qps": "QPS", "tpmc": "tpmC (unofficial)"}
 
 

@@ -16,13 +16,6 @@ from ycsbpy.measure.call_counts import StatementCounts
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = [
-    "group_ignoring_table_numbers",
-    "replace_table_number_with_star",
-    "statement_group_key",
-    "sum_across_numbered_tables",
-]
-
 _TABLE_NAME_PATTERN = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
 _IDENTIFIER_PATTERN = re.compile(r"\b([^\W\d]\w*)")
 _MIN_NUMBERED_TABLES_TO_GROUP = 3

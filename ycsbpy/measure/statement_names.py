@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
-__all__ = ["TRUNCATION_SUFFIX", "normalize_statement", "statement_name", "to_legacy_statement_name"]
-
 TRUNCATION_SUFFIX = "…"
 """The suffix of a statement name that was truncated."""
 

@@ -10,8 +10,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Sequence
 
-__all__ = ["report_elapsed_time", "run_concurrently"]
-
 _MAX_REPORT_INTERVAL_S = 60.0
 _PROGRESS_INTERVAL_S = 5.0
 _MAX_CONCURRENT_STATEMENTS = 16

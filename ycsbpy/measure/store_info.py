@@ -12,18 +12,6 @@ from ycsbpy.measure.dataclass_json import dataclass_from_json, dataclass_to_json
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-__all__ = [
-    "Store",
-    "StoreMetricsSample",
-    "diff_stores",
-    "host_of",
-    "is_on_this_machine",
-    "shift_timestamps",
-    "stores_from_json",
-    "stores_to_json",
-    "summarize_stores",
-]
-
 CPU_PER_OPERATION = "cpu_ns_per_operation"
 DISK_WRITE_RATE = "disk_mb_s"
 WRITE_AMPLIFICATION = "write_amplification"

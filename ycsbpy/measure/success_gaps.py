@@ -18,8 +18,6 @@ from ycsbpy.clock import NS_PER_SECOND
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-__all__ = ["MIN_GAP_NS", "GapFailures", "SuccessGaps", "WindowActivity", "slot_times", "success_spans"]
-
 MIN_GAP_NS = NS_PER_SECOND // 4
 _SLOT_COUNT = 64
 

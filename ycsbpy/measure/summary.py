@@ -19,7 +19,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts  # noqa: TC001  reports are read by their annotations
-from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator, Series, merge_errors
+from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCount, LoadGenerator, Series
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.impacts import Impact, period_rows
@@ -47,26 +47,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.recovery import Recovery
     from ycsbpy.measure.target_rate.target_lag import TargetLag
     from ycsbpy.measure.windows import Window
-
-__all__ = [
-    "INTENDED",
-    "PERCENTILES",
-    "TOTAL",
-    "Accounting",
-    "Attempts",
-    "ClientLoad",
-    "ErrorCount",
-    "Interval",
-    "LatencyStats",
-    "LoadGenerator",
-    "LostStore",
-    "Series",
-    "Summary",
-    "error_text",
-    "merge_errors",
-    "series_name",
-    "with_inner",
-]
 
 PERCENTILES = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
 _MAX_ERROR_MESSAGE_CHARS = 160

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Impact
     from ycsbpy.measure.problems import Problem
 
-__all__ = ["VerdictLine", "list_verdict_lines", "select_problems_to_show", "stop_reason"]
-
 _SIGNS = {"bad": "✗", "warn": "!", "good": "✓"}
 _PHASE_NAMES = {"load": "Load", "run": "Run", "warmup": "Warm-up"}
 _REMARKS = (ProblemKind.WARNING, ProblemKind.NOT_A_BENCHMARK)

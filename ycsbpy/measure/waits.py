@@ -6,15 +6,6 @@ from collections.abc import Mapping  # noqa: TC003  reports are read by their an
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-__all__ = [
-    "ACTIVITY_LABELS",
-    "LOCK_ACTIVITIES",
-    "WAIT_CATEGORY_BY_ACTIVITY",
-    "SessionActivity",
-    "SessionActivityTime",
-    "SessionWaitStats",
-]
-
 
 class SessionActivity(StrEnum):
     """The state of a server session when it was sampled, such as running or waiting for a row lock.

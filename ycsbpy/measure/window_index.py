@@ -23,14 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.success_gaps import WindowActivity
     from ycsbpy.measure.windows import StoreWindow, Window
 
-__all__ = [
-    "FAILED_SERIES_SUFFIXES",
-    "TimeSeriesCache",
-    "append_window",
-    "get_time_series_cache",
-    "has_non_error_responses",
-]
-
 FAILED_SERIES_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _NO_LATENCY_SENTINEL = -1
 _PAUSED_WINDOW_NS = 1.5 * NS_PER_SECOND

@@ -7,15 +7,14 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
-from ycsbpy.measure.summary import INTENDED, TOTAL, LatencyStats
+from ycsbpy.measure.summary import INTENDED, LatencyStats
 from ycsbpy.measure.windows import Window, WindowSeries
+from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy._native.recording import CoarseCounts
-
-__all__ = ["WindowStats"]
 
 
 class WindowStats(Window):

@@ -24,8 +24,6 @@ from ycsbpy.ops import TOTAL
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-__all__ = ["StoreWindow", "Window", "WindowLog", "WindowSeries", "added", "merged_windows", "without_short_end"]
-
 _DISPLAYED_PERCENTILES = (50.0, 95.0, 99.0, 99.9)
 _FLUSH_THRESHOLD_BYTES = 1 << 20
 """The size at which a phase's buffered time series is written to a temporary file. Short runs never reach it."""

@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from types import TracebackType
 
-__all__ = ["MiniCluster", "RunningStore"]
-
 DEFAULT_STORES = 3
 HOST = "127.0.0.1"
 START_TIMEOUT_S = 60.0

@@ -25,8 +25,6 @@ import uvloop
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.open_files import raise_file_limit
 
-__all__ = ["OwnerPipes", "Server", "run"]
-
 log = logging.getLogger(__name__)
 
 Server = Callable[[], AbstractAsyncContextManager[dict[str, Any]]]

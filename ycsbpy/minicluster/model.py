@@ -15,20 +15,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = [
-    "COMPATIBLE_VERSION",
-    "Epoch",
-    "NodeState",
-    "Peer",
-    "Region",
-    "Role",
-    "SplitIds",
-    "Store",
-    "StoreState",
-    "split_region",
-    "valid_split_keys",
-]
-
 COMPATIBLE_VERSION = "8.5.0"
 """The TiKV version whose protocol is implemented. PD enables features by the versions of its stores."""
 

@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.nullstore import FakeTikvStores
     from ycsbpy.minicluster.pd.state import ClusterState
 
-__all__ = ["NullCluster"]
-
 _STOP_S = 10.0
 
 

@@ -11,8 +11,6 @@ if TYPE_CHECKING:
     import socket
     from collections.abc import AsyncIterator
 
-__all__ = ["serving_on_demand"]
-
 
 @contextlib.asynccontextmanager
 async def serving_on_demand(listener: socket.socket, host: str, module: str, *parts: Any) -> AsyncIterator[None]:

@@ -15,8 +15,6 @@ from ycsbpy.minicluster.raft import ConfChangeType, ConfState
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["PeerChange", "change_peers", "conf_state_of", "is_joint", "roles_by_store"]
-
 _AFTER_JOINT = {Role.INCOMING_VOTER: Role.VOTER, Role.DEMOTING_VOTER: Role.LEARNER}
 
 

@@ -12,8 +12,6 @@ from ycsbpy.proto import pdpb_pb2 as pdpb
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["replication_problem", "wait_replicated"]
-
 POLL_S = 0.02
 CALL_TIMEOUT_S = 3.0
 

@@ -16,17 +16,6 @@ os.environ.setdefault("GRPC_VERBOSITY", "NONE")
 import grpc
 from grpc import aio
 
-__all__ = [
-    "MESSAGE_BYTES",
-    "Context",
-    "Router",
-    "StreamHandler",
-    "UnaryHandler",
-    "channel_options",
-    "health_routes",
-    "server_options",
-]
-
 Context = aio.ServicerContext[bytes, bytes]
 UnaryHandler = Callable[[bytes, Context], Awaitable[bytes]]
 StreamHandler = Callable[[AsyncIterator[bytes], Context], Awaitable[None]]

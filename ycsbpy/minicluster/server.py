@@ -23,8 +23,6 @@ from ycsbpy.minicluster.lifecycle import OwnerPipes, Server, run
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["main"]
-
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run one process; return its exit status."""

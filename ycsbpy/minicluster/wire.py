@@ -5,15 +5,6 @@ from __future__ import annotations
 from ycsbpy.minicluster.model import Epoch, NodeState, Peer, Region, Role, Store, StoreState
 from ycsbpy.proto import metapb_pb2 as metapb
 
-__all__ = [
-    "peer_from_pb",
-    "peer_to_pb",
-    "region_from_pb",
-    "region_to_pb",
-    "store_from_pb",
-    "store_to_pb",
-]
-
 
 def peer_to_pb(peer: Peer) -> metapb.Peer:
     return metapb.Peer(id=peer.id, store_id=peer.store_id, role=int(peer.role))  # type: ignore[arg-type]

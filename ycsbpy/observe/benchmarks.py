@@ -17,8 +17,6 @@ from ycsbpy.report.chart import COLOUR_COUNT, ChartLine, ChartPanel
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["BenchmarkMetrics"]
-
 MAX_SAMPLES = 3600
 BENCHMARK_IDLE_TIMEOUT_S = 3.0
 """A benchmark counts as finished if it has not reported for this long."""

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["clock_skew_warnings"]
-
 MAX_CLOCK_SKEW_S = 2.0
 
 

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.benchmarks import BenchmarkMetrics
     from ycsbpy.webserver import Handler
 
-__all__ = ["create_dashboard_http_handlers"]
-
 POLL_INTERVAL_S = 2.0
 CONTENT_SECURITY_POLICY = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:"
 

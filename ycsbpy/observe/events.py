@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
     from ycsbpy.observe.store_poller import StoreListing, StorePoller
 
-__all__ = ["ClusterChangeDetector", "EventLog", "record_cluster_events", "with_ddl_job_events", "with_recovery_stats"]
-
 PD_TIMEOUT_S = 2.0
 MAX_TRACKED_REGIONS = 1000
 """In a cluster with more Regions than this, splits and leader changes are not recorded, because polling all Regions

@@ -12,8 +12,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["describe_rpc_error", "open_channel"]
-
 
 def open_channel(endpoint: str, tls: TlsFiles | None) -> grpc.Channel:
     """Open a gRPC channel to PD or a store. Raises ``ClusterError`` if a TLS file cannot be read."""

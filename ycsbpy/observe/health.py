@@ -32,8 +32,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.snapshot import RegionFacts, Snapshot, StoreFacts
 
-__all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replication", "with_reads"]
-
 MAX_EMPTY_REGION_SIZE_MIB = 1
 LARGE_CLUSTER_MIN_REGIONS = 100
 MIN_REGIONS_TO_BALANCE = 5

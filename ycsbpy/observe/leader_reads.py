@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.observe.snapshot import RegionFacts, Snapshot
 
-__all__ = ["probe_region_leaders"]
-
 READ_TIMEOUT_S = 20.0
 """The timeout for one round of the health check, which reads one key from each of up to ``MAX_REGIONS_PROBED_AT_ONCE``
 Regions."""

@@ -12,8 +12,6 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, NamedTuple, TypeVar
 
-__all__ = ["CompressedSequence", "CompressedSequenceChunk"]
-
 ItemT = TypeVar("ItemT")
 
 

@@ -23,8 +23,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["PdHttp", "StoreView", "answer_or", "parse_stores", "ssl_context"]
-
 TIMEOUT_S = 5.0
 MIN_SERVER_ERROR_STATUS = 500
 """The lowest HTTP status that means a server error. After such an error, a GET is retried on another PD member, because

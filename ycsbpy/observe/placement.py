@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = ["PlacementRule", "read_rules", "required_voters_per_region", "rules_by_range"]
-
 
 @dataclass(frozen=True, slots=True)
 class PlacementRule:

@@ -18,15 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = [
-    "event_markers",
-    "leaders_per_store_chart",
-    "render_events",
-    "render_region_charts",
-    "render_region_overview",
-    "replicas_per_store_chart",
-]
-
 NORMAL_STORE_STATES = {"Up", "Tombstone"}
 NEW_STORE_MESSAGE_PATTERN = re.compile(r"store (\d+) joined")
 NEW_STORE_EVENT_DEBOUNCE_S = 15.0

@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
-__all__ = ["ClusterChange", "SettlingWatcher"]
-
 QUIET_S = 60.0
 """How long PD must move nothing. It is also the time that PD gets to notice a command's effect."""
 _REPLICA_CHECK_S = 10.0

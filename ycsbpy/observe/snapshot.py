@@ -23,18 +23,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.pd_http import PdHttp, StoreView
 
-__all__ = [
-    "PeerFacts",
-    "RegionFacts",
-    "Snapshot",
-    "StoreFacts",
-    "regions_of",
-    "stores_of",
-    "take_snapshot",
-    "wanted_voters",
-    "with_current_stores",
-]
-
 REGIONS_PER_PAGE = 5000
 """The number of Regions to request at a time. PD allows 10,240."""
 REGION_LIST_COMPRESSION_THRESHOLD = 50_000

@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = ["StoreListing", "StorePoller"]
-
 POLL_INTERVAL_S = 1.0
 
 

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import Snapshot
 
-__all__ = ["ClusterStateSample", "Event", "PdSampler", "Timeline", "fetch_region_counts"]
-
 MAX_SAMPLES = 1_800
 MAX_EVENTS = 200
 REBALANCE_DONE_AFTER_IDLE_S = 10.0

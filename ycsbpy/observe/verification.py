@@ -34,8 +34,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import Snapshot
     from ycsbpy.observe.waiting import VerificationResult
 
-__all__ = ["BALANCED_WITHIN_S", "REST_S", "STABLE_S", "verify_balance", "verify_replication"]
-
 BALANCED_WITHIN_S = 300.0
 STABLE_S = 10.0
 REST_S = 60.0

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.health import Verdict
     from ycsbpy.observe.snapshot import Snapshot
 
-__all__ = ["VerificationResult", "wait_for"]
-
 SNAPSHOT_INTERVAL_S = 2.0
 POLL_INTERVAL_WHILE_REBALANCING_S = 15.0
 """The interval between full cluster snapshots while PD is moving Regions.

@@ -30,8 +30,6 @@ from ycsbpy.processes import reaper
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-__all__ = ["Child", "ProcessSupervisor", "log_tail", "python_environment"]
-
 LOG_TAIL_LINES = 10
 PARENT_PIPE_FD_PLACEHOLDER = "{owner_fd}"
 READINESS_PIPE_FD_PLACEHOLDER = "{ready_fd}"

@@ -11,8 +11,6 @@ from pathlib import Path
 
 from ycsbpy.errors import NotSupportedError
 
-__all__ = ["cut_connections"]
-
 _LIBC = ctypes.CDLL(None, use_errno=True)
 _PIDFD_OPEN, _PIDFD_GETFD = 434, 438
 """Linux's system call numbers for ``pidfd_open`` and ``pidfd_getfd``, on all processors. Python does not wrap

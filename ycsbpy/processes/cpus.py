@@ -6,8 +6,6 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-__all__ = ["cpu_quota", "read_host_cpu_ticks", "usable_cores", "usable_cpus"]
-
 
 def usable_cpus() -> int:
     """Return the number of CPUs in this process's affinity mask, or of all CPUs where there is no mask (macOS)."""

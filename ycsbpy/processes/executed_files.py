@@ -13,8 +13,6 @@ from ycsbpy.processes.reaper import PROC
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["find_executed_files"]
-
 _AT_EXECFN = 31
 """The entry of a process's auxiliary vector that points to the path with which its program was executed."""
 _PATH_MAX = 4096

@@ -10,8 +10,6 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["ensure_writable_folder"]
-
 
 _MIN_FREE_BYTES = 64 * 1024
 """The size of the test file that is written to detect a full disk. Logs and state files alone would need more."""

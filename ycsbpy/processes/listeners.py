@@ -12,8 +12,6 @@ from ycsbpy.processes.reaper import PROC
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
-__all__ = ["choose_free_port", "listener_inodes"]
-
 _PORTS_PER_SERVER = 10
 _FIRST_PORTS = range(20_000, 32_000, _PORTS_PER_SERVER)
 """These are below the ports that Linux gives to outgoing connections, so none of those takes one meanwhile."""

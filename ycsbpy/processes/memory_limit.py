@@ -14,15 +14,6 @@ from ycsbpy.errors import RunError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = [
-    "IN_MEMORY_COPIES_PER_WRITE",
-    "MemoryLimitChecker",
-    "available_memory_bytes",
-    "memory_limit",
-    "memory_shortage_message",
-    "translate_memory_errors",
-]
-
 IN_MEMORY_COPIES_PER_WRITE = 4
 """How many copies of a record are in memory during a write, for estimating memory use: the field values, the encoded
 row, the request and the send buffer."""

@@ -5,8 +5,6 @@ from __future__ import annotations
 import contextlib
 import resource
 
-__all__ = ["raise_file_limit"]
-
 _MACOS_MAX_OPEN_FILES = 10_240
 """The highest open-file limit that macOS accepts when the hard limit is infinite."""
 

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from collections.abc import Collection
     from pathlib import Path
 
-__all__ = ["Location", "Recording", "Samples", "check_kernel_can_be_sampled"]
-
 _EVENT = "cpu-clock"
 """A timer, because virtual machines often lack hardware counters."""
 _RECORD_OPTIONS = (

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.processes.child import ProcessSupervisor
 
-__all__ = ["ProcessTree", "ResourceUsage"]
-
 # Positions in /proc/PID/stat, counted from the field after the name.
 _PARENT, _SESSION, _START_TIME = 1, 3, 19
 _OWN_TICKS, _REAPED_CHILDREN_TICKS = slice(11, 13), slice(13, 15)

@@ -38,18 +38,6 @@ import time
 from pathlib import Path
 from typing import Any
 
-__all__ = [
-    "SUPERVISOR_ID_ENV_VAR",
-    "OrphanProcessReaper",
-    "find_processes_by_env_marker",
-    "kill_processes_by_env_marker",
-    "main",
-    "remove_if_same_inode",
-    "session_processes",
-    "signal_process",
-    "start_time",
-]
-
 SUPERVISOR_ID_ENV_VAR = "YCSBPY_SUPERVISOR"
 PROC = Path("/proc")
 EXIT_GRACE_PERIOD_S = 3.0

@@ -7,15 +7,6 @@ from contextvars import ContextVar
 
 from ycsbpy.processes.cpus import usable_cores
 
-__all__ = [
-    "MAX_CONCURRENT_LOGINS_PER_JOB",
-    "WORKERS_ON_HOST",
-    "WORKER_COUNT",
-    "can_use_all_cores",
-    "max_concurrent_logins",
-    "max_engine_threads",
-]
-
 MAX_CONCURRENT_LOGINS_PER_JOB = 16
 """The limit on concurrent logins. More would overflow the server's listen backlog."""
 

@@ -10,8 +10,6 @@ import os
 import signal
 import sys
 
-__all__ = ["main"]
-
 _PR_SET_CHILD_SUBREAPER = 36
 _EXIT_CODE_OF_SIGNALS = 128
 

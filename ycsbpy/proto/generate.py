@@ -15,8 +15,6 @@ import tempfile
 from importlib import metadata
 from pathlib import Path
 
-__all__ = ["GRPCIO_TOOLS", "generate", "main", "stale"]
-
 GRPCIO_TOOLS = "1.74"
 """The version of grpcio-tools whose protoc makes code for protobuf 6.31.1."""
 

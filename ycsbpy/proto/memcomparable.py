@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-__all__ = ["from_memcomparable", "memcomparable"]
-
 _GROUP = 8
 
 

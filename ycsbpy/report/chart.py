@@ -15,18 +15,6 @@ from typing import TYPE_CHECKING, Any, Literal
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = [
-    "BARS_WIDTH",
-    "COLOUR_COUNT",
-    "ChartLine",
-    "ChartPanel",
-    "EventMarker",
-    "HighlightedXRange",
-    "ReferenceLine",
-    "render_chart",
-    "sparkline",
-]
-
 COLOUR_COUNT = 8
 BARS_WIDTH = 0.72
 """The width of a group of bars, as a fraction of the distance between x-axis labels. Must match ``page.js``."""

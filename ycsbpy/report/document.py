@@ -44,7 +44,7 @@ from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.summary import Summary, in_job_with_problems
 from ycsbpy.measure.windows import added, window_json_lines
 from ycsbpy.processes.cpus import usable_cpus
-from ycsbpy.report.files import check_writable, has_restricted_read_access, write_whole
+from ycsbpy.report.files import has_restricted_read_access, write_whole
 from ycsbpy.report.summary_json import summary_from_json, summary_to_json, validate_summary
 from ycsbpy.version import __version__
 
@@ -52,8 +52,6 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ycsbpy.measure.windows import Window
-
-__all__ = ["SCHEMA", "Document", "check_writable", "environment", "read_document", "write_document", "write_whole"]
 
 SCHEMA = 2
 ADDRESS_AT_END = "address_at_end"

@@ -22,22 +22,6 @@ from ycsbpy.errors import RunError, UsageError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
-__all__ = [
-    "OutputPathUnwritableError",
-    "StreamedOutputFiles",
-    "check_output_folder_exists",
-    "check_writable",
-    "check_write_permission",
-    "has_restricted_read_access",
-    "is_pipe_or_device",
-    "open_for_writing",
-    "replace_atomically",
-    "write_file",
-    "write_files",
-    "write_or_save_elsewhere",
-    "write_whole",
-]
-
 
 class OutputPathUnwritableError(RunError):
     """A file could not be written, and its content was saved in a fallback folder instead."""

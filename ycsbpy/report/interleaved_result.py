@@ -52,8 +52,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.function_changes import FunctionChange
     from ycsbpy.report.sweep.variants import SweepVariant
 
-__all__ = ["InterleavedResult"]
-
 _EXPORTED_COLUMNS = {THROUGHPUT_METRIC_KEY: "rate", CPU_METRIC_NAME: "cpu_ns", WRITTEN_METRIC_NAME: "written_bytes"}
 """The metrics other than latencies, with their columns. These come first, where 0.12.0 had them."""
 _PROVEN = (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER)

@@ -23,13 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "classify_errors_in_legacy_report",
-    "infer_failures_in_legacy_report",
-    "mark_recoveries_in_legacy_report",
-    "unused_settings_in_legacy_report",
-]
-
 _OLD_REPORT_WARNING = make_problem(
     ProblemKind.OLD_REPORT,
     "schema 1 has no histograms for each second, no store metrics and no events, so how steady the run was and "

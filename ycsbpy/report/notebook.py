@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.overview import Glance
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["html"]
-
 _MAX_BARS, _BAR_WIDTH_PX, _BAR_HEIGHT_PX = 60, 4, 22
 _COLOURS = {"bad": "#d1242f", "warn": "#bf8700", "good": "inherit"}
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.properties import PROPERTY_TABLE
+from ycsbpy.measure.count_types import Series
 from ycsbpy.measure.dataclass_json import (
     InvalidFieldError,
     dataclass_from_json,
@@ -20,16 +21,15 @@ from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_b
 from ycsbpy.measure.objectives import Objective, PeriodObjective, Verdict
 from ycsbpy.measure.overview import INGEST_ENGINE
 from ycsbpy.measure.recovery import Recovery
-from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
+from ycsbpy.measure.summary import LatencyStats, Summary
 from ycsbpy.measure.window_stats import WindowStats
 from ycsbpy.measure.windows import Window, WindowLog
+from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ycsbpy._native.recording import LatencyCounts
-
-__all__ = ["summary_from_json", "summary_to_json", "validate_summary"]
 
 register_types_for_json_parsing(Recovery, Verdict, Window)
 

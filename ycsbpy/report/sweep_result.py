@@ -75,8 +75,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.state import SweepState
     from ycsbpy.report.sweep.variant_pairs import VariantPair
 
-__all__ = ["SweepResult", "with_names_for_people"]
-
 
 @dataclass(frozen=True, repr=False)
 class SweepResult:

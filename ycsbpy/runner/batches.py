@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Phase
 
-__all__ = ["BatchedWorkload", "check_batch_support", "combine_results", "generate_batch"]
-
 
 def check_batch_support(driver: DriverBase | type[DriverBase], workload: Workload) -> None:
     """Raise ``NotSupportedError`` if the driver or the workload does not support batches."""

@@ -10,8 +10,6 @@ from typing import TYPE_CHECKING, TypeVar
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["call_lifecycle_method", "run_in_thread_until_done"]
-
 ResultT = TypeVar("ResultT")
 
 

@@ -34,17 +34,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import Window
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = [
-    "TooFewClientsDetector",
-    "client_limit_problem",
-    "clients_needed",
-    "diagnose_too_few_clients",
-    "has_stall_or_slowdown",
-    "is_latency_dominated_by_writes",
-    "is_machine_busy",
-    "records_per_call",
-]
-
 _MIN_OPS_FOR_RELIABLE_MEAN = 20
 """The number of operations that a measurement window needs for its mean latency to be reliable."""
 _MAX_WINDOWS_FOR_INITIAL_LATENCY = 60

@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_turns import PhaseTurns
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["PhaseStartBarrier", "format_start_time"]
-
 PAUSE_AFTER_WARMUP_NS = NS_PER_SECOND
 """The pause between a warm-up and the measured phase when several load generators run together. It gives each one time
 to finish its warm-up operations and open the next phase's connections."""

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["ConnectedClients", "open_client_connections"]
-
 _SHOW_PROGRESS_AFTER_S = 5.0
 
 

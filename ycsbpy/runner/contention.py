@@ -14,15 +14,6 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "TimeLostToConflicts",
-    "conflict_fraction",
-    "count_conflict_failures",
-    "count_conflicts",
-    "describe_contention",
-    "time_lost_to_conflicts",
-]
-
 _MIN_CONFLICT_FRACTION_TO_REPORT = 0.1
 _MIN_CONFLICTS_TO_REPORT = 5
 _MIN_LOST_TIME_FRACTION_TO_REPORT = 0.01

@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.runner.phase_state import PhaseState
 
-__all__ = ["run_clients_as_coroutines"]
-
 _ASYNCIO_PRIVATE_FUNCTIONS = ("_enter_task", "_leave_task")
 """The private asyncio functions needed for an optimization: resuming a coroutine without a trip through the event loop.
 If this Python version lacks them, each database call takes slightly more CPU time."""

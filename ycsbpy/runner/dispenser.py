@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.runner.pacing import Schedule
 
-__all__ = ["OperationDispenser", "PlannedOperationCounts"]
-
 
 class PlannedOperationCounts(NamedTuple):
     """The number of operations planned for a phase, and how many of them were never sent.

@@ -17,17 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import SyncDriver
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "INTERRUPTED_ERROR_NAME",
-    "HandlersByOperationType",
-    "check_driver_return_type",
-    "get_custom_operation_handlers",
-    "make_dispatch_table",
-    "result_for_interrupted_op",
-    "result_from_exception",
-    "with_custom_operation_handlers",
-]
-
 INTERRUPTED_ERROR_NAME = "interrupted"
 """The error name of operations that were interrupted in flight."""
 

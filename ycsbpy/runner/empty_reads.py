@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.workload.base import Workload
 
-__all__ = ["EmptyReads"]
-
 
 class EmptyReads:
     """The count of one phase. ycsbpy's own drivers report a missing record as such, and a binding counts for itself."""

@@ -21,7 +21,8 @@ from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import RunError
-from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
+from ycsbpy.measure.count_types import Attempts, ClientLoad
+from ycsbpy.measure.summary import LostStore
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.blocking import run_in_thread_until_done
@@ -39,8 +40,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
-
-__all__ = ["NativeEngineRunner", "NativeEngineStatsReader", "connect_native_engine", "start_engine_for_network_io"]
 
 _CONNECT_TIMEOUT_S = 2.0
 """The longest wait for connections to open before a phase. After it, the phase starts even if some are not ready

@@ -14,12 +14,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = [
-    "check_python_fallback_allowed",
-    "phase_operation_names",
-    "why_native_engine_cannot_run",
-]
-
 
 def why_native_engine_cannot_run(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     """Return why the native engine cannot run a phase, or an empty string if it can. The driver need not be open."""

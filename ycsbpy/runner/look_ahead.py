@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["OperationPregenerator"]
-
 MAX_QUEUE_BYTES = 4 << 20
 """The capacity of the queue of pregenerated operations: about 40,000 reads, or 3,000 YCSB inserts."""
 _OPS_TO_CHECK_FOR_NATIVE_SUPPORT = 1000

@@ -14,7 +14,6 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from ycsbpy._native import workload as native
-from ycsbpy._native.workload import START_DELAY_TOLERANCE_NS
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.load_steps import batch_count_to_record_count, record_count_to_batch_count
 
@@ -23,14 +22,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.trace_schedule import TraceSchedule
-
-__all__ = [
-    "CATCH_UP_POLICIES",
-    "START_DELAY_TOLERANCE_NS",
-    "Schedule",
-    "count_due_operations",
-    "make_send_schedule",
-]
 
 UNLIMITED_COUNT = 2**62
 CATCH_UP_POLICIES = {

@@ -24,15 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "CapacitySearchFunction",
-    "PhaseRunner",
-    "PhaseWatcher",
-    "RunPhaseArguments",
-    "run_in_process",
-    "run_watched",
-]
-
 
 @dataclass(frozen=True, slots=True)
 class RunPhaseArguments:

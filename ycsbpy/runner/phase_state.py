@@ -31,16 +31,14 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import CurrentDbHandleHolder, DbCallCounters
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.measure.count_types import Attempts, ClientLoad
     from ycsbpy.measure.sinks import MeasurementSinks
-    from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
     from ycsbpy.runner.phase_turns import PhaseTurns
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.python_delays import EventLoopDelayDetector, GilContentionWatch, SlowOpGenerationDetector
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
-
-__all__ = ["NOT_STARTED_RESULT", "DbResponseVerifier", "FinalClientStats", "PhaseState"]
 
 NOT_STARTED_RESULT = Result(Outcome.FAILED, error="not_started")
 """The result of an operation that was generated but not started, because the phase ended first."""

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
 
-__all__ = ["PhaseTurns", "TurnTimes"]
-
 
 class TurnTimes(NamedTuple):
     """How long a turn took, from its start to each client's last response: on average, and for the last client.

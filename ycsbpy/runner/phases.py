@@ -19,12 +19,12 @@ from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of
 from ycsbpy.drivers.connection_log import current_connection_log, use_connection_log
 from ycsbpy.garbage import restore_gc_threshold
 from ycsbpy.measure.collector import LatencyCollector
+from ycsbpy.measure.count_types import Accounting, Attempts
 from ycsbpy.measure.facts import with_facts, with_observed
 from ycsbpy.measure.load_steps import LoadedRecordCounter, mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import NullObserver, PhaseProgress, ProgressObserver
 from ycsbpy.measure.sinks import MeasurementSinks
-from ycsbpy.measure.summary import Accounting, Attempts
 from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
@@ -53,8 +53,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_state import FinalClientStats
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
-
-__all__ = ["run_phase"]
 
 LATE_START_THRESHOLD_NS = 100_000_000
 """A load generator is reported as late if it misses the agreed start time by at least this much."""

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.trace_schedule import TraceSchedule
 
-__all__ = ["AUTOMATIC_READS_PER_BATCH", "InsertRetryPolicy", "PhasePlan"]
-
 AUTOMATIC_READS_PER_BATCH = 0
 _EXPECTED_SERVICE_TIME_S = 0.001
 _MIN_EXPECTED_RECORDS = 16

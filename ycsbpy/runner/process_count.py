@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["choose_process_count", "local_addresses", "max_auto_processes", "python_bottleneck_advice"]
-
 _MEMORY_BYTES_PER_PROCESS = 200 * 2**20
 _MIN_CLIENTS_PER_PROCESS = 2
 _ESTIMATED_OPS_PER_S_PER_PROCESS = 1000

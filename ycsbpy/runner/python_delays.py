@@ -22,9 +22,8 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of
-from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
+from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION, ClientLoad
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.summary import ClientLoad
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -32,14 +31,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
-
-__all__ = [
-    "EventLoopDelayDetector",
-    "GilContentionWatch",
-    "SlowOpGenerationDetector",
-    "ThreadStopwatch",
-    "detect_thread_saturation",
-]
 
 _SAMPLE_INTERVAL_S = 0.02
 _MIN_PYTHON_DELAY_TO_WARN_NS = 200_000_000

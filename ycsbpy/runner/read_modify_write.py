@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.runner.phase_state import PhaseState
 
-__all__ = ["time_read_and_update_separately"]
-
 
 def time_read_and_update_separately(methods: HandlersByOperationType, phase: PhaseState) -> HandlersByOperationType:
     """Return the operation handlers ``methods``, changed so that a read-modify-write also records separate latencies

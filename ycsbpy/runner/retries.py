@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
-from ycsbpy.measure.summary import Attempts
+from ycsbpy.measure.count_types import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.driver_calls import check_driver_return_type
 
@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.driver_calls import HandlersByOperationType
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
-
-__all__ = ["InsertRetrier"]
 
 _INSERT_KINDS = (OpKind.INSERT, OpKind.BATCH_INSERT)
 _FAILURE_OUTCOMES = (Outcome.FAILED, Outcome.UNKNOWN)

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import RunError, YcsbpyError
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.summary import Accounting, LostStore
+from ycsbpy.measure.summary import LostStore
 from ycsbpy.ops import Phase
 from ycsbpy.runner.run_problems import (
     MIN_FAILURES_TO_ASSUME_SCRIPT_BUG,
@@ -29,15 +30,13 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
+    from ycsbpy.measure.count_types import Attempts, ErrorCount
     from ycsbpy.measure.progress import ProgressObserver
-    from ycsbpy.measure.summary import Attempts, ErrorCount
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.script_error_watch import InFlightOperationsGetter
     from ycsbpy.runner.stop import StopSignal
 
     UnreachableStoresFinder = Callable[[], Sequence[tuple[int, str]]]
-
-__all__ = ["PhaseMonitor"]
 
 MIN_OPS_TO_DETECT_MISSING_DATA = 100
 """The number of operations after which the fraction of missing records is checked."""

@@ -15,7 +15,7 @@ from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import count_missing_rows, reads_rows
-from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
+from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION, Accounting
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
 from ycsbpy.measure.facts import JobFacts, count_misses, facts_of, has_observed
 from ycsbpy.measure.late_responses import late_responses_warning
@@ -35,9 +35,9 @@ from ycsbpy.measure.script_errors import (
     format_rejected_statements,
     source_location,
 )
-from ycsbpy.measure.summary import TOTAL, Accounting, describe_wrong_data
+from ycsbpy.measure.summary import describe_wrong_data
 from ycsbpy.measure.window_index import get_time_series_cache
-from ycsbpy.ops import READING_KINDS, OpKind, is_error_from_python_exception
+from ycsbpy.ops import READING_KINDS, TOTAL, OpKind, is_error_from_python_exception
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import (
     diagnose_too_few_clients,
@@ -56,28 +56,9 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.call_counts import CallCounts
+    from ycsbpy.measure.count_types import Attempts, ErrorCount
     from ycsbpy.measure.facts import Limits
-    from ycsbpy.measure.summary import Attempts, ErrorCount, Summary
-
-__all__ = [
-    "CACHE_MISSES_HINT",
-    "MIN_FAILURES_TO_ASSUME_SCRIPT_BUG",
-    "advice_for_cpu_bound_client",
-    "commonest_error",
-    "count_lookups_on_empty_table",
-    "describe_top_error",
-    "describe_top_retried_error",
-    "failed_operations_problem",
-    "find_problems",
-    "find_script_errors",
-    "has_failed",
-    "has_missed_target",
-    "is_client_bound",
-    "late_start_problem",
-    "missing_records_problem",
-    "stall_timeout_s",
-    "suspected_script_errors",
-]
+    from ycsbpy.measure.summary import Summary
 
 CACHE_MISSES_HINT = "for a cache that evicts, write -p allowmisses=100%"
 

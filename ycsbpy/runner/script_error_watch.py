@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     InFlightOperationsGetter = Callable[[], Mapping[object, str]]
 
-__all__ = ["UserScriptBugDetector"]
-
 
 class UserScriptBugDetector:
     """Decides whether to abort a phase because a bug in the user's script makes operations fail. The callback

@@ -18,12 +18,10 @@ from ycsbpy.runner.stop import MISSED_OBJECTIVE
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from ycsbpy.measure.count_types import Series
     from ycsbpy.measure.objectives import Objective, Verdict
-    from ycsbpy.measure.summary import Series
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
-
-__all__ = ["SloMonitor"]
 
 
 class SloMonitor:

@@ -11,22 +11,6 @@ if TYPE_CHECKING:
 
 ResultT = TypeVar("ResultT")
 
-__all__ = [
-    "BINDING_FAILED",
-    "INCOMPLETE_STEP",
-    "INTERRUPT",
-    "LOW_DISK",
-    "MEASURED",
-    "MISSED_OBJECTIVE",
-    "MISSING_RECORDS",
-    "MISTAKE",
-    "NO_PROGRESS",
-    "REFUSED_CALL",
-    "TABLE_LOST",
-    "StopSignal",
-    "clear_stop_after_measurement",
-]
-
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
 MISSED_OBJECTIVE = "a missed objective"

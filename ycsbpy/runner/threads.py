@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.workload.base import Workload
 
-__all__ = ["run_clients_on_threads"]
-
 _MAX_TURN_NS = 1_000_000
 """How long a client whose calls keep the GIL may run before it lets the others run. After 5 ms, Python would interrupt
 it, often within a call, whose latency would then include the turns of all other clients."""

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.workload.trace_store import DiskBackedList
 
-__all__ = ["TraceSchedule"]
-
 
 class TraceSchedule:
     """Schedules operations at the times recorded in a trace, starting over after the last one.

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import RegisteredFunction
     from ycsbpy.scenario.load_config import DataLoadingConfig
 
-__all__ = ["run_post_load_hooks"]
-
 _FIRST_PROGRESS_DELAY_S = 5.0
 """How long a user's ``after_load`` function, such as an index build, runs before the first progress message appears."""
 

@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.db import Db, TableHandle
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction
 
-__all__ = ["BatchLoader", "default_records_per_batch"]
-
 _MAX_BATCH_RECORDS = 1000
 _MIN_BATCHES_PER_LOAD = 256
 _TXN_SHRINK_FACTOR_ON_CONFLICT = 8

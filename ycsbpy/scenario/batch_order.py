@@ -10,8 +10,6 @@ from __future__ import annotations
 import itertools
 import math
 
-__all__ = ["RoundRobinOverKeyRanges"]
-
 _MAX_KEY_SPACE_PARTITIONS = 512
 _GOLDEN_RATIO = 0.618
 

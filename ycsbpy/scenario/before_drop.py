@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["drop_with_hooks"]
-
 _SESSION_SETTING_PATTERN = re.compile(r"set\b|use\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
 _BEGIN_OR_COMMIT_PATTERN = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
 _DEPENDENCY_ERROR = "dependent_objects_still_exist"

@@ -18,15 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.script import ScenarioSourceFile
 
-__all__ = [
-    "BUILTIN_SCENARIO_VERSIONS",
-    "CHECKSUM_PROPERTY",
-    "BuiltinScenarioVersion",
-    "benchmark_name_for_checksum",
-    "builtin_scenario_version",
-    "parameters_omitted_from_manifest",
-]
-
 CHECKSUM_PROPERTY = "scenario.checksum"
 """The name of the property that identifies the scenario in a stored result."""
 

@@ -8,8 +8,6 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import AsyncUserFunction
 
-__all__ = ["fail_if_awaited_task_cancelled"]
-
 
 class CancelledError(Exception):
     """Raised when a scenario's function awaits a cancelled task. Unlike ``asyncio.CancelledError``, it fails only the

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import AsyncUserFunction, Scenario
 
-__all__ = ["run_checks"]
-
 _FIRST_PROGRESS_DELAY_S = 10.0
 
 

@@ -9,8 +9,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["TOTAL_CLIENT_COUNT", "override_client_count"]
-
 TOTAL_CLIENT_COUNT = ContextVar("all_clients", default=0)
 
 

@@ -49,8 +49,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.workload import ScenarioWorkload
 
-__all__ = ["ScenarioConfig", "load_config_with_scenario", "upgrade_legacy_settings"]
-
 _RATE_PROPERTIES = ("target", "stages")
 """Either of these replaces a scenario's default for both."""
 _UNSUPPORTED_PROPERTIES = {

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.script import ScenarioSourceFile
 
-__all__ = ["suggest_compatible_databases"]
-
 _SQL_NAME_AND_EXAMPLE_URL = "PostgreSQL or MySQL", "postgres://USER@HOST/DATABASE"
 _REDIS_NAME_AND_EXAMPLE_URL = "Redis", "redis://HOST"
 _MONGODB_NAME_AND_EXAMPLE_URL = "MongoDB", "mongodb://HOST/DATABASE"

@@ -31,17 +31,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = [
-    "CLIENT_NUMBER",
-    "Db",
-    "MissingAwaitError",
-    "TableHandle",
-    "db_error_as_operation_result",
-    "exception_counts_as_success",
-    "is_bug_in_user_script",
-    "raise_unhandled_errors",
-]
-
 ResultT = TypeVar("ResultT")
 
 CLIENT_NUMBER = ContextVar("client_number", default=0)

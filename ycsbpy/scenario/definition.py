@@ -22,17 +22,6 @@ from ycsbpy.scenario.expected import validate_expected_errors
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-__all__ = [
-    "DEFAULT_TXN_RETRIES",
-    "MAX_RECORDS_PER_LOAD_STEP",
-    "AsyncUserFunction",
-    "RegisteredFunction",
-    "Scenario",
-    "validate_table_names",
-    "validate_transaction_mode",
-    "validate_weight",
-]
-
 AsyncUserFunction = Callable[..., Coroutine[Any, Any, Any]]
 RecordCountOrCallback = int | Callable[..., int]
 OperationWeight = float | Callable[..., float]

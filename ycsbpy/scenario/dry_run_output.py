@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.simulation import CommandCheck, RecordedDatabaseCall, SimulatedOperation
     from ycsbpy.workload.base import Workload
 
-__all__ = ["dry_run_lines"]
-
 _MAX_LOADED_RECORDS = 10_000
 _MAX_OPS_SEARCHED_FOR_EXAMPLES = 100_000
 _ENDLESS_STAGE_S = 1e8

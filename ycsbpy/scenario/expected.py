@@ -12,15 +12,6 @@ from ycsbpy.ops import Outcome, is_error_from_python_exception
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-__all__ = [
-    "NOTHING_TO_ROLL_BACK_MESSAGE",
-    "ROLLBACK_COUNTER_NAME",
-    "Rollback",
-    "flatten_exceptions",
-    "match_expected_error",
-    "validate_expected_errors",
-]
-
 ROLLBACK_COUNTER_NAME = "rollback"
 """The name under which deliberate rollbacks are counted in results."""
 NOTHING_TO_ROLL_BACK_MESSAGE = (

@@ -12,8 +12,6 @@ from ycsbpy.scenario.db import Db, TableHandle
 if TYPE_CHECKING:
     from ycsbpy._native.channels import Rows
 
-__all__ = ["FakeSqlSession"]
-
 DbT = TypeVar("DbT", bound=Db)
 
 

@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import Session
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
 
-__all__ = ["call_and_check_db_errors", "call_hook", "call_hook_with_db", "connect_clients", "open_db_without_metrics"]
-
 
 @contextmanager
 def open_db_without_metrics(

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["RetrySafeTableHandle", "make_idempotent_db"]
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RetrySafeTableHandle(TableHandle):

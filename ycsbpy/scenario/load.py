@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import RegisteredFunction, Scenario
     from ycsbpy.scenario.load_config import DataLoadingConfig
 
-__all__ = ["ScenarioDataLoader"]
-
 _COMPACT_PROGRESS_EVERY_N_BATCHES = 1000
 _PROGRESS_LOG_COMPACTION_TIMEOUT_S = 30.0
 _POLL_INTERVAL_S, _FIRST_PROGRESS_DELAY_S = 0.05, 5.0

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load_steps import LoaderRecordRange
     from ycsbpy.scenario.script import ScenarioSourceFile
 
-__all__ = ["DataLoadingConfig"]
-
 _SHRINK_BATCHES_ABOVE_N_CLIENTS = 16
 """The highest client count at which a load uses the scenario's declared batch sizes.
 

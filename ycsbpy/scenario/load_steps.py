@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.scenario.definition import RegisteredFunction, Scenario
 
-__all__ = ["LoaderRecordRange", "assign_records_to_load_steps"]
-
 
 class LoaderRecordRange(NamedTuple):
     """A ``@scenario.load`` function and the range of record numbers that it writes. Each function's range starts where

@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import CoroutineType
 
-__all__ = ["CURRENT_CLIENT", "detect_missing_awaits"]
-
 
 CURRENT_CLIENT: ContextVar[CurrentDbHandleHolder | None] = ContextVar("client", default=None)
 

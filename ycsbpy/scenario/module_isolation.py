@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
     from types import ModuleType
 
-__all__ = ["ScenarioModules"]
-
 _PACKAGES_NEVER_REIMPORTED = ("__main__", "ycsbpy")
 
 

@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import ExampleStatement, SessionFactory
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction
 
-__all__ = ["FOUND_AND_CHANGED", "PlanRecorder", "PlannedOperation", "StatementTable"]
-
 FOUND_AND_CHANGED = 3
 """``kFoundRows | kChangedRows`` of ``ext/servers/sql/plan.hpp``."""
 _NO_STATEMENT = 0xFFFFFFFF

@@ -14,8 +14,6 @@ from ycsbpy.config.input_files import MIB, is_utf8, read_text
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["read_python_source", "register_source_lines"]
-
 _MAX_FILE_SIZE = 16 * MIB
 
 

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle
     from ycsbpy.scenario.step_executor import ScriptedOperationExecutor
 
-__all__ = ["StepRepeater"]
-
 _SAMPLED_RECORDS = 64
 
 

@@ -25,15 +25,6 @@ from ycsbpy.workload.base import Workload
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import AsyncUserFunction
 
-__all__ = [
-    "ScenarioSourceFile",
-    "load_scenario",
-    "load_script",
-    "raise_if_importing_user_script",
-    "source_file_of",
-    "source_location_of",
-]
-
 
 @dataclass(frozen=True, slots=True)
 class ScenarioSourceFile:

@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["DatabaseCallSettings", "scenario_warnings", "tikv_settings_to_omit_from_report"]
-
 _SILENTLY_IGNORED_TIKV_SETTINGS = ("tikv.pd",)
 _TIKV_SETTINGS_USED_BY_OTHER_DBS = ("tikv.pessimistic",)
 """The properties that, despite their ``tikv.`` prefix, apply to key-value calls on every database."""

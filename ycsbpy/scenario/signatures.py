@@ -16,8 +16,6 @@ from ycsbpy.scenario.script import source_location_of
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import RegisteredFunction, Scenario
 
-__all__ = ["check_signature"]
-
 _POSITIONAL_ARGUMENTS = ("db", "draw")
 _DB_ARGUMENT_ALIASES = ("table", "target")
 """Other names that a user's function may give its first argument, the database handle, as in ``async def read(table,

@@ -31,14 +31,6 @@ if TYPE_CHECKING:
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
-__all__ = [
-    "ALL_DATABASE_APIS",
-    "DryRunSimulator",
-    "RecordedDatabaseCall",
-    "SimulatedOperation",
-    "failure_may_be_dry_run_artifact",
-]
-
 _MAX_SIMULATION_S = 2.0
 _MAX_BYTES_WRITTEN_IN_DRY_RUN = 1 << 26
 _APIS_NEEDING_REAL_SERVER = ("sql", "command")

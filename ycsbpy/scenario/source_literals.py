@@ -27,8 +27,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.definition import RegisteredFunction
 
-__all__ = ["checksum_of_sql_in_functions", "collect_literals"]
-
 _FILE_NAME_PATTERN = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
 _MAX_SCHEMA_FILE_BYTES = 16 << 20
 _DDL_OR_DML_PATTERN = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)

@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.db import TableHandle
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
 
-__all__ = ["ScenarioPlanner"]
-
 _CALLS_PER_KNOWN_STATEMENT, _MAX_CALLS_WITHOUT_NEWS = 40, 100_000
 """The search for an operation's statements ends after so many calls without a new one. Any that it misses are prepared
 at their first use."""

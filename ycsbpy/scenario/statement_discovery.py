@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.scenario.definition import AsyncUserFunction
 
-__all__ = ["find_statements"]
-
 _SIMULATED_CALLS_PER_STATEMENT = 40
 """Determines how long a script runs against a fake database to discover its SQL statements.
 

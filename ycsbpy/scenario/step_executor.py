@@ -42,16 +42,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
 
-__all__ = [
-    "ScriptedOperationExecutor",
-    "bind_parameters",
-    "call_with_scenario_parameters",
-    "exception_text",
-    "make_table_handle",
-    "result_of_exception",
-    "table_names",
-]
-
 _OK_RESULT = Result(Outcome.OK)
 
 

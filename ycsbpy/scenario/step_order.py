@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Operation
 
-__all__ = ["LoadStepBarrier"]
-
 
 class LoadStepBarrier(PerKeySequencer):
     """A barrier that makes clients wait between ``@scenario.load`` functions, until ``start_step_and_wait_until_done``

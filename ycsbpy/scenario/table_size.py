@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.load_config import DataLoadingConfig
 
-__all__ = ["with_detected_table_size"]
-
 
 async def with_detected_table_size(config: DataLoadingConfig, driver: DriverBase) -> Config:
     """Query the size of the existing tables, and return the configuration with that size filled in. Values that the

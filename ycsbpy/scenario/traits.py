@@ -21,17 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import RegisteredFunction, Scenario
     from ycsbpy.scenario.load_config import DataLoadingConfig
 
-__all__ = [
-    "arguments_for_each_hook_call",
-    "auto_overridden_setting_names",
-    "config_for_partial_data_load",
-    "hint_on_using_other_tables",
-    "param_selecting_existing_tables",
-    "primary_key_bounds_by_table",
-    "validation_warnings",
-    "without_unused_load_functions",
-]
-
 
 def param_selecting_existing_tables(scenario: Scenario, config: Config) -> str:
     """Return the name of the parameter that points the scenario at tables created by another tool, such as sysbench.

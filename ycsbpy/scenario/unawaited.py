@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.definition import AsyncUserFunction
 
-__all__ = ["find_missing_await_location"]
-
 _DB_METHODS = (
     *("get", "get_many", "put", "put_many", "delete", "delete_many", "compare_and_swap", "scan"),
     *("sql", "command", "transaction"),

@@ -6,8 +6,6 @@ from typing import NoReturn
 
 from ycsbpy.errors import UsageError
 
-__all__ = ["UNREAD_ROW"]
-
 
 class _UnreadRow:
     """Stands for a row that was not decoded. Any use of its values is a script error."""

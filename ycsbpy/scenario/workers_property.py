@@ -10,8 +10,6 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["AUTO_WORKERS_KEYWORD", "WORKERS_PROPERTY", "make_worker_count_property", "workers_setting"]
-
 AUTO_WORKERS_KEYWORD = "auto"
 WORKERS_PROPERTY = "workers"
 """The name of the setting for the number of worker processes. If a script or a driver defines its own ``workers``

@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load_config import DataLoadingConfig
     from ycsbpy.scenario.simulation import CommandCheck, SimulatedOperation
 
-__all__ = ["ScenarioWorkload"]
-
 _FIRST_CUSTOM_OPERATION_KIND = len(KIND_NAMES)
 _RECORDS_SAMPLED_FOR_PRESPLIT = 20_000
 _RECORDS_SAMPLED_FOR_DATA_SIZE = 200

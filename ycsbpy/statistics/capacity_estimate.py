@@ -21,8 +21,6 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["CapacityEstimator", "MaxThroughputEstimate", "MeasurementsAtTargetRate"]
-
 _POWER_LAW_EXPONENTS_TO_TRY = [0.3 * 500 ** (position / 17) for position in range(18)]
 _FINE_GRID_SEARCH_RELATIVE_STEP, _COARSE_GRID_SEARCH_RELATIVE_STEP = 0.003, 0.015
 """The spacing of the candidate capacities that the estimator tries, on a natural log scale (0.003 is 0.3 %).

@@ -32,8 +32,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.statistics.capacity_estimate import MaxThroughputEstimate
 
-__all__ = ["CapacitySearch", "SearchEndReason", "SearchResult", "SearchStep"]
-
 _DEFAULT_TIME_BUDGET_S = 180
 """The default time budget of a capacity search, in seconds. Nearly all searches end within it."""
 _SECONDS_PER_CANDIDATE_RATE, _CONFIRMATION_STEP_DURATION_S, _REFINE_BUDGET_S = 10, 30, 115

@@ -25,26 +25,6 @@ from ycsbpy.statistics.student_t import critical_value
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-__all__ = [
-    "EQUIVALENCE_MARGIN",
-    "MAX_RUN_TO_RUN_STDDEV",
-    "MIN_TIME_SEGMENTS",
-    "THROUGHPUT_METRIC_KEY",
-    "TIME_SEGMENTS_PER_RUN",
-    "BenchmarkTimeSeries",
-    "IntervalEstimate",
-    "IntervalLatencyHistogram",
-    "MetricChange",
-    "MetricNameOrPercentile",
-    "MetricWithUncertainty",
-    "PerformanceVerdict",
-    "PooledRunToRunVariance",
-    "combine_estimates",
-    "compare",
-    "estimate_mean",
-    "estimate_run_metrics",
-]
-
 THROUGHPUT_METRIC_KEY = "rate"
 MetricNameOrPercentile = str | float
 """Identifies a compared metric: ``THROUGHPUT_METRIC_KEY``, or a percentile from 0 to 100."""

@@ -15,8 +15,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["MIN_SECONDS_FOR_NOISE", "Noise"]
-
 MIN_SECONDS_FOR_NOISE = 5
 _STANDARD_ERRORS = 3.5
 """The width of the margin. It is wide because one table makes about ten comparisons."""

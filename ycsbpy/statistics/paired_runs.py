@@ -12,8 +12,6 @@ from ycsbpy.statistics.student_t import critical_value
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["MIN_PAIRS", "compare_pairs", "half_width_of_mean"]
-
 MIN_PAIRS = 5
 
 

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     Block = list[list[MetricWithUncertainty]]
     """The runs as ``block[variant][round]``."""
 
-__all__ = ["remove_drift"]
-
 _SMOOTHERS = ((fmean, 2), (median, 4), (fmean, 12), (median, 12))
 """The ways to estimate the drift in a block: an average, and the number of neighbouring blocks that it takes."""
 _Z_SCORE_OF_COMMON_NOISE = 2.3

@@ -25,8 +25,6 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-__all__ = ["STDDEV_MULTIPLIERS_TO_TRY", "RunToRunStddevPrior", "normalize_log_weights"]
-
 
 class _RunToRunNoiseModel(NamedTuple):
     """One hypothesis about how run-to-run noise differs among benchmarks. Several hypotheses are tested against the

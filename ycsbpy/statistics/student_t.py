@@ -5,8 +5,6 @@ from __future__ import annotations
 import math
 from functools import cache
 
-__all__ = ["critical_value"]
-
 
 @cache
 def critical_value(level: float, degrees_of_freedom: int) -> float:

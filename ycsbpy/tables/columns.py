@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Fields
 
-__all__ = ["KEY_COLUMN", "ColumnManager", "are_all_columns_ours", "lengths_of"]
-
 KEY_COLUMN = "ycsb_key"
 _NO_COLUMN = -1
 """The length of a missing column, which is too short even for an empty value."""

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["record_fields", "recorded_fields"]
-
 _FORMAT = VersionedFormat("list of fields", version_key="format")
 _KEY_PREFIX = "fields-"
 

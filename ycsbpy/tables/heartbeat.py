@@ -37,16 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.job_view import ProblemCallback
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = [
-    "Heartbeat",
-    "WriterProcessInfo",
-    "call_every_second",
-    "check_no_conflicting_writer",
-    "check_not_dropped",
-    "send_periodic_heartbeats",
-    "writers_with_heartbeat",
-]
-
 HEARTBEAT_FORMAT = VersionedFormat("user of a table", version_key="format")
 
 HEARTBEAT_INTERVAL_S = 1.0

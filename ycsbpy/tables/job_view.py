@@ -14,8 +14,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.overview import IngestMethod
     from ycsbpy.workload.base import Workload
 
-__all__ = ["BroadcastToWorkersFunction", "ProblemCallback", "ReadOnlyJobView"]
-
 ProblemCallback = Callable[[Problem], None]
 """A callback that shows a problem now, and keeps it for the report."""
 BroadcastToWorkersFunction = Callable[[Any], Awaitable[Any]]

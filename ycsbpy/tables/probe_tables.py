@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.catalog import Catalog
 
-__all__ = ["ProbeTable", "drop_abandoned_probe_tables"]
-
 _ENTRY_FORMAT = VersionedFormat("note of a table of probes", version_key="format")
 _ID_PATTERN = re.compile(r"[0-9a-f]{12}")
 

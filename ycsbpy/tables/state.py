@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.scenarios.ownership import TableOwnership
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["LoadStatus", "TableLoadState", "read_table_state"]
-
 
 class LoadStatus(Enum):
     NOT_LOADED = auto()

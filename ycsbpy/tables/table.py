@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.formats import VersionedFormat
     from ycsbpy.tables.records.failover_watch import FailoverWatch
 
-__all__ = ["BenchmarkTable"]
-
 _WRITE_TIMEOUT_S, _DELETE_TIMEOUT_S = 5.0, 2.0
 
 

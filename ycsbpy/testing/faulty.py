@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.clock import Clock
     from ycsbpy.config import Config
 
-__all__ = ["Call", "ScriptedDriver", "Step"]
-
 FaultInjectionScript = Mapping[int, "Step"] | Callable[[int, OpKind], "Step | None"]
 
 

@@ -12,8 +12,6 @@ from ycsbpy.clock import NS_PER_SECOND, Clock
 if TYPE_CHECKING:
     from collections.abc import Coroutine
 
-__all__ = ["VirtualClock"]
-
 T = TypeVar("T")
 
 

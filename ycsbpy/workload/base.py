@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.workload.explain import WorkloadEstimates
     from ycsbpy.workload.key_order import PerKeySequencer
 
-__all__ = ["Fields", "Workload"]
-
 
 class Fields:
     """Declares the fields that a ``Workload`` uses, which become the columns of an SQL table.

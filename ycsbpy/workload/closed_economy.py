@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Result, Row
 
-__all__ = ["INITIAL_BALANCE", "BankTransferWorkload", "balance_of"]
-
 INITIAL_BALANCE = 1000
 """The initial balance of each account."""
 

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Operation, Result, Row
     from ycsbpy.workload.explain import WorkloadEstimates
 
-__all__ = ["CoreWorkload"]
-
 _LOAD, _INSERT, _OK = Phase.LOAD, OpKind.INSERT, Outcome.OK
 """Enum members cached for the hot path, because CPython 3.11 calls a function for each lookup."""
 _WRITER_ID_BITS = 32

@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.config.settings import WorkloadSettings
 
-__all__ = ["WorkloadEstimates", "estimate_workload_stats"]
-
 SAMPLED_OPERATION_COUNT = 10_000
 HOT_KEY_COUNT = 10
 MIB = 1 << 20

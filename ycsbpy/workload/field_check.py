@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Operation, OpKind, Phase
     from ycsbpy.workload.base import Workload
 
-__all__ = ["CheckedWorkload", "FieldCheck", "count_characters", "format_declaration"]
-
 _NO_COLUMN = -1
 """The length of a missing column, which is too short even for an empty value."""
 # Constants, because a union would be built anew for each operation.

@@ -11,8 +11,6 @@ from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-__all__ = ["MissingRecordRange", "MissingRecordRanges"]
-
 
 class MissingRecordRange(NamedTuple):
     """A range ``[start, stop)`` of records that may be missing, because their inserts were not acknowledged.

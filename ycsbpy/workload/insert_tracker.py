@@ -11,8 +11,6 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.workload import OperationSource
 
-__all__ = ["MAX_MISSING_RECORD_RANGES", "InsertSequenceSettings", "InsertTracker"]
-
 MAX_MISSING_RECORD_RANGES = 300
 """The maximum number of ranges of possibly missing records in a table's metadata. Beyond it, the closest ranges are
 merged."""

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Operation
 
-__all__ = ["PerKeyQueueWaiter", "PerKeySequencer"]
-
 _READ_KINDS = frozenset((OpKind.READ, OpKind.SCAN))
 _POLL_INTERVAL_S = 0.1
 

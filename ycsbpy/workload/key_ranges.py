@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.workload.core import CoreWorkload
 
-__all__ = ["KeyRange", "plan_passes"]
-
 _END_OF_POSITIONS = 10**KEY_POSITION_DIGITS
 _MAX_RECORDS_PER_PASS = 32_000_000
 """Each takes 8 bytes, and the next pass is made while the ranges of the last one are sent."""

@@ -11,15 +11,6 @@ from ycsbpy.workload.explain import OLD_TIKV_REGION_SIZE_MIB
 if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "DEFAULT_STORE_COUNT",
-    "SCATTER_TIMEOUT_S",
-    "check_supports_presplit",
-    "region_boundaries",
-    "region_count_for_table_size",
-    "suggested_region_count",
-]
-
 SCATTER_TIMEOUT_S = 60.0
 """How long a load waits until PD has distributed the Regions."""
 DEFAULT_STORE_COUNT = 3

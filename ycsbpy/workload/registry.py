@@ -32,21 +32,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Command
 
-__all__ = [
-    "BANK_TRANSFER_WORKLOAD_NAME",
-    "CORE_WORKLOAD_NAMES",
-    "ConfigWithWorkload",
-    "ConfigWithWorkloadClass",
-    "declared_fields",
-    "find_user_workload_class",
-    "make_workload",
-    "properties_of_named_workload",
-    "properties_of_workload",
-    "settings_of",
-    "workload_names",
-    "workload_property_names",
-]
-
 CORE_WORKLOAD_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
 BANK_TRANSFER_WORKLOAD_NAME = "closedeconomy"
 ENTRY_POINT_GROUP = "ycsbpy.workloads"

@@ -23,14 +23,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = [
-    "inherit_table_override",
-    "instantiate_workload",
-    "override_table",
-    "warnings_if_table_option_ignored",
-    "with_default_table",
-]
-
 _WORKLOAD_ATTR_FOR_USER_TABLE = "_ycsbpy_given_table"
 """The name of the attribute in which a workload object remembers the table that the user chose, as with ``--table``."""
 

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.workload.trace_formats.reader import TraceStream
     from ycsbpy.workload.trace_store import DiskBackedList, DiskBackedTrace
 
-__all__ = ["ReplayWorkload", "generate_trace_lines"]
-
 _MAX_OPS_TO_FAST_FORWARD = 100_000_000
 _MAX_BYTES_TO_FAST_FORWARD = 10**12
 _MAX_PROGRESS_MESSAGES = 20

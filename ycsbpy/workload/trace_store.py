@@ -24,8 +24,6 @@ from ycsbpy.workload.trace_formats.request import TraceRequest
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-__all__ = ["DiskBackedList", "DiskBackedTrace"]
-
 _MAX_ITEMS_PER_SQLITE_BLOB = 256
 _MAX_BYTES_PER_SQLITE_BLOB = 2**17
 

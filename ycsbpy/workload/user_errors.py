@@ -14,8 +14,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from types import FrameType
 
-__all__ = ["WorkloadCodeError", "check_draw_method", "is_defined_by_ycsbpy", "locate_workload_errors"]
-
 
 class WorkloadCodeError(RunError):
     """A method of a user's workload has raised the exception in ``__cause__``."""

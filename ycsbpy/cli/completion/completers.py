@@ -22,19 +22,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Property
 
-__all__ = [
-    "complete_backends",
-    "complete_databases",
-    "complete_files",
-    "complete_pd_addresses",
-    "complete_properties",
-    "complete_property_files",
-    "complete_property_names",
-    "complete_tables",
-    "complete_tags",
-    "suggest_shell_names",
-]
-
 DEFAULT_PD_ADDRESS = "127.0.0.1:2379"
 MAX_HELP_CHARS = 60
 

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 
     from click.shell_completion import CompletionItem, ShellComplete
 
-__all__ = ["COMPLETION_BY_SHELL", "NO_TRAILING_SPACE"]
-
 NO_TRAILING_SPACE = "nospace"
 """The completion type that stops the shell from appending a space."""
 

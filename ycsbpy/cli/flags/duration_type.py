@@ -7,8 +7,6 @@ from typing import Any
 
 import click
 
-__all__ = ["DurationRange"]
-
 
 class DurationRange(click.FloatRange):
     """A click type for a bounded duration, such as ``30s`` or ``1m30s``.

@@ -21,16 +21,6 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = [
-    "ENV_PREFIX",
-    "OptionWithGlobalEnvVar",
-    "OptionWithoutEnvVar",
-    "RepeatableOption",
-    "assign_env_vars",
-    "list_env_vars",
-    "tag_with_source_env_var",
-]
-
 ENV_PREFIX = "YCSBPY"
 
 

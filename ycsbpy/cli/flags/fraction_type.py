@@ -7,8 +7,6 @@ from typing import Any
 
 import click
 
-__all__ = ["FRACTION_TYPE"]
-
 
 class _FractionType(click.FloatRange):
     """A fraction such as ``0.1`` or ``10%``."""

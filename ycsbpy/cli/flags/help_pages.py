@@ -6,8 +6,6 @@ from functools import partial
 
 import click
 
-__all__ = ["SHORT_HELP_CONTEXT_KEY", "enable_grouped_help"]
-
 SHORT_HELP_CONTEXT_KEY = "ycsbpy.short_help"
 """The key in click's ``Context.meta`` that records whether the user passed ``-h``."""
 

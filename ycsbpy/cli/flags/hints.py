@@ -26,8 +26,6 @@ from ycsbpy.wording import format_command
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-__all__ = ["unknown_command_hint", "with_hint"]
-
 _COMMAND_SYNONYMS = {
     "load": "prepare init initialize populate",
     "run": "bench benchmark test",

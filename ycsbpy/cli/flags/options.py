@@ -28,31 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = [
-    "FILE_NAME_TYPE",
-    "MEASUREMENT_FLAGS",
-    "PATH_TYPE",
-    "BenchArguments",
-    "add_acked_writes_log_option",
-    "add_html_report_option",
-    "bench_options",
-    "configured_pd_endpoints",
-    "connect_to_pd",
-    "database_options",
-    "fail_inconclusive_option",
-    "junit_option",
-    "markdown_option",
-    "output_file_option",
-    "override_flag_help",
-    "pd_option",
-    "playground_options",
-    "pre_split_option",
-    "regression_threshold_option",
-    "remove_options",
-    "warmup_option",
-    "workers_option",
-]
-
 MEASUREMENT_FLAGS = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", "slo_abort", "give_up_after",
              "no_events", "no_diagnosis", "summary",
              "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip

@@ -14,8 +14,6 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["tls_options"]
-
 _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 

@@ -23,15 +23,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.cli.flags.options import BenchArguments
 
-__all__ = [
-    "JVM_FLAGS",
-    "WRITTEN_WORDS_KEY",
-    "accept_java_properties",
-    "has_java_flag",
-    "is_java_link",
-    "runs_job_for_java_link",
-]
-
 JVM_FLAGS = ("-cp", "-jvm-args")
 WRITTEN_WORDS_KEY = "ycsbpy.java.words"
 """The key in click's ``meta`` for a command line as it was written. It is set if Java's flags or the link are used."""

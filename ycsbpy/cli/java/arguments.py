@@ -30,8 +30,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["BASIC_DRIVER", "JavaArguments", "to_java_arguments"]
-
 BASIC_DRIVER = "ycsbpy.cli.java.basic:BasicDriver"
 _LINK_ORIGIN = "started as ycsb"
 _LINK_DEFAULTS = {"measurement.interval": "op", "insertfrom": "recordcount", "hdrhistogram.unit": "us"}

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["BasicDriver"]
-
 _NO_DELAYS = "basic has no delays; leave it out, and limit the rate with -target"
 _OK = Result(Outcome.OK, row={}, rows=({},))
 

@@ -11,8 +11,6 @@ from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.values import printable
 from ycsbpy.errors import NotSupportedError, UsageError
 
-__all__ = ["COMMANDS", "DATABASE_KEY", "move_jvm_flags_to_end", "rewrite_flags"]
-
 COMMANDS = ("load", "run", "shell", "drop", "verify")
 """The commands that take Java's flags. Of ``verify``, only ``verify data`` does."""
 DATABASE_KEY = "ycsbpy.java.database"

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
     from ycsbpy.cli.java.translation import Translation
     from ycsbpy.config import Placed
 
-__all__ = ["JDBC_PROPERTIES", "database_of_jdbc_url", "translate_jdbc"]
-
 JDBC_PROPERTIES = (
     "db.driver",
     "db.url",

@@ -10,8 +10,6 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from ycsbpy.cli.java.translation import Translation
 
-__all__ = ["JdbcOptions"]
-
 _BOOLEANS = {**dict.fromkeys(("true", "yes", "1", ""), True), **dict.fromkeys(("false", "no", "0"), False)}
 """The spellings of all three drivers. An option without a value is true."""
 

@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.cli.java.jdbc_options import JdbcOptions
 
-__all__ = ["mariadb_sslmode", "mysql_sslmode", "postgresql_sslmode"]
-
 _MODE_BY_MARIADB_NAME = {
     "trust": "require",
     "0": "disable",

@@ -15,8 +15,6 @@ from ycsbpy.databases.sql.urls import url_to_properties
 if TYPE_CHECKING:
     from ycsbpy.cli.java.translation import Translation
 
-__all__ = ["jdbc_driver_of", "read_jdbc_url"]
-
 _LOGIN_OPTIONS = {"user": "user", "password": "password"}
 _PROPERTY_BY_OPTION = {
     "mysql": {**_LOGIN_OPTIONS, "serversslcert": "sslrootcert"},

@@ -14,8 +14,6 @@ from ycsbpy.wording import format_command
 if TYPE_CHECKING:
     from ycsbpy.cli.java.translation import Translation
 
-__all__ = ["MONGODB_PROPERTIES", "translate_mongodb"]
-
 MONGODB_PROPERTIES = (
     "batchsize",
     "mongodb.batchsize",

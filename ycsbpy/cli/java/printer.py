@@ -46,8 +46,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Interval, Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["JavaPrinter", "prepare_link_job"]
-
 _DETAILS_ALWAYS_SHOWN = (ReportLineTitle.ERRORS, ReportLineTitle.SLOS)
 
 

@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.cli.java.translation import Translation
 
-__all__ = ["REDIS_PROPERTIES", "translate_redis"]
-
 REDIS_PROPERTIES = ("redis.host", "redis.port", "redis.cluster", "redis.timeout")
 _REDIS_LAYOUT_WARNING = (
     "the work differs from Java YCSB's on Redis: Java has keys without the prefix TABLE/ and updates an index with "

@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
+from ycsbpy.measure.count_types import Series
 from ycsbpy.measure.histogram import to_hdr
 from ycsbpy.measure.series_names import split_series_name
-from ycsbpy.measure.summary import INTENDED, LatencyStats, Series
+from ycsbpy.measure.summary import INTENDED, LatencyStats
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import KIND_NAMES, TOTAL
 from ycsbpy.report.export.go_ycsb_styles import build_stats_rows, to_java_ycsb_series_name, to_microseconds
@@ -26,16 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import OutputSettings
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.export.java_ycsb import ExportEntry
-
-__all__ = [
-    "Counted",
-    "cleanup_entries",
-    "final_entries",
-    "format_decimal",
-    "format_remaining_time",
-    "format_status_latencies",
-    "java_position",
-]
 
 _STATUS_PERCENTILES = (90.0, 99.0, 99.9, 99.99)
 """Those of release 0.17.0. Parsers find them by their position."""

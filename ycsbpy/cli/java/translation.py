@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.config.values import Value
 
-__all__ = ["Translation"]
-
 _SECONDS_PER_DAY = 24 * 3600
 
 

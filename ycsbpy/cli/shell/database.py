@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.ops import Result
 
-__all__ = ["ShellDatabase"]
-
 T = TypeVar("T")
 
 INTERRUPT_POLL_S = 0.05

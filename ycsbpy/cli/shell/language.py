@@ -18,19 +18,6 @@ from ycsbpy.errors import UsageError, did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = [
-    "COMMANDS",
-    "DatabaseCommand",
-    "HelpCommand",
-    "QuitCommand",
-    "SwitchTableCommand",
-    "canonical_command_name",
-    "escape_bytes",
-    "parse_command_line",
-    "quote_bytes",
-    "split_words",
-]
-
 MAX_SCAN_RECORDS = 1_000_000
 """The maximum number of records per scan, because the whole result is held in memory."""
 

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Result, Row
 
-__all__ = ["format_record", "format_records", "format_result_json", "help_lines"]
-
 _JSON_ENCODER = json.JSONEncoder(ensure_ascii=False)
 
 

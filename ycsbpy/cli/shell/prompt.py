@@ -22,8 +22,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.cli.shell.shell import Shell
 
-__all__ = ["ShellHistory", "completion_candidates", "history_file", "read_interactive_input", "tables_in_history"]
-
 MAX_HISTORY_LINES = 2_000
 """The number of lines kept in the history."""
 _MAX_KEY_COMPLETIONS = 1_000

@@ -28,8 +28,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Result
 
-__all__ = ["Shell", "ShellDatabaseClient"]
-
 _NS_PER_MS = 1e6
 
 

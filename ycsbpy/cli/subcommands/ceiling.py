@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.minicluster import NullCluster
 
-__all__ = ["ceiling"]
-
 OPERATIONS_PER_BATCH = 200_000
 CLIENT_COUNTS = (64, 1024)
 """Enough clients for one thread of the native engine, and for all that it would start on most machines."""

@@ -29,8 +29,6 @@ from ycsbpy.report.storage.overwrite_checks import (
     list_report_files,
 )
 
-__all__ = ["chaos"]
-
 POSITIVE_INT = click.IntRange(1)
 
 

@@ -25,8 +25,6 @@ from ycsbpy.wording import WarningLine
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["compare"]
-
 
 class _MultiFileCommand(click.Command):
     """A click command that accepts several files after ``--old`` and ``--new``."""

@@ -11,8 +11,6 @@ from ycsbpy.cli.completion import completers
 from ycsbpy.cli.completion.scripts import COMPLETION_BY_SHELL
 from ycsbpy.errors import UsageError, did_you_mean
 
-__all__ = ["completion"]
-
 
 @click.command()
 @click.argument("shell", required=False, metavar="[bash|zsh|fish]", shell_complete=completers.suggest_shell_names)

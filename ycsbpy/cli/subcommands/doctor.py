@@ -24,8 +24,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["doctor"]
-
 
 @click.command()
 @pd_option

@@ -35,21 +35,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = [
-    "CheckStatus",
-    "DoctorCheck",
-    "check_clock",
-    "check_cores",
-    "check_drivers",
-    "check_env_vars",
-    "check_installation",
-    "check_open_file_limit",
-    "check_pd",
-    "check_tikv_programs",
-    "check_user_properties",
-    "check_writable_folders",
-]
-
 MIN_OPEN_FILES = 1024
 """The recommended minimum open-file limit, enough for a few hundred connections."""
 MIN_FREE_BYTES = 1 << 30

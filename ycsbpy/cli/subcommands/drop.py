@@ -12,8 +12,6 @@ from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.signals import sigterm_as_interrupt
 from ycsbpy.errors import RunError, UsageError
 
-__all__ = ["drop"]
-
 
 @click.command()
 @database_options

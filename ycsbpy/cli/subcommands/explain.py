@@ -42,8 +42,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.workload.base import Workload
 
-__all__ = ["dry_run", "explain_command", "print_benchmark_plan"]
-
 MIB = 1 << 20
 _MAX_SPLIT_KEYS_SHOWN = 3
 

@@ -6,8 +6,6 @@ import click
 
 from ycsbpy.cli.flags.options import FILE_NAME_TYPE, output_file_option
 
-__all__ = ["merge"]
-
 
 @click.command()
 @click.argument("files", nargs=-1, required=True, metavar="REPORT...", type=FILE_NAME_TYPE)

@@ -25,8 +25,6 @@ from ycsbpy.wording import format_command, format_go_duration
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["clean", "playground"]
-
 VERSION_PATTERN = re.compile(r"(v\d|\^|latest$|nightly)")
 
 

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.property_class import Property
 
-__all__ = ["format_property_list", "properties"]
-
 MAX_LINE_WIDTH = 100
 
 

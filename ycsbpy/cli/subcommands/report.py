@@ -7,8 +7,6 @@ import click
 from ycsbpy.cli.flags.options import FILE_NAME_TYPE, output_file_option
 from ycsbpy.cli.terminal import echo
 
-__all__ = ["report"]
-
 
 @click.command()
 @click.argument("names", nargs=-1, metavar="[RUN.json | FOLDER]…", type=FILE_NAME_TYPE)

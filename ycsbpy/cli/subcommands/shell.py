@@ -25,8 +25,6 @@ from ycsbpy.wording import WarningLine
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["shell"]
-
 _MAX_LINE_LENGTH = 64 * MIB
 _LINES_BETWEEN_YIELDS = 16
 """A script yields to the event loop this often, so that Ctrl-C can end it even if the driver never waits."""

@@ -48,8 +48,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Interval
 
-__all__ = ["sweep"]
-
 
 class _SweepProgressPrinter(NullObserver):
     """Prints a sweep's progress to standard error."""

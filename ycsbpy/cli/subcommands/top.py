@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = ["top"]
-
 
 @click.command()
 @pd_option

@@ -32,8 +32,6 @@ from ycsbpy.workload.trace import generate_trace_lines
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["replay", "trace"]
-
 _DEFAULT_OPERATION_COUNT = 10
 _MAX_START_OFFSET_S = 100 * 86_400
 _PHASE_BY_NAME = {"load": Phase.LOAD, "run": Phase.RUN}

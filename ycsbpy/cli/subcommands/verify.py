@@ -43,8 +43,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.waiting import VerificationResult
     from ycsbpy.report.document import Document
 
-__all__ = ["verify", "verify_logged_writes"]
-
 _MAX_KEYS_SHOWN = 20
 DURATION_OPTION_TYPE = DurationRange(0)
 

@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.health import Verdict
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["walk"]
-
 POSITIVE_INT = click.IntRange(1)
 
 

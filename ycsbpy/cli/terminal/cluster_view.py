@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["STORE_TABLE_HEADER", "format_store_table", "format_stores_as_rows", "live_cluster_view", "sparkline"]
-
 STORE_TABLE_HEADER = ("Store", "Address", "State", "Regions", "Leaders", "Size (MiB)", "Score")
 LIVE_VIEW_HEADER = (*STORE_TABLE_HEADER[:5], "MiB", *STORE_TABLE_HEADER[6:])
 LEFT_ALIGNED_COLUMNS = {"Address", "State"}

@@ -9,8 +9,6 @@ from ycsbpy.config.masking import replace_control_chars
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-__all__ = ["format_columns"]
-
 
 def format_columns(
     header: Sequence[str],

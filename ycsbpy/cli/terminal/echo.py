@@ -15,16 +15,6 @@ import click
 if TYPE_CHECKING:
     from ycsbpy.errors import YcsbpyError
 
-__all__ = [
-    "CliError",
-    "CliUsageError",
-    "command_line_warnings",
-    "notify",
-    "print_result",
-    "warn_of_command_line",
-    "wrap_for_terminal",
-]
-
 _LABEL_BEFORE_VALUE_PATTERN = re.compile(r".* {2,}(?=\S)|scenario ")
 """Matches the label before the value in an output line, such as ``driver`` in ``driver   memory``.
 

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.terminal.live_progress import LiveProgress
 
-__all__ = ["GoYcsbPrinter"]
-
 
 class GoYcsbPrinter(MachineReadablePrinter):
     """Holds back the final banner, the raw lines and the tables until all else is printed."""

@@ -14,8 +14,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-__all__ = ["listen_for_quit_key"]
-
 _QUIT_KEYS = b"qQ"
 
 

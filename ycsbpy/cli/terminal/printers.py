@@ -43,8 +43,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.terminal.live_progress import LiveProgress
 
-__all__ = ["HumanReadablePrinter", "MachineReadablePrinter", "ResultPrinter", "make_result_printer"]
-
 _ASSUMED_SCREEN_LINES = 20
 _FORMAT_PROPERTIES = ("outputstyle", "exporter", "measurementtype")
 

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.health import Verdict
     from ycsbpy.report.terminal.live_progress import LiveProgress
 
-__all__ = ["MessageThrottle", "ProgressLine", "progress_observer"]
-
 PROGRESS_LOG_INTERVAL_S = 10.0
 
 

@@ -15,8 +15,6 @@ from ycsbpy.errors import Interrupted
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-__all__ = ["exit_immediately", "ignore_first_interrupt", "sigterm_as_interrupt"]
-
 SHOW_CURSOR_SEQUENCE = b"\x1b[?25h\n"
 
 

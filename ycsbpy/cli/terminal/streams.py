@@ -25,8 +25,6 @@ if TYPE_CHECKING:
 
     WriteErrorHandler = Callable[[OSError], object]
 
-__all__ = ["FailSafeOutputBuffer", "install_stdio_error_handling", "tolerate_output_errors"]
-
 MAX_QUEUED_WRITES = 10_000
 """The maximum number of writes queued for a slow reader. Beyond this, the oldest are dropped."""
 

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import Backend, ClusterLaunchContext
     from ycsbpy.cluster.topology import Spec
 
-__all__ = ["AUTO_BACKEND", "BACKEND_NAMES", "choose_backend", "create_backend"]
-
 AUTO_BACKEND = "auto"
 BACKEND_NAMES = ("tiup", "binaries", "minicluster")
 TIKV_VERSION_AND_PATH_FLAGS = {

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.topology import Instance, Spec, Topology
     from ycsbpy.processes.child import ProcessSupervisor
 
-__all__ = ["Backend", "BackendAvailability", "ClusterLaunchContext"]
-
 
 @dataclass(frozen=True, slots=True)
 class BackendAvailability:

@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.server_config import ServerFolderAndPorts
     from ycsbpy.cluster.topology import Spec
 
-__all__ = ["InstalledTikvBackend"]
-
 PROGRAM_NAMES = {Role.TIKV: "tikv-server", Role.PD: "pd-server"}
 """TiKV comes first, because without ``--version``, PD gets TiKV's version from TiUP."""
 

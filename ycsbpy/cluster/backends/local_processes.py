@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import ClusterLaunchContext
     from ycsbpy.processes.child import Child
 
-__all__ = ["LaunchSpec", "ProcessBackend", "describe_exit_status", "environment_without_proxies", "format_exit_message"]
-
 POLL_INTERVAL_S = 0.1
 DEFAULT_PD_PORT, DEFAULT_TIKV_PORT = 2379, 20160
 STATUS_PORT_OFFSET = 20

@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.topology import Spec
     from ycsbpy.processes.child import Child
 
-__all__ = ["MiniClusterBackend"]
-
 
 class MiniClusterBackend(ProcessBackend):
     """A playground backend that runs ycsbpy's embedded implementation of PD and TiKV."""

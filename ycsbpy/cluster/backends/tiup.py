@@ -52,15 +52,6 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import StoreView
     from ycsbpy.processes.child import Child
 
-__all__ = [
-    "TiupBackend",
-    "build_tiup_request_body",
-    "extract_unread_output_lines",
-    "parse_endpoints",
-    "parse_process_table",
-    "remove_tiup_data",
-]
-
 TIUP_TAG_PREFIX = "ycsbpy-"
 POLL_INTERVAL_S = 0.2
 COMMAND_TIMEOUT_S = 60.0

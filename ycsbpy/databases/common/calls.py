@@ -32,8 +32,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.connections import ConnectionSource, Connector
 
-__all__ = ["READ_OUTCOME_IF_NO_RESPONSE", "WRITE_OUTCOME_IF_NO_RESPONSE", "DatabaseCallRunner", "take_connection"]
-
 ConnectionT = TypeVar("ConnectionT")
 T = TypeVar("T")
 

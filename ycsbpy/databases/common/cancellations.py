@@ -22,8 +22,6 @@ from typing import ClassVar
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.wording import format_count
 
-__all__ = ["CallCanceller", "CannotCancelError", "StatementToCancel", "duplicate_socket"]
-
 _MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
 _MAX_CANCEL_ATTEMPTS = 20

@@ -14,8 +14,6 @@ from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_concurrent_logins
 
-__all__ = ["ConnectionSource", "Connector", "Pool", "SharedConnection", "one_line_message"]
-
 ConnectionT = TypeVar("ConnectionT")
 
 _MIN_POOL_SIZE = 8

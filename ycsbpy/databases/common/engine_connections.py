@@ -24,8 +24,6 @@ if TYPE_CHECKING:
 
     CodecArgs = Sequence[bytes | str | int]
 
-__all__ = ["LoadGeneratorConnections"]
-
 _MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.35
 
 

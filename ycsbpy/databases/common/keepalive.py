@@ -5,8 +5,6 @@ from __future__ import annotations
 
 import socket
 
-__all__ = ["enable_keepalive"]
-
 _KEEPALIVE_OPTIONS = {"TCP_KEEPIDLE": 60, "TCP_KEEPALIVE": 60, "TCP_KEEPINTVL": 15, "TCP_KEEPCNT": 16}
 """Socket options that detect a dead peer after five minutes. ``TCP_KEEPALIVE`` is macOS's name for the idle time."""
 

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = ["LoginSocket"]
-
 _MAX_MESSAGE_BYTES = 1 << 20
 
 

@@ -22,8 +22,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Result
 
-__all__ = ["ReconnectTracker"]
-
 _MIN_RECONNECT_COOLDOWN_S, _MAX_RECONNECT_COOLDOWN_S = 0.25, 4.0
 _CHECK_INTERVAL_S, _CHECK_TIMEOUT_S = 0.2, 2.0
 

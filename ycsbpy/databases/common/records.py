@@ -17,18 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.ops import Row
 
-__all__ = [
-    "BAD_RECORD_RESULT",
-    "NOT_FOUND_RESULT",
-    "OK_RESULT",
-    "RecordFieldSorter",
-    "from_json",
-    "is_json_safe_name",
-    "json_unsupported_reason",
-    "to_json",
-    "update_json",
-]
-
 OK_RESULT, NOT_FOUND_RESULT = Result(Outcome.OK), Result(Outcome.NOT_FOUND)
 BAD_RECORD_RESULT = Result(
     Outcome.FAILED, error="bad_row", detail="the stored value is not a record in go-ycsb's layout"

@@ -31,14 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "ActivitySample",
-    "SessionActivitySampler",
-    "SessionsInSameState",
-    "mask_literals",
-    "session_application_name",
-]
-
 _POLL_TIMEOUT_S = 3.0
 _STOP_TIMEOUT_S = 0.2
 _PAUSE_AFTER_FAILURE_S = 2.0

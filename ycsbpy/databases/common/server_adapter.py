@@ -27,8 +27,6 @@ if TYPE_CHECKING:
 
     CodecArgs = Sequence[bytes | str | int]
 
-__all__ = ["NativeEngineServerAdapter"]
-
 _MIN_CLIENTS_PER_THREAD = 16
 """The minimum number of clients that share one native engine thread. With fewer, the thread would sleep and wake up for
 most operations, which wastes CPU time."""

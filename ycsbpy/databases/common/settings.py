@@ -13,15 +13,6 @@ from ycsbpy.drivers.catalog import UNMEASURED_S
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = [
-    "format_address",
-    "go_duration_property",
-    "mark_as_supported_by_go_ycsb",
-    "parse_host_and_port",
-    "read_go_duration_s",
-    "timeout_property",
-]
-
 _ADDRESS_PATTERN = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[A-Za-z0-9._-]+))(?::(?P<port>[0-9]{1,5}))?")
 
 

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import NativeTlsContext
     from ycsbpy.config import Config
 
-__all__ = ["TlsContext", "describe_tls_failure", "tls_context", "verification_level"]
-
 
 class TlsContext(ssl.SSLContext):
     """An ``SSLContext`` that also stores the paths of its certificate and key files.

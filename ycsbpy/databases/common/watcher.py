@@ -62,17 +62,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.sampler import SessionActivitySampler
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "SERVER_STATS_DISPLAY_NAME",
-    "CounterConversionTable",
-    "CounterSample",
-    "ServerStatsMonitor",
-    "ServerStatsSnapshot",
-    "format_byte_size",
-    "format_settings_for_report",
-    "normalize_server_counters",
-]
-
 SERVER_STATS_DISPLAY_NAME = "the server's settings and counters"
 """The text that a warning uses for the server's statistics, when reporting that they could not be read."""
 

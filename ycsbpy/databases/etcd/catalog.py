@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["MAX_TXN_BYTES", "MAX_TXN_REQUESTS", "EtcdCatalog", "split_into_transactions"]
-
 Request = TypeVar("Request", bound="Message")
 
 MAX_TXN_REQUESTS = 127

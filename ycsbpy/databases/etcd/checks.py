@@ -20,8 +20,6 @@ if TYPE_CHECKING:
 
     SendRequest = Callable[[object], Awaitable[Any]]
 
-__all__ = ["check_job_allowed", "check_not_pd", "check_writable", "metadata_prefix", "send_ignoring_permission_error"]
-
 _PD_CLUSTER_ID_KEY = b"/pd/cluster_id"
 
 

@@ -29,8 +29,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.etcd.members import EtcdConnector
 
-__all__ = ["fetch_metrics", "read_etcd_stats"]
-
 _COUNTER_BY_ETCD_METRIC: CounterConversionTable = {
     "process_start_time_seconds": ("uptime_s", -1),
     "etcd_disk_wal_fsync_duration_seconds_count": ("syncs", 1),

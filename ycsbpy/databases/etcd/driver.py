@@ -45,8 +45,6 @@ if TYPE_CHECKING:
 
     Request = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest
 
-__all__ = ["EtcdDriver"]
-
 _REQUEST_OP_FIELDS = {RangeRequest: "range", PutRequest: "put", DeleteRangeRequest: "delete_range", TxnRequest: "txn"}
 
 

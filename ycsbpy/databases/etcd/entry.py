@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from ycsbpy.drivers.server_entry import DatabaseRegistryEntry
 
-__all__ = ["ETCD"]
-
 ETCD = DatabaseRegistryEntry(
     name="etcd",
     title="etcd",

@@ -24,16 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = [
-    "KEY_NOT_FOUND_MESSAGE",
-    "STALE_TOKEN_ERRORS",
-    "Channel",
-    "EtcdConnector",
-    "MemberConnections",
-    "classify_error",
-    "classify_status",
-]
-
 _CHANNEL_OPTIONS = (
     ("grpc.max_receive_message_length", -1),
     ("grpc.use_local_subchannel_pool", 1),  # a new channel must not inherit the connection of a failed one

@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
     from ycsbpy.ops import Result
 
-__all__ = ["EtcdAdapter"]
-
 _MIN_CLIENTS_PER_THREAD = 256
 """The minimum number of clients per engine thread. A thread's clients share system calls, so a thread with fewer
 clients uses more CPU per operation."""

@@ -23,8 +23,6 @@ from ycsbpy.databases.etcd.members import EtcdConnector
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["PROPERTIES", "make_connectors"]
-
 _ENDPOINTS_PROPERTY = "etcd.endpoints"
 _CA_PROPERTY, _CERT_PROPERTY, _TLS_KEY_PROPERTY = "etcd.cacert_file", "etcd.cert_file", "etcd.key_file"
 _USER_PROPERTY, _PASSWORD_PROPERTY = "etcd.username", "etcd.password"

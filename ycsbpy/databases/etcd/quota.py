@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.workload.base import Workload
 
-__all__ = ["EtcdDatabase"]
-
 _DEFAULT_QUOTA_BYTES = 2 * 2**30
 _USABLE_FRACTION = 0.9
 _PAGE_BYTES, _PAGE_FILL, _MIN_RECORDS_PER_NODE = 4096, 0.9, 2

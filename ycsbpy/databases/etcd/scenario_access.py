@@ -45,8 +45,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.drivers.access import Pair, Transaction
 
-__all__ = ["EtcdKeyValueApi"]
-
 _LEASE_REUSE_S = 1
 """How long an etcd lease is reused for further puts with the same TTL. The lease is granted for the TTL plus this time,
 so that no key expires early."""

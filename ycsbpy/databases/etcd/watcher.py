@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["MemberWatcher"]
-
 
 class MemberWatcher(ServerStatsMonitor):
     """Reads etcd's metrics during a benchmark phase. Warns about unreachable members, because the other members then

@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.go.settings import BindingSettings
     from ycsbpy.drivers.go_bindings import BindingName
 
-__all__ = ["FATAL_ERRORS", "Binding"]
-
 FATAL_ERRORS = ("panic", "timeout")
 """The errors that end a job. After them, a client is lost, and the binding may hold a lock for ever."""
 _SHOW_PROGRESS_AFTER_S = 3.0

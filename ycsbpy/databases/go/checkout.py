@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable, Mapping
     from typing import IO
 
-__all__ = ["build_library", "find_go", "registered_names", "unknown_binding_message"]
-
 _BUILD_TIMEOUT_S = 3600
 _BUILD_ATTEMPTS = 3
 _GIT_TIMEOUT_S = 10

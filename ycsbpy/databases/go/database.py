@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
 
-__all__ = ["GoDatabase"]
-
 _GRACE_AFTER_FAILURE_S = 2.0
 _BUSY_CORES_FRACTION = 0.8
 _FILES_OF_THIS_PROCESS = ("/dev/stdout", "/dev/fd/", "/proc/self/")

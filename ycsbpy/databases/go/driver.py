@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.go_bindings import BindingName, Build
     from ycsbpy.ops import Operation, Row
 
-__all__ = ["GoDriver", "class_for_binding", "describe_binding"]
-
 _LIMITS = "the binding does not tell misses, retries or durability; its CPU time counts as the client's"
 
 

@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-__all__ = ["GoLibrary"]
-
 _FATAL_ID = -1
 
 

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
     from ycsbpy.ops import Operation
 
-__all__ = ["GoEngineAdapter"]
-
 _NO_TIMEOUT_S = 10**9
 _LOOPS_PER_CORE = 4
 """Goroutines share their loop's lock. With more loops than cores, two of them rarely want the same."""

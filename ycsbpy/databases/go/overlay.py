@@ -12,8 +12,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.go.sources import Package
 
-__all__ = ["added_files", "write_overlay"]
-
 _BRIDGE = Path(__file__).with_name("bridge.go")
 _UPSTREAM_MODULE = "github.com/pingcap/go-ycsb"
 _IMPORT = re.compile(r'^\t(?:ycsb )?("(?:\S+/)?(\w+)")$', re.MULTILINE)

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.job import Job
 
-__all__ = ["BindingSettings", "check_deletes_nothing_unasked"]
-
 _DYNAMODB_DELETES_BEFORE_LOAD = "dynamodb.ensure.clean.table"
 _DYNAMODB_DELETES_AFTER_RUN = "dynamodb.delete.after.run.stage"
 _DEFAULT_CLOSE_TIMEOUT_S = 600.0

@@ -18,8 +18,6 @@ from typing import TYPE_CHECKING, Self
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-__all__ = ["PACKAGE_FORMAT", "Package", "Sources"]
-
 _FILE_KINDS = ("Go", "Cgo", "C", "CXX", "M", "H", "F", "S", "Swig", "SwigCXX", "Syso", "Embed")
 _FLAG_KINDS = ("CPP", "C", "CXX", "LD")
 PACKAGE_FORMAT = "\t".join(

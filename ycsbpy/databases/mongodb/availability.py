@@ -18,8 +18,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.connector import Document
 
-__all__ = ["find_unavailable_servers"]
-
 _DISCOVERY_TIMEOUT_S = 5.0
 _POLL_INTERVAL_S = 0.02
 _MODES_FOR_PRIMARY = (ReadPreference.PRIMARY.mode, ReadPreference.PRIMARY_PREFERRED.mode)

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from pymongo import AsyncMongoClient
 
-__all__ = ["MongoAbandonedCall"]
-
 _RETRYABLE_KILL_ERROR_CODES = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
 """The error codes after which ``killSessions`` is retried: timeouts, interruptions and unreachable servers.
 

@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["MongoCatalog", "extract_binary_fields"]
-
 T = TypeVar("T")
 
 _KEYS_PER_PAGE = 10_000

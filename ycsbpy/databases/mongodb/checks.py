@@ -18,19 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.layout import CollectionLayout
     from ycsbpy.drivers.capabilities import JobToValidate
 
-__all__ = [
-    "MAX_COMMAND_BYTES",
-    "check_capped_size",
-    "check_isolation",
-    "check_privileges",
-    "check_record_size",
-    "check_writable",
-    "check_write_concern",
-    "max_write_statement_bytes",
-    "noop_write_command",
-    "requires_secondaries",
-]
-
 MAX_COMMAND_BYTES = 16 * 2**20
 """MongoDB's maximum document size, which also limits the total size of a command's statements."""
 _FIELD_OVERHEAD_BYTES = 7

@@ -51,22 +51,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = [
-    "LOCAL_READ_CONCERN",
-    "NOT_PRIMARY_CODES",
-    "NOT_READY_CODES",
-    "PROPERTIES",
-    "UNAUTHORIZED_ERROR_CODE",
-    "UNAVAILABLE_CODES",
-    "Document",
-    "MongoConnector",
-    "classify_error",
-    "classify_server_error",
-    "short_error_message",
-    "url_credentials",
-    "url_options",
-]
-
 Document = dict[str, Any]
 
 _URL_PROPERTY, _CA_PROPERTY, _SKIP_VERIFY_PROPERTY = "mongodb.url", "mongodb.tls_ca_file", "mongodb.tls_skip_verify"

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.write_concern import RunAdminCommand
 
-__all__ = ["read_mongodb_stats"]
-
 _CACHE_SIZE_SETTING = "wiredTigerCacheSizeGB"
 _COUNTER_BY_STATUS_FIELD: CounterConversionTable = {
     "uptimeMillis": ("uptime_s", 1e-3),

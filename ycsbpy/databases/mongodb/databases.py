@@ -31,16 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.mongodb.connector import Document
 
-__all__ = [
-    "ADMIN_DB",
-    "METADATA_COLLECTION",
-    "MongoDatabaseHandles",
-    "TableToDatabaseMap",
-    "first_cursor_batch",
-    "granted_actions",
-    "parse_privileges",
-]
-
 ADMIN_DB = "admin"
 METADATA_COLLECTION = "ycsbpy.tables"
 """The collection that stores the metadata of all tables in its database."""

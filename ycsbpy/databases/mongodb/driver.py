@@ -50,8 +50,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.ops import Operation, Row
 
-__all__ = ["MongoDriver"]
-
 _BAD_NAME_RESULT = Result(
     Outcome.FAILED,
     error="bad_name",

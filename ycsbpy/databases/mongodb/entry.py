@@ -9,8 +9,6 @@ from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["MONGODB"]
-
 
 def _properties_from_url(url: DatabaseUrl) -> dict[str, str]:
     """Convert a MongoDB URL to property values. Parsing the hosts and options is left to PyMongo."""

@@ -7,8 +7,6 @@ from typing import Any
 
 from ycsbpy.databases.mongodb.scenario_commands import ReadWriteKind, parse_command
 
-__all__ = ["is_command_idempotent"]
-
 _IDEMPOTENT_OPERATORS = frozenset({"$set", "$setOnInsert", "$unset", "$addToSet", "$min", "$max"})
 
 

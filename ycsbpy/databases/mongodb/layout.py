@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     RunCommand = Callable[[str, Document], Awaitable[Document]]
     """A function that runs a command in a given database on the primary. A rejected command gives an empty response."""
 
-__all__ = ["CollectionLayout", "read_collection_layout"]
-
 _OPTION_LABELS = {
     "validator": "a validator",
     "clusteredIndex": "clustered",

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.mongodb.connector import Document
 
-__all__ = ["AUTHENTICATION_FAILED_CODE", "SCRAM_MECHANISMS", "Credentials", "handshake", "log_in"]
-
 SCRAM_MECHANISMS = _SHA_256, _SHA_1 = "SCRAM-SHA-256", "SCRAM-SHA-1"
 _OP_MSG = 2013
 AUTHENTICATION_FAILED_CODE = 18

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.scenario_commands import Command
 
-__all__ = ["InsertBuffer", "MergedInsert"]
-
 _MAX_BUFFERED_BYTES, _MAX_BUFFERED_DOCUMENTS = 8 * 2**20, 50_000
 """The limits for buffered inserts: half of MongoDB's limits for one command."""
 

@@ -43,8 +43,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.databases import TableToDatabaseMap
     from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
 
-__all__ = ["MongoAdapter", "is_unreserved_field_name"]
-
 _SUPPORTED_URL_OPTION_PATTERN = re.compile(
     "appName|authSource|connectTimeoutMS|directConnection|fsync|heartbeatFrequencyMS|journal|localThresholdMS"
     "|maxConnecting|maxIdleTimeMS|maxPoolSize|minPoolSize|readConcernLevel|replicaSet|retryReads|retryWrites"

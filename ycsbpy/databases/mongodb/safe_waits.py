@@ -21,8 +21,6 @@ import pymongo.lock
 if TYPE_CHECKING:
     from collections.abc import Awaitable
 
-__all__ = ["patch_pymongo_cancel_deadlock"]
-
 
 def patch_pymongo_cancel_deadlock() -> None:
     """Patch PyMongo's ``wait_for`` on Python 3.11, where cancelling a call can deadlock the client. This affects all

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.connector import Document
 
-__all__ = ["Command", "ReadWriteKind", "error_in_response", "parse_command", "to_statement_error"]
-
 
 class ReadWriteKind(Enum):
     """Whether a command reads or writes."""

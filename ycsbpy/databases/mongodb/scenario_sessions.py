@@ -33,10 +33,10 @@ from ycsbpy.databases.mongodb.scenario_commands import (
 )
 from ycsbpy.drivers.access import unsupported_call_error as access_refusal
 from ycsbpy.drivers.call_sites import user_frame
+from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.scenario_tables import ACTIVE_DESTRUCTIVE_SQL_GUARD, ScriptRefusedError
 from ycsbpy.drivers.sessions import (
     READ_ONLY_HOOK_MESSAGE,
-    UNMEASURED_S,
     Session,
     SessionFactory,
     StatementCountersByText,
@@ -55,8 +55,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.databases import MongoDatabaseHandles
     from ycsbpy.drivers.access import Transaction
-
-__all__ = ["MongoPoolAndTimeouts", "MongoSessionFactory"]
 
 _MAX_RESULT_BYTES = 64 * 2**20
 """The maximum BSON size of a result. The decoded Python objects need several times as much memory."""

@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.databases import MongoDatabaseHandles
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
-__all__ = ["MongoTableManager"]
-
 _ID_PREFIX_FOR_VIEWS = "view "
 _TIME_SERIES_BUCKETS_PREFIX = "system.buckets."
 

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.mongodb.connector import MongoConnector
 
-__all__ = ["unused_settings"]
-
 _NO_RETRY_REASON, _POOL_OPTION_IGNORED_REASON = (
     "requests are never retried",
     "each client keeps a connection of its own",

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.measure.server_info import DatabaseSetup
 
-__all__ = ["create_activity_sampler", "current_op_command"]
-
 _SAMPLE_INTERVAL_S = 0.4
 
 _METADATA_COLLECTION = "ycsbpy.tables"

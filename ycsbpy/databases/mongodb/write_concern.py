@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     RunAdminCommand = Callable[[Document], Awaitable[Document]]
     """A function that runs a command in ``admin`` on the primary. A rejected command gives an empty response."""
 
-__all__ = ["detect_durability", "is_mongos"]
-
 _MAJORITY_JOURNAL_SETTING = "writeConcernMajorityJournalDefault"
 _WIRE_VERSION_OF_7_0, _WIRE_VERSION_OF_8_0 = 21, 25
 _INTERNAL_DATABASES = ("admin", "config", "local")

@@ -20,15 +20,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = [
-    "KILL_POLL_DELAYS_S",
-    "SESSION_IDENTITY_QUERY",
-    "SESSION_IDENTITY_SQL",
-    "MysqlStatementToCancel",
-    "SessionIdentity",
-    "parse_session_identity",
-]
-
 SESSION_IDENTITY_SQL = "CONCAT_WS(' ', CONNECTION_ID(), RIGHT(UUID(), 17), @@port, LEFT(@@hostname, 100))"
 """An SQL expression that identifies the session and the server process.
 

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mysql.cancel import SessionIdentity
 
-__all__ = ["AsyncmyConnection", "MysqlConnection", "int_or_zero", "query_text_rows"]
-
 
 def _transport_of(connection: Connection) -> Any:
     """Return the private asyncio transport of an asyncmy connection, or ``None``. It allows closing without waiting for

@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     Query = Callable[[str], Awaitable[Sequence[Sequence[Any]]]]
     """A function that returns a query's rows, or no rows if the server rejects the query."""
 
-__all__ = ["fetch_variables", "read_mysql_stats"]
-
 _COUNTER_BY_STATUS_VARIABLE: CounterConversionTable = {
     "Uptime": ("uptime_s", 1),
     **{f"Com_{name}": ("requests", 1) for name in ("select", "insert", "replace", "update", "delete")},

@@ -78,8 +78,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.layout import TableLayout, TableName
     from ycsbpy.drivers.capabilities import JobToValidate
 
-__all__ = ["MysqlDriver"]
-
 _MYSQL_PORT, _TIDB_PORT = 3306, 4000
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
 _ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NO_PRIVILEGE_ERROR)

@@ -19,8 +19,6 @@ from ycsbpy.measure.server_info import DatabaseSetup
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["DURABILITY_COUNTERS", "DURABILITY_VARIABLES", "STATUS_VARIABLES", "DurabilitySettings"]
-
 _FLUSH_LOG_VARIABLE, _REDO_LOG_VARIABLE = "innodb_flush_log_at_trx_commit", "Innodb_redo_log_enabled"
 _REPLICA_COUNT_VARIABLES = {
     "master": "rpl_semi_sync_master_wait_for_slave_count",

@@ -12,8 +12,6 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["MYSQL"]
-
 _SESSION_VARIABLE_PREFIXES = ("tidb_", "tikv_", "tiflash_", "innodb_", "sql_", "optimizer_", "transaction_", "tx_")
 """The prefixes by which a URL option is recognised as a session variable, as in ``?sql_mode=…``. No client option
 starts with them. Other variables must be written as ``?session.NAME=…``."""

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.login_socket import LoginSocket
     from ycsbpy.databases.sql.dialect import Dialect
 
-__all__ = ["explain_login_error", "log_in"]
-
 _REQUIRED_CAPABILITIES = CLIENT.PROTOCOL_41 | CLIENT.SECURE_CONNECTION | CLIENT.PLUGIN_AUTH | CLIENT.CONNECT_WITH_DB
 _PROCEDURE_CAPABILITIES = CLIENT.MULTI_RESULTS | CLIENT.PS_MULTI_RESULTS
 _OPTIONAL_CAPABILITIES = (

@@ -44,8 +44,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["MysqlSchemaObjects"]
-
 _OWNERSHIP_MARKER_PATTERN = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
 _FINGERPRINT_TAG_FOR_VIEWS = "a view"
 _INFORMATION_SCHEMA_FROM_CLAUSE = "FROM information_schema.tables"

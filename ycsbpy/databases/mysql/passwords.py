@@ -5,8 +5,6 @@ from __future__ import annotations
 from hashlib import sha1, sha256
 from itertools import cycle
 
-__all__ = ["encrypted_password", "scramble_native_password", "scramble_sha2_password"]
-
 _SALT_BYTES = 20
 """The length of the salt, excluding the zero byte that a server may append."""
 

@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.sessions import SessionFactory
 
-__all__ = ["MysqlTableManager"]
-
 
 class MysqlTableManager(SqlScenarioTableManager):
     keeps_rows_in_key_order = True

@@ -12,16 +12,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
 
-__all__ = [
-    "DEFAULT_SESSION_SETUP",
-    "IN_TRANSACTION_FLAG",
-    "MODES_THAT_CHANGE_VALUES",
-    "SESSION_STATE_QUERY",
-    "TAG_SESSION_SQL",
-    "set_up_session",
-    "sql_to_reset_session_variables",
-]
-
 IN_TRANSACTION_FLAG = 1
 """The server status flag for an open transaction."""
 

@@ -10,8 +10,6 @@ import re
 from ycsbpy.databases.sql.layout import OWNER_COMMENT, TableDdlOptions
 from ycsbpy.wording import format_count
 
-__all__ = ["NONCLUSTERED_KEY_LABEL", "OWNER_CLAUSE", "parse_table_ddl_options"]
-
 NONCLUSTERED_KEY_LABEL = "a NONCLUSTERED primary key"
 OWNER_CLAUSE = f" COMMENT '{OWNER_COMMENT}'"
 

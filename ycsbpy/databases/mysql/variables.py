@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["SessionVariable", "session_variables", "set_and_verify_variable"]
-
 _PROPERTY_PREFIX = "mysql.session."
 _UNQUOTED_VALUE_PATTERN = re.compile(r"-?[0-9]+(\.[0-9]+)?|true|false|default|null", re.IGNORECASE)
 _STRING_VALUE_PATTERN = re.compile(r"""(['"]?)(?P<text>[^'"\\]*)\1""")

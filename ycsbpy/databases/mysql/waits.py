@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["SESSIONS_QUERY", "SQL_TO_DETECT_BENCHMARK_SESSION", "create_mysql_wait_sampler", "parse_activity_sample"]
-
 _SAMPLE_INTERVAL_S = 0.25
 _MIN_SAMPLE_INTERVAL_S = 0.105
 """The minimum sampling interval. InnoDB caches its transaction and lock tables, and refreshes them only after 0.1 s

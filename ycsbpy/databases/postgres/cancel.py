@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.postgres.settings import PostgresSettings
 
-__all__ = ["PostgresStatementToCancel"]
-
 _CANCEL_REQUEST_CODE = 80877102
 
 

@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     Query = Callable[..., Awaitable[Sequence[Sequence[Any]]]]
     """A function that runs a query with parameters and returns its rows, or no rows if the server rejects it."""
 
-__all__ = ["FLUSH_STATS_SQL", "read_postgres_stats"]
-
 FLUSH_STATS_SQL = "SELECT pg_stat_force_next_flush()"
 """Makes a session flush its statistics. Available since PostgreSQL 15."""
 

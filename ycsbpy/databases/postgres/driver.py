@@ -61,8 +61,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.layout import TableLayout, TableName
     from ycsbpy.drivers.capabilities import JobToValidate
 
-__all__ = ["PostgresDialect", "PostgresDriver"]
-
 T = TypeVar("T")
 
 _MAX_VARCHAR_LENGTH = 10 * 2**20

@@ -12,8 +12,6 @@ from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["POSTGRESQL"]
-
 
 def _read_postgresql_url(url: DatabaseUrl) -> dict[str, str]:
     """Parse a PostgreSQL URL into connection options. The URL may list several hosts, or none, in which case ``host``

@@ -10,8 +10,6 @@ from ycsbpy.measure.server_info import DatabaseSetup
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-__all__ = ["HOSTED_SERVICE_QUERY", "adjust_for_hosted_service"]
-
 _REMOTE_STORAGE_SETTING_PREFIXES = ("aurora", "apg_", "neon.", "alloydb.", "polar_")
 """The setting prefixes of Aurora, Neon, AlloyDB and PolarDB, which send the WAL to storage servers regardless of
 ``fsync``."""

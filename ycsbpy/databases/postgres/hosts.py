@@ -18,8 +18,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.postgres.settings import PostgresSettings, ServerAddress
 
-__all__ = ["HostSelector"]
-
 T = TypeVar("T")
 
 

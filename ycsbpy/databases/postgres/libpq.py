@@ -26,15 +26,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = [
-    "apply_libpq_defaults",
-    "credential_files",
-    "is_socket_folder",
-    "merge_ports_into_hosts",
-    "password_file",
-    "read_client_file",
-]
-
 _TARGET_ENV_VARIABLES = {
     "PGHOST": "host",
     "PGHOSTADDR": "hostaddr",

@@ -23,15 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.tls import TlsContext
     from ycsbpy.databases.postgres.settings import PostgresSettings, ServerAddress
 
-__all__ = [
-    "ROUTE_TO_PRIMARY_HINT",
-    "AuthRequest",
-    "ConnectAttempt",
-    "Handshake",
-    "RejectedBeforeAuthError",
-    "ServerRoleMismatchError",
-]
-
 ROUTE_TO_PRIMARY_HINT = "/*NO LOAD BALANCE*/ "
 """A comment prefix that makes Pgpool-II send the statement to the primary."""
 

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.postgres.settings import PostgresSettings
 
-__all__ = ["LoginStream", "connect_asyncpg"]
-
 _MAX_MESSAGE_BYTES = 1 << 20
 
 

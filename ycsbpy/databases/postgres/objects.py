@@ -22,8 +22,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["JSON_TO_ROWS_SQL", "PostgresSchemaObjects"]
-
 JSON_TO_ROWS_SQL = "json_array_elements_text($1::text::json) AS given (name)"
 """A FROM item that expands the JSON list in ``$1`` into one row per name."""
 _RELATIONS_QUERY = """SELECT name, CASE relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view'

@@ -14,8 +14,6 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
-__all__ = ["are_sessions_shared"]
-
 _ROUNDS = 3
 _SECOND_SESSION_TIMEOUT_S = 2.0
 

@@ -10,8 +10,6 @@ from ycsbpy.config.values import Kind
 from ycsbpy.databases.postgres import libpq
 from ycsbpy.databases.sql.settings import login_properties
 
-__all__ = ["PROPERTIES"]
-
 _TLS_VERSIONS = ("TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3")
 _HOST_HELP = (
     "The server's name or address, perhaps with :PORT; or the folder of its Unix socket. Several, with commas between "

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.layout import TableName
-from ycsbpy.databases.sql.settings import NOTES, schema_and_table
+from ycsbpy.databases.sql.settings import schema_and_table
+from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.force import is_forced, refuse_unless_forced
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.ops import Result
@@ -23,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.catalog import SqlTableAdmin
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.drivers.capabilities import JobToValidate
-
-__all__ = ["Consumer", "ReplicationGuard"]
 
 _CONSUMERS_QUERY = """SELECT slot_name::text, plugin::text, coalesce(application_name, ''), coalesce(query, '')
     FROM pg_catalog.pg_replication_slots LEFT JOIN pg_catalog.pg_stat_activity ON pid = active_pid

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.sessions import SessionFactory
 
-__all__ = ["PostgresTableManager"]
-
 
 class PostgresTableManager(SqlScenarioTableManager):
     _schema_objects_class = PostgresSchemaObjects

@@ -3,8 +3,6 @@ timeouts are meant for the measured workload, and would abort this slower work."
 
 import re
 
-__all__ = ["describe_timeouts", "disable_timeouts"]
-
 _TIMEOUT_OPTION_PATTERN = re.compile(
     r"(?<!\S)(?:-c\s*|--)(?P<setting>(?P<timeout>[\w-]*(?:statement|lock|transaction|session)(?<!deadlock).timeout)"
     r"=(?!0(?!\S))(?:\\.|\S)+)",

@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = ["LoginRefusedError", "PostgresSettings", "ServerAddress"]
-
 _AUTH_METHODS = frozenset({"none", "password", "md5", "scram-sha-256", "gss", "sspi", "oauth"})
 _TLS_ATTEMPTS_BY_SSLMODE = {"disable": (False,), "allow": (False, True), "prefer": (True, False)}
 _DEFAULT_TLS_FILES = {

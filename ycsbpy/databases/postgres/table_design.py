@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["read_table_ddl_options"]
-
 _TABLE_INFO_QUERY = """SELECT row_to_json(facts)::text FROM (SELECT
 (SELECT partstrat FROM pg_catalog.pg_partitioned_table WHERE partrelid = t.oid) AS partitioning,
 (SELECT count(*) FROM pg_catalog.pg_inherits WHERE inhparent = t.oid) AS children,

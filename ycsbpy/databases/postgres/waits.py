@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["ACTIVITY_QUERY", "create_postgres_wait_sampler"]
-
 _SAMPLE_INTERVAL_S = 0.25
 
 ACTIVITY_QUERY = f"""WITH RECURSIVE ours AS (

@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Outcome, Row
 
-__all__ = ["PROGRESS_INTERVAL_S", "RedisCatalog"]
-
 PROGRESS_INTERVAL_S = 2.0
 _KEYS_PER_SCAN = 2000
 """The number of keys that one ``SCAN`` visits. This blocks the server for about a millisecond."""

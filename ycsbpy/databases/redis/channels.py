@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router, ServerConnections
     from ycsbpy.databases.redis.scenario_commands import CommandInfo
 
-__all__ = ["ConnectionSet", "to_statement_error"]
-
 
 _SCENARIO_BUG_ERROR_CODES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
 _BAD_ARGUMENTS_PATTERN = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")

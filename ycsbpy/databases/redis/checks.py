@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router
     from ycsbpy.drivers.capabilities import JobToValidate
 
-__all__ = ["check_can_drop", "check_can_list_keys", "check_job_allowed"]
-
 _ACL_PROBE_ARGS_BY_COMMAND = {
     "HGETALL": (),
     "HMGET": ("field",),

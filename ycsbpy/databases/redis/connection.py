@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.reconnects import ReconnectTracker
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
-__all__ = ["Connection", "RedisConnector", "check_login_reply", "encode_command"]
-
 encode_command = cast("Callable[[tuple[object, ...]], bytes]", hiredis.pack_command)
 _PING_COMMAND = encode_command(("PING",))
 

@@ -24,8 +24,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.redis.router import Router, ServerConnections
 
-__all__ = ["fetch_info", "read_redis_stats"]
-
 _COUNTER_BY_INFO_FIELD: CounterConversionTable = {
     "uptime_in_seconds": ("uptime_s", 1),
     "evicted_keys": ("evictions", 1),

@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.ops import Operation
 
-__all__ = ["RedisDriver"]
-
 _SCAN_UNSUPPORTED_RESULT = Result(Outcome.FAILED, error="no_scans", detail="Redis cannot read records in key order")
 
 

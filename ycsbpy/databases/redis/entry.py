@@ -10,8 +10,6 @@ from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["REDIS"]
-
 
 def _properties_from_url(url: DatabaseUrl) -> dict[str, str]:
     values = drop_empty_values(addr=url.address, username=url.user, password=url.password, db=url.db)

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.layouts import RecordWrite
     from ycsbpy.databases.redis.router import KeyAndEncodedCommand, Router
 
-__all__ = ["HashLayout", "parse_hash_reply"]
-
 _EXISTENCE_CHECKS_AFTER_NOT_FOUND = 1000
 """The number of updates that take a slower, safer path after an update has hit a missing key.
 

@@ -7,8 +7,6 @@ from typing import Any
 from ycsbpy._native.channels import encode_argument
 from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandTable, check_command_args
 
-__all__ = ["is_idempotent"]
-
 _IDEMPOTENT_WRITES = frozenset(
     """SET SETEX PSETEX SETNX MSET MSETNX SETBIT SETRANGE HSET HMSET HSETNX SADD ZADD GEOADD PFADD JSON.SET BF.ADD
     DEL UNLINK HDEL SREM ZREM EXPIRE PEXPIRE EXPIREAT PEXPIREAT HEXPIRE PERSIST MULTI EXEC""".split()  # noqa: SIM905  shorter

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.records import RecordFieldSorter
     from ycsbpy.databases.redis.router import Router
 
-__all__ = ["UNCONFIRMED_WRITE_RESULT", "RecordLayout", "RecordWrite", "metadata_key", "parse_count_reply", "record_key"]
-
 RecordWrite = tuple[bytes, "Mapping[str, bytes]"]
 """A Redis key and the field values to write to it."""
 

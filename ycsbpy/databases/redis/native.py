@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
     from ycsbpy.ops import Operation, Result
 
-__all__ = ["RedisAdapter", "log_in"]
-
 _MAX_LINE_BYTES = 4096
 
 

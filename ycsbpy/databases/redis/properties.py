@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = ["PROPERTIES", "Address", "RedisSettings", "settings_without_effect"]
-
 Address = tuple[str, int]
 """A host and a port, or the path of a socket and 0."""
 

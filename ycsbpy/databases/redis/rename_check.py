@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
     from ycsbpy.drivers.scenario_tables import ScriptDdlPermissions
 
-__all__ = ["KeyRenameValidator"]
-
 
 class KeyRenameValidator:
     """Prevents a scenario script from renaming the user's existing Redis keys to a benchmark table's key prefix.

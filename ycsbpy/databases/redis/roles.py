@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.redis.connection import RedisConnector
 
-__all__ = ["check_not_sentinel", "fetch_info_ignoring_login_errors", "master_address_of_replica", "parse_info_reply"]
-
 _SENTINEL_MASTER_PATTERN = re.compile(r"name=(?P<name>[^,]*),.*address=(?P<host>[^,]*):(?P<port>[0-9]+)")
 _MAX_LISTED_MASTERS = 3
 

@@ -24,16 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.reconnects import ReconnectTracker
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
-__all__ = [
-    "NOT_MASTER_ERROR_CODES",
-    "KeyAndEncodedCommand",
-    "Router",
-    "ServerConnections",
-    "classify_error",
-    "parse_node_address",
-    "slot_of",
-]
-
 ServerConnections = ConnectionSource[Connection]
 
 KeyAndEncodedCommand = tuple[bytes, bytes]

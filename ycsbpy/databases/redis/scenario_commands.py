@@ -21,16 +21,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.redis.router import ServerConnections
 
-__all__ = [
-    "ATOMICITY_ADVICE",
-    "CommandArgs",
-    "CommandInfo",
-    "CommandTable",
-    "check_command_args",
-    "check_command_or_pipeline",
-    "check_multi_exec_pairs",
-]
-
 CommandArgs = tuple[object, ...] | list[object]
 
 ATOMICITY_ADVICE = 'write a script with EVAL, or one pipeline: db.command([("MULTI",), …, ("EXEC",)])'

@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.catalog import RedisCatalog
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
-__all__ = ["RedisTableManager"]
-
 _METADATA_PREFIX = metadata_key("")
 _DELETE_MATCHING_KEYS_LUA = (
     "for _, p in ipairs(ARGV) do for _, k in ipairs(redis.call('KEYS', p)) do redis.call('UNLINK', k) end end"

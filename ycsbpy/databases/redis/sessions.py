@@ -29,10 +29,10 @@ from ycsbpy.databases.redis.scenario_commands import (
     check_multi_exec_pairs,
 )
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES
+from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.scenario_tables import ACTIVE_DESTRUCTIVE_SQL_GUARD
 from ycsbpy.drivers.sessions import (
     READ_ONLY_HOOK_MESSAGE,
-    UNMEASURED_S,
     Session,
     SessionFactory,
     StatementCountersByText,
@@ -48,8 +48,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.properties import RedisSettings
     from ycsbpy.databases.redis.router import Router, ServerConnections
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
-
-__all__ = ["NO_TRANSACTIONS_MESSAGE", "RedisSessionFactory"]
 
 NO_TRANSACTIONS_MESSAGE = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMICITY_ADVICE}"
 

@@ -22,8 +22,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.redis.layouts import RecordWrite
 
-__all__ = ["JsonStringLayout"]
-
 
 class JsonStringLayout(RecordLayout):
     def encode_read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes:

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["RedisWatcher"]
-
 _EXISTENCE_CHECK_COST_WARNING = make_problem(
     ProblemKind.SLOWER_UPDATES,
     "after a miss, updates first ask whether their record exists; -p blindupdates=true writes without asking",

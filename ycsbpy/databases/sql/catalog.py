@@ -13,8 +13,8 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import LOCK_TIMEOUT_ERRORS, NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 from ycsbpy.databases.sql.layout import Column, KeyIndexInfo, TableDdlOptions, TableLayout, TableName
 from ycsbpy.databases.sql.optional_queries import BestEffortQueryRunner
-from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
-from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, UNMEASURED_S, TableSample
+from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH, MAX_NAME_BYTES, schema_and_table
+from ycsbpy.drivers.catalog import NOTES, ROWS_AT_EACH_END, UNMEASURED_S, TableSample
 from ycsbpy.drivers.columns import (
     UNLIMITED_LENGTH,
     ColumnCatalog,
@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
     from ycsbpy.drivers.catalog import Selection
-
-__all__ = ["SqlTableAdmin"]
 
 T = TypeVar("T")
 

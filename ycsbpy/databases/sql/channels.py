@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect
 
-__all__ = ["SqlChannelConnector"]
-
 _MAX_PREPARED_STATEMENTS = 2000
 """The maximum number of prepared statements per connection. One SQL text can need several, for different parameter
 types and list lengths."""

@@ -30,20 +30,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.ops import Result
 
-__all__ = [
-    "LOCK_TIMEOUT_ERRORS",
-    "NO_PRIVILEGE_ERROR",
-    "NO_TABLE_ERROR",
-    "STATEMENT_CACHE_SIZE",
-    "Dialect",
-    "NoTlsError",
-    "NoUsableHostError",
-    "NotCommittedError",
-    "SqlConnection",
-    "UnsendableError",
-    "proves_write_not_applied",
-]
-
 LOCK_TIMEOUT_ERRORS = ("lock_not_available", "lock_wait_timeout")
 NO_TABLE_ERROR, NO_PRIVILEGE_ERROR = "no_such_table", "not_allowed"
 """The dialect-independent error names for a missing table and a missing privilege."""

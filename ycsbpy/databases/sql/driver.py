@@ -25,9 +25,10 @@ from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR, Not
 from ycsbpy.databases.sql.job_checks import SqlPreflightChecker
 from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
-from ycsbpy.databases.sql.settings import MAX_KEY_LENGTH, NOTES, check_table_and_field_names, max_value_length
+from ycsbpy.databases.sql.settings import MAX_KEY_LENGTH, check_table_and_field_names, max_value_length
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities, engine_adapter_of
+from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.rowcodec import field_names
@@ -47,8 +48,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.ops import Operation, Row
-
-__all__ = ["SqlDriver"]
 
 _OK = Outcome.OK
 _OK_RESULT, _NOT_FOUND_RESULT = Result(_OK), Result(Outcome.NOT_FOUND)

@@ -20,8 +20,6 @@ from ycsbpy.drivers.sessions import StatementError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = ["ErrorTolerantTransaction"]
-
 
 class ErrorTolerantTransaction(SqlTransaction):
     """A transaction that can continue after errors for which ``is_expected`` is true. Statements are sent one at a

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
     from ycsbpy.drivers.capabilities import JobToValidate
 
-__all__ = ["SqlPreflightChecker"]
-
 _READ_OPERATIONS = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
 _UPDATE_OPERATIONS = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
 _ALL_OPERATIONS = _READ_OPERATIONS | _UPDATE_OPERATIONS | {"INSERT", "DELETE"}

@@ -40,8 +40,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
     from ycsbpy.drivers.access import Pair, Transaction
 
-__all__ = ["SqlKeyValueApi"]
-
 ResultT = TypeVar("ResultT")
 
 

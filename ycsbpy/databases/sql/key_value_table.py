@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.databases.sql.sessions import SqlSession
 
-__all__ = ["KeyValueTable", "VersionedRow", "fits_one_statement"]
-
 _MAX_KEY_BYTES = 2048
 """The maximum key length, which is a little below the index limits of PostgreSQL and InnoDB."""
 _COLUMN_DDL_BY_SYNTAX = {

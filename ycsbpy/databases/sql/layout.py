@@ -10,8 +10,6 @@ from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["OWNER_COMMENT", "VERSION_COLUMN", "Column", "KeyIndexInfo", "TableDdlOptions", "TableLayout", "TableName"]
-
 OWNER_COMMENT = "created by ycsbpy"
 """The comment on the key column of a table of records. It proves that ycsbpy may alter the table."""
 VERSION_COLUMN = "ycsbpy_version"

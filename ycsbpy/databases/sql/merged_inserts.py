@@ -35,8 +35,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import SqlStatement
     from ycsbpy.databases.sql.sessions import SqlSession
 
-__all__ = ["LoadBatchTransaction"]
-
 _MAX_BUFFERED_BYTES = 4 << 20
 """The maximum size of the buffered rows. This limits the memory use of the client and of the server's parser."""
 _BYTES_PER_NUMERIC_VALUE = 8

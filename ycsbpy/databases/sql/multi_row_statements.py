@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     ``INSERT``."""
     StatementWithValues = tuple[SqlStatement, Sequence[object]]
 
-__all__ = ["MergeableInsert", "parse_mergeable_insert"]
-
 _INSERT_PATTERN = re.compile(
     r"""(?P<head> \s* insert \s+ into \s+ (?P<table> [\w."`]+ ) \s* (?: \( (?P<columns> [\w\s,"`]* ) \) )?
             \s* values \s* )

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.engine_adapter import SqlPlanner
     from ycsbpy.ops import Result
 
-__all__ = ["SqlNativeEngineAdapter"]
-
 _MAX_CLIENT_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
 """The number of clients per CPU core up to which each client gets its own thread, by database protocol.
 

@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.ops import Result
 
-__all__ = ["CustomSqlAdapter"]
-
 _PLANNED_VALUE_KINDS = (ValueKind.NULL, ValueKind.INTEGER, ValueKind.LARGE_INTEGER, ValueKind.TEXT)
 """In the order of ``Placeholder::oids``."""
 _DEFAULT_OID = 0xFFFFFFFF

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
-__all__ = ["BestEffortQueryRunner"]
-
 T = TypeVar("T")
 
 _NO_RESPONSE_RESULT = Result(Outcome.FAILED, error="unanswered")

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import Dialect
 
-__all__ = ["FieldNames", "YcsbSqlBuilder"]
-
 FieldNames = tuple[str, ...]
 
 _PARAMETER_OVERHEAD_BYTES = 12

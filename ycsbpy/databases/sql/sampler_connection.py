@@ -13,8 +13,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.calls import DatabaseCallRunner
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["MonitoringConnection"]
-
 _SAMPLING_QUERY_TIMEOUT_S = 3600.0
 """A practically unlimited timeout, because the sampler applies its own."""
 

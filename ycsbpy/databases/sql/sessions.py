@@ -28,10 +28,10 @@ from ycsbpy.databases.sql.statements.session_changes import (
     restarts_transaction,
 )
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
+from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.sessions import (
     NO_KEY_VALUE_API_MESSAGE,
     READ_ONLY_HOOK_MESSAGE,
-    UNMEASURED_S,
     Session,
     SessionFactory,
     StatementCountersByText,
@@ -50,8 +50,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.access import KeyValueApi, Transaction
     from ycsbpy.drivers.sessions import ExampleStatement
-
-__all__ = ["OnConnectHook", "SqlSession", "SqlSessionFactory", "SqlTransaction"]
 
 _MIXED_APIS_MESSAGE = "a transaction can use either the key-value API or db.sql; write two transactions"
 _SHARED_SESSION_MESSAGE = (

@@ -20,22 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = [
-    "KEY_COLUMN",
-    "MAX_KEY_LENGTH",
-    "MAX_NAME_BYTES",
-    "NOTES",
-    "SqlConnectionSettings",
-    "check_table_and_field_names",
-    "database_name",
-    "login_properties",
-    "max_value_length",
-    "parse_single_address",
-    "schema_and_table",
-    "split_name_and_options",
-    "sslmode_verification_level",
-]
-
 TlsVerificationLevel = Literal["nothing", "issuer", "name"]
 
 KEY_COLUMN, MAX_KEY_LENGTH = "YCSB_KEY", 64

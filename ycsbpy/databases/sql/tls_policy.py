@@ -10,8 +10,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["crosses_network", "default_sslmode", "explain_cleartext_refusal", "is_tls_waived"]
-
 
 def crosses_network(hosts: Iterable[str]) -> bool:
     """Whether one of these hosts may be another machine. No name is resolved, since its address can change."""

@@ -9,8 +9,6 @@ from ycsbpy.config.database_url import drop_empty_values
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["url_to_properties"]
-
 _OPTION_ALIASES = {
     "dbname": "db",
     "unix_socket": "socket",

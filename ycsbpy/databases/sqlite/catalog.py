@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sqlite.pool import ConnectionPool
     from ycsbpy.drivers.capabilities import JobToValidate
 
-__all__ = ["SqliteCatalog", "error_name", "quote"]
-
 T = TypeVar("T")
 
 _KEY_DEFINITION = "`YCSB_KEY` VARCHAR(64) PRIMARY KEY"

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["SqliteDriver"]
-
 _OK, _NOT_FOUND = Result(Outcome.OK), Result(Outcome.NOT_FOUND)
 _KEY = "CAST(? AS TEXT)"
 _READ = f"SELECT {{columns}} FROM {{table}} WHERE YCSB_KEY = {_KEY}"

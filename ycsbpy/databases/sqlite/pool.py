@@ -12,8 +12,6 @@ from queue import SimpleQueue
 from ycsbpy.config import Config, Kind, Property, Tool
 from ycsbpy.errors import ClusterError
 
-__all__ = ["PROPERTIES", "SYNCHRONOUS", "ConnectionPool"]
-
 SYNCHRONOUS = "normal"  # as in go-ycsb
 _BUSY_TIMEOUT_S = 5  # as in go-ycsb
 _NO_RETRIES = f"SQLite itself waits up to {_BUSY_TIMEOUT_S} s for a lock"

@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mysql.cancel import SessionIdentity
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["GLOBAL_SESSION_ID_QUERY", "TidbStatementToCancel"]
-
 _NODE_IDS_QUERY = "SELECT GROUP_CONCAT(LEFT(ddl_id, 8)) FROM information_schema.tidb_servers_info LIMIT 1"
 """The query for the ids of all TiDB nodes. Each node generates a random id at startup."""
 _CLIENT_ADDRESS_QUERY = "SELECT host FROM information_schema.processlist WHERE id = CONNECTION_ID() LIMIT 1"

@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["ClusterWatcher", "check_same_cluster"]
-
 _QUERY_TIMEOUT_S = 10.0
 _TABLE_IDS_QUERY = """SELECT table_name, tidb_table_id FROM information_schema.tables WHERE table_schema = {schema}
 AND create_options NOT LIKE '%partitioned%' UNION ALL SELECT table_name, tidb_partition_id

@@ -14,8 +14,6 @@ from ycsbpy.databases.mysql.table_design import NONCLUSTERED_KEY_LABEL
 if TYPE_CHECKING:
     from ycsbpy.databases.sql.layout import TableDdlOptions
 
-__all__ = ["ClusteredIndexSetting"]
-
 _CLUSTERED_KEY_LABEL = "a CLUSTERED primary key"
 _CLUSTERED_CLAUSE = " /*T![clustered_index] CLUSTERED */"
 

@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["read_tidb_stats"]
-
 _REPORTED_SETTINGS = (
     *("tidb_txn_mode", "tidb_enable_async_commit", "tidb_enable_1pc", "tidb_enable_prepared_plan_cache"),
     *("tidb_session_plan_cache_size", "tidb_replica_read", "transaction_isolation"),

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
 
-__all__ = ["TidbDatabase"]
-
 
 class TidbDatabase(DatabaseUnderTest):
     _tikv_settings: TikvSettings | None = None

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["DdlJobCollector"]
-
 _DDL_JOBS_QUERY = """SELECT job_id, job_type, state, LOWER(table_name), LOWER(db_name) = LOWER(DATABASE()),
 TIMESTAMPDIFF(MICROSECOND, create_time, NOW(6)), TIMESTAMPDIFF(MICROSECOND, end_time, NOW(6))
 FROM information_schema.ddl_jobs LIMIT 100"""

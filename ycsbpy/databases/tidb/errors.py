@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 
-__all__ = ["ERROR_NAMES", "NOT_APPLIED_CODES", "error_name_if_write_not_applied"]
-
 ERROR_NAMES = {8121: NO_PRIVILEGE_ERROR, 9007: "write_conflict"}
 NOT_APPLIED_CODES = frozenset({8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
 """The TiDB error codes that prove a write was not applied: write conflicts, size limits, schema changes and missing

@@ -11,8 +11,6 @@ from ycsbpy.databases.mysql.connection import int_or_zero
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["TableLimits", "parse_table_limits"]
-
 _DEFAULT_MAX_COLUMNS, _DEFAULT_MAX_ROW_BYTES = 1017, 6 * 2**20
 
 

@@ -20,15 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_info import Store
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = [
-    "NodeMetricDeltas",
-    "node_metric_deltas",
-    "parse_node_metrics",
-    "read_node_metrics",
-    "registered_nodes",
-    "with_tidb_request_times",
-]
-
 _NODE_REGISTRY_PREFIX = "/tidb/server/info/"
 _METRICS_TIMEOUT_S = 3.0
 _TIKV_REQUEST_NAMES = {

@@ -35,8 +35,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = ["check_job_supports_pre_split", "check_server_can_split_regions", "pre_split"]
-
 _STORE_COUNT_QUERY = (
     "SELECT COUNT(*) FROM information_schema.tikv_store_status "
     "WHERE store_state_name = 'Up' AND COALESCE(CAST(label AS CHAR), '') NOT LIKE '%tiflash%'"

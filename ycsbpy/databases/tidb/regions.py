@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = ["RegionWatcher", "count_regions"]
-
 _POLL_INTERVAL_S, _MAX_TABLE_POLLS_PER_SECOND = 2.0, 5
 _THREAD_JOIN_TIMEOUT_S = 1.0
 _MAX_REGION_SAMPLES = 240

@@ -25,18 +25,6 @@ from ycsbpy.measure.waits import SessionActivity
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-__all__ = [
-    "SummaryRow",
-    "fully_scanned_table",
-    "parse_rows",
-    "reads_many_rows",
-    "row_deltas",
-    "sql_to_fetch_execution_plans",
-    "sum_benchmark_statement_stats",
-    "summary_query",
-    "uncacheable_plan_reasons",
-]
-
 _COLUMNS_WITH_AVERAGES = {
     "reading_ns": "avg_process_time + avg_wait_time",
     "writing_ns": "avg_prewrite_time + avg_commit_time",

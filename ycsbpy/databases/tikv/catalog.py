@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Result, Row
 
-__all__ = ["METADATA_TABLE", "TikvCatalog"]
-
 METADATA_TABLE = "ycsbpy.tables"
 """The table in which ycsbpy stores metadata about its benchmark tables.
 

@@ -10,8 +10,6 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-__all__ = ["CLIENTS_PER_CONNECTION", "StoreSize", "choose_connections", "choose_threads"]
-
 CLIENTS_PER_CONNECTION = 16
 """So many requests in flight keep a gRPC thread of a store busy."""
 _CLIENTS_PER_THREAD = 64

@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.deletion import DeletionStats
 
-__all__ = ["reclaim_space"]
-
 _ROCKSDB_DATA_KEY_PREFIX = b"z"
 """The prefix of all data in a store's RocksDB."""
 _MIN_TABLE_BYTES_TO_COMPACT = 10_000_000

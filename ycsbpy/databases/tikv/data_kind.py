@@ -17,8 +17,6 @@ from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 if TYPE_CHECKING:
     from ycsbpy.databases.tikv.raw_client import RawKvClient
 
-__all__ = ["is_mvcc_key", "raw_txn_mismatch_error", "reject_mixing_raw_and_txn"]
-
 _TIMESTAMP_BYTES = 8
 
 

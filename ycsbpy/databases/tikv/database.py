@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher
 
-__all__ = ["TikvDatabase"]
-
 _PYTHON_DRIVER = SelectedDriver("python", TikvPythonDriver)
 _DEFAULT_MAX_RAFT_ENTRY_BYTES = 8 * 2**20
 """TiKV's default ``raftstore.raft-entry-max-size``."""

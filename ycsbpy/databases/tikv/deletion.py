@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     _SelectKeys = Callable[[list[bytes]], Awaitable[list[bytes]]]
     _Ranges = deque[tuple[bytes, bytes]]
 
-__all__ = ["DeletionStats", "KeyDeleter", "open_key_deleter"]
-
 KEYS_PER_PAGE = 10_000
 MAX_CONCURRENT_REGIONS = 16
 _KEYS_PER_REQUEST = 256

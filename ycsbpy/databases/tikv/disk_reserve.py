@@ -17,14 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.databases.tikv.pd_directory import Disk
 
-__all__ = [
-    "MIN_RESERVE_FRACTION",
-    "NO_RESERVED_SPACE",
-    "ReservedDiskSpace",
-    "compute_reserved_disk_space",
-    "fetch_reserved_disk_space",
-]
-
 MIN_RESERVE_FRACTION = 0.05
 """The minimum fraction of its disk that a TiKV store keeps free, unless ``storage.reserve-space`` is 0."""
 _DEFAULT_RESERVE_BYTES = 5 * GIB

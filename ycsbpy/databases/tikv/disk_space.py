@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import PhaseProgress
 
-__all__ = ["DiskSpaceMonitor", "check_free_space", "watch_disks"]
-
 DISK_POLL_INTERVAL_S = 1.0
 _NEGLIGIBLE_FRACTION_OF_FREE_SPACE = 0.1
 """A data load counts as small if it needs less than this fraction of a store's usable free space.

@@ -48,8 +48,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.ops import Operation, Row
 
-__all__ = ["OPEN_SECONDS", "RETRY_SECONDS", "TikvDriver"]
-
 OPEN_SECONDS = 10.0
 """The timeout for connecting to the cluster. While waiting for a leader election, ``tikv.timeout`` applies if it is
 longer."""

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import TikvLoadGenerator
     from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 
-__all__ = ["BackgroundNativeEngine", "TikvEngine"]
-
 
 class TikvEngine(NativeLoadGenerator):
     def __init__(self, engine: TikvLoadGenerator, driver: TikvPythonDriver, table: str) -> None:

@@ -32,24 +32,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
-__all__ = [
-    "CONNECT_FAILED_PATTERN",
-    "LOCK_LOST_FAILURE",
-    "LOST_RESPONSE_FAILURE",
-    "PD_UNREACHABLE_FAILURE",
-    "WRITE_CONFLICT",
-    "WRITE_OUTCOME_BY_GRPC_STATUS",
-    "WRITE_OUTCOME_BY_REGION_ERROR",
-    "Failure",
-    "WriteOutcome",
-    "classify_grpc_status",
-    "classify_key_error",
-    "classify_region_error",
-    "classify_store_error",
-    "result_from_failures",
-    "snake_case",
-]
-
 
 class WriteOutcome(enum.IntEnum):
     """How certainly an error shows that a write was not applied."""

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import TikvSettings
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["Cluster", "find_or_start_cluster"]
-
 
 @dataclass(slots=True)
 class Cluster:

@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.measure.problems import Problem
 
-__all__ = ["ClusterSafetyChecker"]
-
 _CLUSTER_SAFETY_CHECK_TIMEOUT_S, _ADVISORY_CHECK_TIMEOUT_S = 10.0, 1.0
 """The timeouts for querying the cluster during a safety check.
 

@@ -15,14 +15,6 @@ from dataclasses import dataclass
 
 from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 
-__all__ = [
-    "DEFAULT_KEYSPACE",
-    "MAX_KEYSPACE_ID",
-    "TIDB_RESERVED_TABLES",
-    "KeyCodec",
-    "is_tidb_key",
-]
-
 DEFAULT_KEYSPACE = "DEFAULT"
 """The keyspace that exists in every cluster. Its number is 0."""
 

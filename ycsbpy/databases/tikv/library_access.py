@@ -28,8 +28,6 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Container, Iterable, Mapping, Sequence
 
-__all__ = ["RawKeyValueApi", "RawKvClientProtocol", "TikvTransactionProtocol", "TxnClientProtocol", "TxnKeyValueApi"]
-
 ResultT = TypeVar("ResultT")
 
 _REGION_INDEPENDENT_ERRORS = frozenset({"ttl_not_enabled", "invalid_cf", "api_version_not_matched", "invalid_key_mode"})

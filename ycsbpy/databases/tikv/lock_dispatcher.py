@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import TikvLoadGenerator
     from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockResolver
 
-__all__ = ["LockRequestDispatcher"]
-
 _POLL_TIMEOUT_NS = 200_000_000
 
 LockRequestId = tuple[int, int, int, int]

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from concurrent.futures import Future
 
-__all__ = ["LockResolution", "LockResolver", "LockState"]
-
 
 class LockState(IntEnum):
     """The outcome of resolving a lock, which determines how the blocked request is retried."""

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import TikvLoadGenerator
     from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
-__all__ = ["PdLookupThread"]
-
 _POLL_TIMEOUT_NS = 200_000_000
 
 

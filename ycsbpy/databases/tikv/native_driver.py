@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.config import TikvSettings
 
-__all__ = ["TikvNativeDriver"]
-
 
 class _TikvEngineAdapter(NativeEngineAdapter):
     def __init__(self, driver: TikvNativeDriver) -> None:

@@ -25,17 +25,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
 
-__all__ = [
-    "CHANNEL_OPTIONS",
-    "InFlightPdCalls",
-    "PdClient",
-    "PdResponseError",
-    "UnimplementedError",
-    "UnparsedResponse",
-    "credentials",
-    "read_pem",
-]
-
 ResponseT = TypeVar("ResponseT", bound="Message | UnparsedResponse")
 
 CHANNEL_OPTIONS = (

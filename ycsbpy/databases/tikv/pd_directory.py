@@ -34,8 +34,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
 
-__all__ = ["Disk", "PdDirectory", "Peer", "RegionPeers", "RegionRoute", "accepts_connections", "is_tiflash"]
-
 _STORE_ADDRESS_CACHE_TTL_S = 1.0
 """How long the address of a store is cached. PD is queried for each store at most once in this time, and only during
 lookups of Regions."""

@@ -34,8 +34,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.workload.base import Workload
 
-__all__ = ["check_pre_split_supported", "pre_split", "split_and_scatter", "split_at_keys"]
-
 _PD_SPLIT_OPERATOR_TIMEOUT_S = 10.0
 _POLL_INTERVAL_S = 0.2
 _SCATTER_RETRIES = 6

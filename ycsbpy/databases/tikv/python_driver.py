@@ -16,7 +16,8 @@ from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, snake_case
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.pd_client import PdClient, credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
+from ycsbpy.databases.tikv.raw_client import RawKvClient
+from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.databases.tikv.txn.client import TxnClient
 from ycsbpy.databases.tikv.txn.commit import CommitOptions
 from ycsbpy.databases.tikv.txn.lock_thread import LockResolverThread
@@ -30,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.lock_resolver import LockResolver
     from ycsbpy.drivers.access import KeyValueApi
-
-__all__ = ["TikvPythonDriver", "check_table", "new_calls"]
 
 _API_VERSIONS = {"V1": 0, "V1TTL": 0, "V2": 2}
 """The API version to set in requests. Clusters with V1TTL accept only requests with V1."""

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.keyspace import KeyCodec
     from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
-__all__ = ["CallFailed", "RawKvClient"]
-
 
 class RawKvClient(RegionClient):
     """A client for TiKV's raw API, bound to one event loop.

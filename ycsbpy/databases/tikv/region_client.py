@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.keyspace import KeyCodec
     from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionRoute
 
-__all__ = ["MAX_SCAN_ROWS", "CallFailed", "KeysSpanRegionsError", "RegionClient", "StoreRpc", "connect"]
-
 ResponseT = TypeVar("ResponseT", bound=Message)
 
 MAX_SCAN_ROWS = 10_240

@@ -50,7 +50,6 @@ from ycsbpy.databases.tikv.errors import (
     LOCK_LOST_FAILURE,
     LOST_RESPONSE_FAILURE,
     PD_UNREACHABLE_FAILURE,
-    WRITE_CONFLICT,
     Failure,
     WriteOutcome,
     classify_grpc_status,
@@ -62,9 +61,9 @@ from ycsbpy.databases.tikv.errors import (
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
-from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
-from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS
-from ycsbpy.drivers.access import CONFLICT_ERRORS, KeyValueApi, Pair, UncommittedWrites
+from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS, CallFailed
+from ycsbpy.drivers.access import CONFLICT_ERRORS, WRITE_CONFLICT, KeyValueApi, Pair
+from ycsbpy.drivers.write_overlay import UncommittedWrites
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import format_count
@@ -74,8 +73,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.config import TikvSettings
-
-__all__ = ["TikvClientDriver", "text_failure"]
+    from ycsbpy.databases.tikv.raw_client import RawKvClient
 
 _FIRST_BACKOFF_NS = 2_000_000
 _MAX_CONCURRENT_CONNECTS = 8

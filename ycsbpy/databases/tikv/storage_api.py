@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.errors import Failure
     from ycsbpy.databases.tikv.region_client import RegionClient
 
-__all__ = ["check_api_version", "probe_whether_ttl_disabled"]
-
 _API_VERSION_PATTERN = re.compile(r"storage(?:_api_version)?: (V\w+)")
 """Extracts the store's API version from the error message of a raw or transactional call."""
 _NONEXISTENT_CF = "ycsbpy-asks-about-ttl"

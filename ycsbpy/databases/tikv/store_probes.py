@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.pd_directory import RegionRoute
 
-__all__ = ["StoreSurvey", "can_elect_new_leader", "find_unavailable_stores", "survey_stores"]
-
 _RESPONSE_TIMEOUT_S = 2.0
 _PATIENT_TIMEOUT_S = 5.0
 """The timeout for a decision that refuses a job, because a store that is only busy must not cause that."""

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.observe.pd_http import StoreView
 
-__all__ = ["fetch_store_size"]
-
 _MAX_STORES_ASKED = 16
 _SETTINGS_TIMEOUT_S = 2.0
 _METRICS_TIMEOUT_S = 10.0

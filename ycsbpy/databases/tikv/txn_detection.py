@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.region_client import RegionClient
 
-__all__ = ["TxnDataSearchResult", "detect_txn_data"]
-
 _TXN_DATA_SEARCH_TIMEOUT_S = 0.7
 _MAX_REGIONS_IN_FIRST_PD_QUERY, _REGIONS_PER_PAGE, _MAX_SAMPLED_KEY_PREFIXES = 1024, 8, 24
 _KEY_PREFIX_LENGTHS_TO_SAMPLE = (1, 8)

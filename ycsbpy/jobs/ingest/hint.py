@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
-__all__ = ["IngestHint", "would_ingest_help"]
-
 _LONG_LOAD_S = 60
 _MIN_SECONDS_TO_ESTIMATE = 3
 

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import RunPhaseArguments
 
-__all__ = ["run_in_key_order"]
-
 _RECORDS_PER_RANGE = 50_000
 """``--resume`` repeats the range that was being written."""
 _MIN_RANGES, _MAX_RANGES = 64, 20_000

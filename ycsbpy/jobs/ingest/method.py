@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
     from ycsbpy.jobs.running_job import RunningJob
 
-__all__ = ["check_job_can_be_ingested", "choose_ingest_method", "why_job_cannot_be_ingested"]
-
 _FOR_FILES = IngestBatches(max_records=1, clients=1)
 """The defaults of the two properties. The stores decide how many files are in flight."""
 

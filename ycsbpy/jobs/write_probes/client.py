@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.ops import Result
 
-__all__ = ["ProbeClient", "probe_key"]
-
 _MAX_THREADS = 256
 _KEYS_PER_BATCH = 1000
 _CONCURRENT_CALLS = 32

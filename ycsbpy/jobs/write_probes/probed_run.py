@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     _Step = Callable[[ProbeClient, Callable[[], None]], Awaitable[None]]
     """Work on the probes' table. It calls its second argument whenever it has made progress."""
 
-__all__ = ["ProbedRun"]
-
 _FLAG = "--check-writes"
 _PATIENCE_S = 30.0
 """How long a step may go without progress, and how long it is repeated after its first failure."""

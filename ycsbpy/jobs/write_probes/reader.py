@@ -20,8 +20,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.write_probes.client import ProbeClient
 
-__all__ = ["ProbeReader"]
-
 _MAX_SPANS = 20
 _SAME_SPAN_S = 3.0
 """Missing probes form one span if they are this close, because a shard loses only its own share of them."""

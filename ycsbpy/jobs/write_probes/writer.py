@@ -13,8 +13,6 @@ from ycsbpy.jobs.write_probes.client import probe_key
 if TYPE_CHECKING:
     from ycsbpy.jobs.write_probes.client import ProbeClient
 
-__all__ = ["MAX_IN_FLIGHT", "ProbeWriter"]
-
 MAX_IN_FLIGHT = 8
 """Each probe in flight may hold a connection, so their number must not grow with the length of a stall."""
 _INTERVAL_S = 0.05

@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Impact, Period
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["with_client_limits"]
-
 _MIN_BUSY_SHARE = 0.8
 """All clients were waiting if their operations fill this share of the downtime."""
 _MIN_FAILURE_SHARE = 0.1

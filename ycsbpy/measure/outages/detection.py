@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["with_impacts"]
-
 _MAX_OUTAGES = 100
 _SAME_OUTAGE_NS = 2 * NS_PER_SECOND
 

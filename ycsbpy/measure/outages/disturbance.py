@@ -23,17 +23,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.window_index import TimeSeriesCache
 
-__all__ = [
-    "CALM_S",
-    "STEADY_PERIODS_TO_RECOVER",
-    "DisturbanceEnd",
-    "NormalLevel",
-    "find_end_of_disturbance",
-    "find_outages",
-    "most_by_chance",
-    "steady_windows_before",
-]
-
 STEADY_PERIODS_TO_RECOVER = 5
 """A throughput that stays low for this many steady periods after an operation counts as its new level."""
 CALM_S = 10.0

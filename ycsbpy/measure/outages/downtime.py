@@ -21,16 +21,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.window_index import TimeSeriesCache
 
-__all__ = [
-    "MIN_FREQUENT_RATE",
-    "OUTAGE_NS",
-    "Downtime",
-    "DowntimeMeter",
-    "Stretch",
-    "join_stretches",
-    "shortest_downtime_ns",
-]
-
 MIN_FREQUENT_RATE = 10
 """An operation is frequent if it succeeded this often per second in the steady period."""
 OUTAGE_NS = NS_PER_SECOND

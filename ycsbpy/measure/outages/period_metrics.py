@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.window_index import TimeSeriesCache
 
-__all__ = ["has_one_rate", "judge_period", "measure_impacts", "windows_of_operation", "windows_of_period"]
-
 _WORST_S = 10
 _MIN_RATE_CHANGE = 0.01
 _PERCENTILES = {"p50_ns": 50, "p99_ns": 99}

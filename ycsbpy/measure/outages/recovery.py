@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.windows import Window
 
-__all__ = ["measure_recovery"]
-
 _WINDOWS_UNTIL_SLOWDOWN = 6
 """Errors that are too few for an outage are blamed only for a dip within so many windows."""
 

@@ -25,15 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import LivenessProbe
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "describe_servers_in_stalls",
-    "find_stalls",
-    "has_outage",
-    "has_slow_scenario_code",
-    "stall_warning",
-    "total_stall_ns",
-]
-
 
 _MIN_STALL_NS = 0.9 * NS_PER_SECOND
 _MIN_STALL_TO_LATENCY_RATIO = 10

@@ -13,8 +13,6 @@ from ycsbpy.ops import TOTAL
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["list_downtimes_ns"]
-
 _USUAL_WAIT_IN_MEDIANS = 3
 """Clients that are all busy with a slow kind of operation leave gaps of up to so many of its median latencies."""
 

@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.outages.downtime import Stretch
 
-__all__ = ["UsualPauses"]
-
 
 class UsualPauses:
     """The length and the spacing of the pauses in a steady period. It takes two of them to make a habit."""

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.windows import Window
 
-__all__ = ["Cohort", "find_calm_cohorts", "find_final_queue_ns", "slice_latencies"]
-
 _FIRST_WINDOWS = 60
 _MAX_COHORTS = 10
 _MIN_SHARE_OF_LARGEST_COHORT = 0.25

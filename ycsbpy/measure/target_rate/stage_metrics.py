@@ -18,8 +18,6 @@ from ycsbpy.ops import TOTAL
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["RateStageMetrics", "compute_metrics_per_rate_stage", "list_stage_spans", "mean_target_rate"]
-
 
 @dataclass(frozen=True, slots=True)
 class RateStageMetrics:

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.target_rate.normal_latency import Cohort
     from ycsbpy.measure.windows import Window, WindowSeries
 
-__all__ = ["TargetLag", "has_dropped_too_many", "measure_target_lag"]
-
 _MISSED_SHARE = 0.98
 _MIN_MISSED_NS = 100_000_000
 _CHANCE_DEVIATIONS = 3

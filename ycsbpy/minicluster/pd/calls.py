@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.rpc import Context, UnaryHandler
 
-__all__ = ["CallError", "CallFactory", "convert_known", "parse"]
-
 Request = TypeVar("Request", bound=Message)
 Converted = TypeVar("Converted")
 Source = TypeVar("Source")

@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.steps import Step
     from ycsbpy.minicluster.placement.view import RegionInfo
 
-__all__ = ["command"]
-
 
 def command(cluster_id: int, info: RegionInfo, step: Step) -> pdpb.RegionHeartbeatResponse:
     """The command for the leader of ``info``. Like PD with joint consensus, all changes of peers use

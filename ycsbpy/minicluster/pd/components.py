@@ -12,8 +12,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.state import ClusterState
     from ycsbpy.proto import pdpb_pb2 as pdpb
 
-__all__ = ["Pd"]
-
 
 @dataclass(frozen=True, slots=True)
 class Pd:

@@ -18,15 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.storage import Storage
     from ycsbpy.minicluster.placement.settings import Schedule
 
-__all__ = [
-    "BALANCE_LEADER_BATCH",
-    "SCHEDULERS",
-    "Configuration",
-    "ConfigurationError",
-    "duration_text",
-    "parse_duration",
-]
-
 Json: TypeAlias = dict[str, Any]
 
 

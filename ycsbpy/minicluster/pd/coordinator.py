@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.steps import Step
     from ycsbpy.minicluster.placement.view import RegionInfo
 
-__all__ = ["Coordinator"]
-
 log = logging.getLogger(__name__)
 
 IDLE_INTERVAL_NS = NS_PER_SECOND

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
 
-__all__ = ["FOR_EVER", "GC_WORKER", "GcPoints", "GcPointsError", "ServicePoint"]
-
 GC_WORKER = "gc_worker"
 FOR_EVER = (1 << 63) - 1
 

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.state import ClusterState
     from ycsbpy.minicluster.rpc import Context, UnaryHandler
 
-__all__ = ["GcService"]
-
 SAFE_POINT_KEY = b"/tidb/store/gcworker/saved_safe_point"
 
 

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.rpc import Context
 
-__all__ = ["GlobalConfig"]
-
 ROOT = "/global/config/"
 
 

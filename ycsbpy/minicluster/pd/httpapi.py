@@ -27,8 +27,6 @@ from ycsbpy.webserver import Handler, Request, Response, Route, make_router
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.components import Pd
 
-__all__ = ["handler"]
-
 BASE = "/pd/api/v1"
 NOT_BOOTSTRAPPED = "[PD:cluster:ErrNotBootstrapped]TiKV cluster not bootstrapped, please start TiKV first"
 

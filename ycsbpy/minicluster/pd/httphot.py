@@ -12,8 +12,6 @@ if TYPE_CHECKING:
     from ycsbpy.proto.pdpb_pb2 import StoreStats
     from ycsbpy.webserver import Handler, Request, Response, Route
 
-__all__ = ["hot_routes"]
-
 FLOWS = {
     # PD's name → the field of the store's statistics; each of our raw commands is of one key
     "bytes-write-rate": "bytes_written",

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.view import RegionInfo
     from ycsbpy.proto import pdpb_pb2 as pdpb
 
-__all__ = ["member", "plain", "region", "region_stats", "size", "store", "timestamp"]
-
 Json: TypeAlias = dict[str, Any]
 
 ROLE_NAMES = {

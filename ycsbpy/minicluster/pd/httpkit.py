@@ -9,22 +9,6 @@ from typing import Any, TypeAlias
 
 from ycsbpy.webserver import Request, Response
 
-__all__ = [
-    "Json",
-    "RequestError",
-    "amount",
-    "flagged",
-    "integer",
-    "json_body",
-    "json_response",
-    "key_of",
-    "natural",
-    "naturals",
-    "number",
-    "path_number",
-    "required_number",
-]
-
 Json: TypeAlias = Any
 
 MAX_U64_DIGITS = 20

@@ -11,8 +11,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.components import Pd
     from ycsbpy.webserver import Request, Response, Route
 
-__all__ = ["resolved_routes", "safe_point_routes"]
-
 PERSIST_INTERVAL = "1s"
 
 

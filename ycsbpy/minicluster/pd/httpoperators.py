@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.view import RegionInfo
     from ycsbpy.webserver import Request, Response, Route
 
-__all__ = ["operator_routes"]
-
 STATUS_NUMBERS = {Status.RUNNING: 1, Status.SUCCESS: 2, Status.CANCEL: 3, Status.REPLACE: 4, Status.TIMEOUT: 6}
 ENDINGS = {Status.SUCCESS: "finished", Status.CANCEL: "canceled", Status.REPLACE: "replaced", Status.TIMEOUT: "timeout"}
 KINDS = {"leader": Kind.LEADER, "region": Kind.REGION, "admin": Kind.ADMIN, "replica": Kind.REPLICA}

@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.view import RegionInfo
     from ycsbpy.webserver import Handler, Request, Response, Route
 
-__all__ = ["region_of", "region_problems", "region_routes"]
-
 DEFAULT_LIMIT = 16
 MAX_LIMIT = 10_240
 DEFAULT_RETRIES = 5

@@ -13,8 +13,6 @@ from ycsbpy.webserver import Handler, Request, Response, Route
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.components import Pd
 
-__all__ = ["schedule_routes"]
-
 SECTIONS = {"schedule": "schedule", "replicate": "replication", "pd-server": "pd-server"}
 
 

@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.state import StoreInfo
     from ycsbpy.webserver import Request, Response, Route
 
-__all__ = ["store_limits", "store_routes"]
-
 REMOVING = "removing"
 STATE_NAMES = ("Up", "Disconnected", "Down", "Offline", "Tombstone")
 

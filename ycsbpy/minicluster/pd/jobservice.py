@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.rpc import UnaryHandler
 
-__all__ = ["JobService"]
-
 STATUSES = {
     Status.RUNNING: pdpb.RUNNING,
     Status.SUCCESS: pdpb.SUCCESS,

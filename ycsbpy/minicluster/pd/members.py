@@ -5,8 +5,6 @@ from __future__ import annotations
 from ycsbpy.minicluster.model import COMPATIBLE_VERSION
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
-__all__ = ["only_member"]
-
 
 def only_member(name: str, member_id: int, address: str, deploy_path: str = "", release: str = "0") -> pdpb.Member:
     """The member at ``address`` (host:port), to which clients connect. ``release`` is the version of ycsbpy."""

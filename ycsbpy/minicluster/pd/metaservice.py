@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.metastore import Event, Item, MetaStore
     from ycsbpy.minicluster.rpc import Context, StreamHandler, UnaryHandler
 
-__all__ = ["MetaService"]
-
 SERVICE = "/meta_storagepb.MetaStorage/"
 CONTROLLER_KEY = b"resource_group/controller"
 _REQUEST_UNIT = {

@@ -15,19 +15,6 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable, Iterator, Sequence
 
-__all__ = [
-    "NO_END",
-    "Change",
-    "Event",
-    "ForgottenError",
-    "Found",
-    "Item",
-    "KeptItems",
-    "MetaStore",
-    "MetaStoreError",
-    "inside",
-]
-
 NO_END = b"\0"
 """The end of a range that has none."""
 

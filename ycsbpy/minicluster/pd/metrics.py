@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.pd.components import Pd
 
-__all__ = ["exposition"]
-
 STATES = {"up": "Up", "disconnected": "Disconnected", "down": "Down", "offline": "Offline", "tombstone": "Tombstone"}
 MIB = 1 << 20
 

@@ -15,8 +15,6 @@ import asyncio
 import logging
 from typing import cast
 
-__all__ = ["PortMultiplexer"]
-
 log = logging.getLogger(__name__)
 
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"

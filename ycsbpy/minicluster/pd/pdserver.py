@@ -32,8 +32,6 @@ from ycsbpy.minicluster.rpc import Router, health_routes, server_options
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-__all__ = ["PdOptions", "new_cluster_id", "serve"]
-
 GRPC_SOCKET = "pd-grpc.sock"
 HTTP_SOCKET = "pd-http.sock"
 BACKLOG = 1024

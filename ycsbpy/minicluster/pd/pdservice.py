@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.streams import HeartbeatStreams
     from ycsbpy.minicluster.rpc import Context, StreamHandler, UnaryHandler
 
-__all__ = ["PdService"]
-
 log = logging.getLogger(__name__)
 
 MAX_SPLIT_COUNT = 1 << 16

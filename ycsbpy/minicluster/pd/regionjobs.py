@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.coordinator import Coordinator
     from ycsbpy.minicluster.placement.view import RegionInfo
 
-__all__ = ["JobError", "RegionJobs", "ScatterResult", "SplitResult"]
-
 MAX_RETRIES = 30
 POLL_NS = NS_PER_SECOND // 10
 SPLIT_TIMEOUT_NS = 60 * NS_PER_SECOND

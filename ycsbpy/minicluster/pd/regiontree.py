@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.model import Region
     from ycsbpy.minicluster.placement.view import RegionInfo
 
-__all__ = ["RegionTree", "StaleRegionError"]
-
 
 class StaleRegionError(Exception):
     """A report about a Region is older than what PD knows."""

@@ -7,8 +7,6 @@ from typing import NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 
-__all__ = ["Progress", "Removals"]
-
 
 class Progress(NamedTuple):
     """With PD's names: a share from 0 to 1, MiB per second, and the largest float if nothing moves."""

@@ -12,8 +12,6 @@ from ycsbpy.proto import pdpb_pb2 as pdpb
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.regiontree import RegionTree
 
-__all__ = ["fill_region", "fill_scanned", "query_regions", "report_from_pb"]
-
 RegionMessage: TypeAlias = pdpb.GetRegionResponse | pdpb.RegionResponse | pdpb.Region
 
 

@@ -28,17 +28,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.proto import pdpb_pb2 as pdpb
 
-__all__ = [
-    "DOWN_AFTER_NS",
-    "ClusterState",
-    "ErrorType",
-    "PdError",
-    "StateSink",
-    "StoreInfo",
-    "StoreLoad",
-    "StoredState",
-]
-
 DISCONNECTED_AFTER_NS = 20 * NS_PER_SECOND
 DOWN_AFTER_NS = 30 * 60 * NS_PER_SECOND
 

@@ -14,8 +14,6 @@ from ycsbpy.proto import pdpb_pb2 as pdpb
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-__all__ = ["HeartbeatStream", "HeartbeatStreams"]
-
 
 class HeartbeatStream:
     """The outgoing messages of one stream: a bounded queue, and a keep-alive message after a minute without any."""

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
 
-__all__ = ["LOGICAL_BITS", "MAX_LOGICAL", "Timestamp", "TimestampOracle"]
-
 LOGICAL_BITS = 18
 MAX_LOGICAL = 1 << LOGICAL_BITS
 

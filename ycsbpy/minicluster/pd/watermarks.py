@@ -10,8 +10,6 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-__all__ = ["UNKNOWN_TS", "Watermarks"]
-
 UNKNOWN_TS = (1 << 64) - 1
 """The resolved timestamp of a store that is unknown or has no leaders."""
 

@@ -28,8 +28,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.placement.view import Cluster, RegionInfo, StoreView
 
-__all__ = ["BALANCE_LEADER", "BALANCE_REGION", "Sampler", "balance_leader", "balance_region"]
-
 BALANCE_REGION = "balance-region-scheduler"
 BALANCE_LEADER = "balance-leader-scheduler"
 EMPTY_MIB = 1

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.model import Peer
     from ycsbpy.minicluster.placement.view import Cluster, RegionInfo, StoreView
 
-__all__ = ["check_region"]
-
 
 def check_region(cluster: Cluster, info: RegionInfo) -> Operator | None:
     """The most urgent operator for a Region, or ``None``. The caller must check that the Region has no running

@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.steps import Step
     from ycsbpy.minicluster.placement.view import RegionInfo
 
-__all__ = ["OperatorController"]
-
 RESEND_NS = 2 * NS_PER_SECOND
 MAX_ENDED = 4096
 """Number of ended operators to keep."""

@@ -10,15 +10,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.settings import Schedule
     from ycsbpy.minicluster.placement.view import Cluster, RegionInfo, StoreView
 
-__all__ = [
-    "can_add_leader",
-    "can_add_replica",
-    "can_remove_leader",
-    "can_remove_replica",
-    "is_healthy",
-    "is_replicated",
-]
-
 
 def can_add_replica(store: StoreView, schedule: Schedule, *, urgent: bool = False) -> bool:
     """Whether the store can receive a replica. ``urgent`` ignores the store limit."""

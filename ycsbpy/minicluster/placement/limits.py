@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-__all__ = ["StoreLimits", "cost"]
-
 SMALL_REGION_MIB = 20
 NS_PER_MINUTE = 60_000_000_000
 

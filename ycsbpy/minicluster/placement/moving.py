@@ -11,8 +11,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.model import Role
     from ycsbpy.minicluster.placement.view import Cluster, RegionInfo
 
-__all__ = ["move_replicas"]
-
 
 def move_replicas(
     cluster: Cluster,

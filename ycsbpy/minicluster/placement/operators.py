@@ -31,18 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.model import Peer
     from ycsbpy.minicluster.placement.view import RegionInfo
 
-__all__ = [
-    "ImpossibleError",
-    "Kind",
-    "Operator",
-    "Priority",
-    "Status",
-    "leave_joint",
-    "move",
-    "split",
-    "transfer_leader",
-]
-
 
 class ImpossibleError(Exception):
     """The requested change of a Region is not possible."""

@@ -20,8 +20,6 @@ from ycsbpy.minicluster.placement.operators import ImpossibleError, Kind, Operat
 if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.view import Cluster, RegionInfo
 
-__all__ = ["SCATTER", "Groups", "Spread", "scatter"]
-
 SCATTER = "scatter-region"
 GROUP_TTL_NS = 180 * NS_PER_SECOND
 

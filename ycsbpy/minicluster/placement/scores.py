@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.view import StoreView
 
-__all__ = ["leader_score", "region_score"]
-
 MIN_WEIGHT = 1e-6
 
 

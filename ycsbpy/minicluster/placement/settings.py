@@ -5,8 +5,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-__all__ = ["PLAYGROUND", "Schedule"]
-
 
 @dataclass(frozen=True, slots=True)
 class Schedule:

@@ -18,18 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.model import Peer
     from ycsbpy.minicluster.placement.view import RegionInfo
 
-__all__ = [
-    "AddLearner",
-    "DemoteVoter",
-    "EnterJoint",
-    "LeaveJoint",
-    "PromoteLearner",
-    "RemovePeer",
-    "SplitRegion",
-    "Step",
-    "TransferLeader",
-]
-
 
 def _role(info: RegionInfo, peer_id: int) -> Role | None:
     return next((peer.role for peer in info.region.peers if peer.id == peer_id), None)

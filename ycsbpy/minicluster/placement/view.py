@@ -12,8 +12,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.model import Peer, Region
     from ycsbpy.minicluster.placement.settings import Schedule
 
-__all__ = ["Cluster", "DownPeer", "RegionInfo", "StoreView"]
-
 MIB = 1 << 20
 
 

@@ -24,8 +24,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.raft.messages import ConfChangeSingle, ConfChangeV2
 
-__all__ = ["Configuration", "after", "check", "enter_joint", "leave_joint", "simple"]
-
 _NOBODY: frozenset[int] = frozenset()
 
 

@@ -12,8 +12,6 @@ from dataclasses import dataclass
 from ycsbpy.minicluster.raft.errors import RaftConfigError
 from ycsbpy.minicluster.raft.messages import NO_LIMIT, NO_NODE
 
-__all__ = ["Config", "ReadOnlyOption"]
-
 
 class ReadOnlyOption(enum.IntEnum):
     """How a leader confirms that it still leads before it answers ``RawNode.read_index``."""

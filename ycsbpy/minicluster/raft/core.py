@@ -11,8 +11,6 @@ from typing import Final
 from ycsbpy.minicluster.raft.election import ANSWER_TO, Election
 from ycsbpy.minicluster.raft.messages import CAMPAIGN_TRANSFER, NO_NODE, VOTE_REQUESTS, Message, MessageType, Role
 
-__all__ = ["Raft"]
-
 _FROM_LEADER: Final = frozenset({MessageType.APPEND, MessageType.HEARTBEAT, MessageType.SNAPSHOT})
 
 _FOLLOWER: Final[dict[int, str]] = {

@@ -18,8 +18,6 @@ from ycsbpy.minicluster.raft.messages import CAMPAIGN_TRANSFER, NO_NODE, Message
 from ycsbpy.minicluster.raft.progress import ProgressState
 from ycsbpy.minicluster.raft.quorum import VoteResult
 
-__all__ = ["ANSWER_TO", "Election"]
-
 ANSWER_TO: Final = {
     MessageType.REQUEST_VOTE: MessageType.REQUEST_VOTE_RESPONSE,
     MessageType.REQUEST_PRE_VOTE: MessageType.REQUEST_PRE_VOTE_RESPONSE,

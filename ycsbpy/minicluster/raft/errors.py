@@ -17,18 +17,6 @@ from __future__ import annotations
 
 from ycsbpy.errors import ClusterError
 
-__all__ = [
-    "CompactedError",
-    "ConfChangeError",
-    "LogCorruptionError",
-    "ProposalDroppedError",
-    "RaftConfigError",
-    "RaftError",
-    "StorageError",
-    "TemporarilyUnavailableError",
-    "UnavailableError",
-]
-
 
 class RaftError(ClusterError):
     """Base class of all errors of the Raft package."""

@@ -18,8 +18,6 @@ from __future__ import annotations
 
 from collections import deque
 
-__all__ = ["Lease"]
-
 _MAX_SEND_TIMES = 1024
 """Maximum number of send times kept of each kind. If there are more, the lease is only renewed later."""
 

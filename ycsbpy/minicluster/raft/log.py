@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.raft.messages import Entry, Snapshot
     from ycsbpy.minicluster.raft.storage import Storage
 
-__all__ = ["Handover", "RaftLog"]
-
 
 class Handover:
     """A write in progress: what one ``Ready`` gave the caller to write."""

@@ -18,8 +18,6 @@ from ycsbpy.minicluster.raft.reads import Reads
 if TYPE_CHECKING:
     from ycsbpy.minicluster.raft.messages import ConfChangeV2, ConfState
 
-__all__ = ["Membership"]
-
 
 class Membership(Reads):
     """Adds proposals and configuration changes."""

@@ -13,33 +13,6 @@ import enum
 from dataclasses import dataclass, field
 from typing import Final, Protocol
 
-__all__ = [
-    "CAMPAIGN_TRANSFER",
-    "ENTRY_OVERHEAD",
-    "NO_LIMIT",
-    "NO_NODE",
-    "VOTE_REQUESTS",
-    "ConfChange",
-    "ConfChangeCodec",
-    "ConfChangeSingle",
-    "ConfChangeTransition",
-    "ConfChangeType",
-    "ConfChangeV2",
-    "ConfState",
-    "Entry",
-    "EntryType",
-    "HardState",
-    "Message",
-    "MessageType",
-    "ReadState",
-    "Role",
-    "Snapshot",
-    "SoftState",
-    "entry_size",
-    "is_local",
-    "is_response",
-]
-
 NO_NODE: Final = 0
 """No node has this id. It means "no vote" or "no known leader"."""
 

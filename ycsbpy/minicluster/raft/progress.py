@@ -10,8 +10,6 @@ from __future__ import annotations
 import enum
 from collections import deque
 
-__all__ = ["Inflights", "Progress", "ProgressState"]
-
 
 class ProgressState(enum.IntEnum):
     """How a leader replicates to a node."""

@@ -13,16 +13,6 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-__all__ = [
-    "EVERYTHING",
-    "VoteResult",
-    "committed_of",
-    "has_quorum",
-    "joint_vote_result",
-    "majority",
-    "vote_result",
-]
-
 EVERYTHING: Final = (1 << 64) - 1
 """The committed index of an empty half, which never limits the result."""
 

@@ -78,8 +78,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.raft.messages import ConfChangeCodec, ConfChangeV2, ConfState, ReadState, Snapshot
     from ycsbpy.minicluster.raft.storage import Storage
 
-__all__ = ["RawNode", "Ready"]
-
 _RANDOM = random.Random()  # noqa: S311  random election timeouts
 
 

@@ -15,8 +15,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.minicluster.raft.messages import Message
 
-__all__ = ["ReadQueue", "round_context", "round_of"]
-
 _CONTEXT_BYTES = 8
 
 

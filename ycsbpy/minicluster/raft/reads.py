@@ -16,8 +16,6 @@ from ycsbpy.minicluster.raft.progress import ProgressState
 from ycsbpy.minicluster.raft.readonly import round_context, round_of
 from ycsbpy.minicluster.raft.replication import Replication
 
-__all__ = ["Reads"]
-
 _HEARTBEAT: Final = MessageType.HEARTBEAT
 _REPLICATE: Final = ProgressState.REPLICATE
 

@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.raft.messages import Snapshot
     from ycsbpy.minicluster.raft.progress import Progress
 
-__all__ = ["Replication"]
-
 _APPEND: Final = MessageType.APPEND
 _APPEND_RESPONSE: Final = MessageType.APPEND_RESPONSE
 _HEARTBEAT_RESPONSE: Final = MessageType.HEARTBEAT_RESPONSE

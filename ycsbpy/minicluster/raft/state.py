@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.raft.messages import ConfChangeCodec
     from ycsbpy.minicluster.raft.storage import Storage
 
-__all__ = ["RaftState"]
-
 _WITH_OWN_TERM: Final = frozenset(
     {
         MessageType.REQUEST_VOTE,

@@ -13,8 +13,6 @@ from ycsbpy.minicluster.raft.messages import NO_LIMIT, entry_size
 if TYPE_CHECKING:
     from ycsbpy.minicluster.raft.messages import ConfState, Entry, HardState, Snapshot
 
-__all__ = ["Storage", "limit_size"]
-
 
 class Storage(Protocol):
     """Read access to the stored log, which holds the entries ``first_index() .. last_index()``. The entry at

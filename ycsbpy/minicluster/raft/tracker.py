@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.raft.confchange import Configuration
     from ycsbpy.minicluster.raft.quorum import VoteResult
 
-__all__ = ["Tracker"]
-
 
 class Tracker:
     """``progress`` contains all members including this node, in ascending order of ids; ``others`` all except this

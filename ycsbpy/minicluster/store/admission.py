@@ -17,8 +17,6 @@ from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 if TYPE_CHECKING:
     from ycsbpy.minicluster.store.regions import Replica, ReplicaMap
 
-__all__ = ["Admissions", "Admitted", "BadRequestError", "ForeignClusterError", "ReadLaterError"]
-
 
 class ForeignClusterError(Exception):
     """The request is for another cluster. The call or stream is aborted."""

@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.peer import RaftPeer
     from ycsbpy.minicluster.store.rawkv import RawKv
 
-__all__ = ["Applier", "ApplyHost", "WriteSet"]
-
 log = logging.getLogger(__name__)
 
 

@@ -34,8 +34,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.regions import Replica
     from ycsbpy.minicluster.store.txnservice import TransactionCalls
 
-__all__ = ["BatchStream"]
-
 TAGS = {
     field.name: encoding.tag(field.number)
     for field in storepb.BatchRequest.Command.DESCRIPTOR.oneofs_by_name["cmd"].fields

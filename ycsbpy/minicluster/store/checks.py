@@ -16,25 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.model import Region
     from ycsbpy.minicluster.store.regions import Replica, ReplicaMap
 
-__all__ = [
-    "MAX_ENTRY_BYTES",
-    "RegionError",
-    "admit",
-    "check_entry_size",
-    "check_epoch",
-    "check_key",
-    "check_range_end",
-    "check_scan_start",
-    "deadline_exceeded",
-    "disk_full",
-    "max_timestamp_not_synced",
-    "not_leader",
-    "proposal_dropped",
-    "region_not_found",
-    "server_is_busy",
-    "stale_command",
-]
-
 MAX_ENTRY_BYTES = 8 << 20  # raft-entry-max-size
 MAX_SIBLINGS = 10
 

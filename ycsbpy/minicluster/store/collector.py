@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.remote import RemoteCalls
     from ycsbpy.minicluster.store.txnservice import TransactionCalls
 
-__all__ = ["Collector"]
-
 log = logging.getLogger(__name__)
 
 LOCKS_PER_CALL = 256

@@ -20,19 +20,6 @@ from ycsbpy.minicluster.store.engine import DATA_CFS, DELETE_RANGE, Mutation
 from ycsbpy.minicluster.store.rawkv import CasResult, CompareAndSwap, StorageError
 from ycsbpy.proto import commandpb_pb2 as commandpb
 
-__all__ = [
-    "ChangePeers",
-    "Command",
-    "CompactLog",
-    "Outcome",
-    "Result",
-    "Split",
-    "Write",
-    "decode",
-    "encode",
-    "size_of",
-]
-
 
 class Write(NamedTuple):
     """An atomic list of puts, deletes and range deletes. ``size`` is the total size of their keys and values."""

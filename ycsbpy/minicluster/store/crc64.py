@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from collections import Counter
 
-__all__ = ["XorCrc64", "crc64"]
-
 POLYNOMIAL = 0xC96C5795D7870F42  # ECMA-182, bits reversed
 INVERTED = 0xFFFFFFFFFFFFFFFF
 

@@ -12,8 +12,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.store.engine import Row
 
-__all__ = ["bytes_field", "key_error_field", "pairs", "region_error", "tag", "varint"]
-
 REGION_ERROR = b"\x0a"  # field 1 of every response
 CACHED_VARINTS = 1 << 14
 

@@ -14,22 +14,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-__all__ = [
-    "CF_DEFAULT",
-    "CF_LOCK",
-    "CF_NAMES",
-    "CF_RAFT",
-    "CF_WRITE",
-    "DATA_CFS",
-    "DELETE",
-    "DELETE_RANGE",
-    "PUT",
-    "EngineError",
-    "KvEngine",
-    "Mutation",
-    "RocksEngine",
-]
-
 CF_DEFAULT, CF_LOCK, CF_WRITE, CF_RAFT = range(4)
 CF_NAMES = ("default", "lock", "write", "raft")
 DATA_CFS = (CF_DEFAULT, CF_LOCK, CF_WRITE)

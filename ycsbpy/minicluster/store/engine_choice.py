@@ -15,8 +15,6 @@ from ycsbpy.minicluster.store.engine import KvEngine, RocksEngine
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["check_data_folder", "has_rocksdb", "open_engine"]
-
 _NEEDS_ROCKSDB = (
     "they are stored in RocksDB, and this Python lacks the package rocksdict; "
     "install rocksdict (it exists for Python 3.11 to 3.14), or use another folder"

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.model import Peer, Region
     from ycsbpy.minicluster.raft import Message
 
-__all__ = ["FrameEncoder", "encode_extra", "encode_tombstone"]
-
 
 class FrameEncoder:
     """Encodes the Raft messages of a store's replicas."""

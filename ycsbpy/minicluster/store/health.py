@@ -5,8 +5,6 @@ from __future__ import annotations
 from ycsbpy.clock import NS_PER_SECOND, Clock
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
-__all__ = ["HealthReporter"]
-
 HEALTHY_SCORE = 1  # a slow score goes from 1 to 100
 
 

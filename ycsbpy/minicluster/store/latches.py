@@ -16,8 +16,6 @@ from ycsbpy.minicluster.store.timers import LATCHES
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Collection
 
-__all__ = ["Latches"]
-
 
 class Latches:
     """The latches of all keys of a store. A key that nobody uses costs no memory."""

@@ -65,8 +65,6 @@ if TYPE_CHECKING:
             ...
 
 
-__all__ = ["MultiRaft"]
-
 log = logging.getLogger(__name__)
 
 MAX_EARLY_VOTES = 256

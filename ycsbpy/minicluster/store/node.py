@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.options import RaftOptions
     from ycsbpy.minicluster.store.rawkv import RawKv
 
-__all__ = ["Identity", "StoreNode", "load_identity"]
-
 log = logging.getLogger(__name__)
 
 IDENTITY_KEY = b"identity"

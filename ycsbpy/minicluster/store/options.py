@@ -6,8 +6,6 @@ from dataclasses import dataclass
 
 from ycsbpy.clock import NS_PER_SECOND
 
-__all__ = ["RaftOptions"]
-
 
 @dataclass(frozen=True)
 class RaftOptions:

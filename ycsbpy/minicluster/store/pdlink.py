@@ -22,8 +22,6 @@ from ycsbpy.proto import pdpb_pb2 as pdpb
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-__all__ = ["PdLink", "PdRefusedError", "Reporter"]
-
 log = logging.getLogger(__name__)
 
 CALL_TIMEOUT_S = 3.0

@@ -54,8 +54,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.peerstorage import PeerStorage
     from ycsbpy.proto import raft_serverpb_pb2 as raft_serverpb
 
-__all__ = ["CODEC", "PeerHost", "RaftPeer"]
-
 log = logging.getLogger(__name__)
 
 MAX_JOINED_BYTES = 1 << 20

@@ -38,19 +38,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.model import Region
 
-__all__ = [
-    "APPLYING",
-    "FIRST_INDEX",
-    "FIRST_TERM",
-    "NORMAL",
-    "TOMBSTONE",
-    "PeerStorage",
-    "delete_replica_state",
-    "region_key",
-    "region_states",
-    "state_mutation",
-]
-
 FIRST_INDEX = FIRST_TERM = 5
 """Index and term at which the log of a new Region starts."""
 

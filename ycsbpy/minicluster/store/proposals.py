@@ -14,8 +14,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.commands import Command, Outcome, Result
     from ycsbpy.minicluster.store.regions import Replica
 
-__all__ = ["Proposals", "ignore_result", "resolve"]
-
 
 class Proposals(Protocol):
     """Proposes commands to Regions."""

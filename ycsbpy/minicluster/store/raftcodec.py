@@ -27,15 +27,6 @@ from ycsbpy.proto import eraftpb_pb2 as eraftpb
 if TYPE_CHECKING:
     from ycsbpy.minicluster.raft import HardState
 
-__all__ = [
-    "ProtobufConfChanges",
-    "entry_bytes",
-    "entry_from_bytes",
-    "hard_state_to_pb",
-    "message_from_pb",
-    "message_to_pb",
-]
-
 NUMBER_LIMIT = 1 << 63
 _KINDS = frozenset(map(int, EntryType))
 

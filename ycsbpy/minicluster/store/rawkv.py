@@ -16,16 +16,6 @@ from ycsbpy.minicluster.store.engine import CF_DEFAULT, CF_LOCK, CF_WRITE, DELET
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-__all__ = [
-    "MAX_KEY_BYTES",
-    "CasResult",
-    "CompareAndSwap",
-    "RawKv",
-    "StorageError",
-    "column_family",
-    "valid_ranges",
-]
-
 MAX_KEY_BYTES = 8 << 10
 
 NEVER = bytes(8)  # the expiry of a value that does not expire

@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.proposals import Proposals
     from ycsbpy.minicluster.store.regions import Replica
 
-__all__ = ["DONE", "PlannedWrite", "RawCalls", "error_response"]
-
 DONE = b""  # the response to a successful write: a message without fields
 NOT_FOUND = b"\x20\x01"  # RawGetResponse{not_found: true}
 CHECKSUM_SLICE_NS = 2_000_000

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.raft import RawNode, ReadState
     from ycsbpy.minicluster.store.checks import RegionError
 
-__all__ = ["PendingReads"]
-
 
 class PendingReads:
     """The pending reads of one replica: first new, then requested from Raft, then confirmed, then done."""

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.model import Peer, Region
 
-__all__ = ["FlowStats", "Group", "Replica", "ReplicaMap"]
-
 
 class FlowStats:
     """The estimated size of a Region, and the writes since the last report to PD, in bytes and keys."""

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.pdlink import PdLink
     from ycsbpy.proto import metapb_pb2 as metapb
 
-__all__ = ["RemoteCalls"]
-
 ATTEMPTS = 10
 RETRY_S = 0.5
 CALL_TIMEOUT_S = 10.0

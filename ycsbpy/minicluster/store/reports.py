@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.peer import RaftPeer
     from ycsbpy.minicluster.store.splits import Splitter
 
-__all__ = ["Disk", "PdCommands", "Reports"]
-
 log = logging.getLogger(__name__)
 
 

@@ -35,8 +35,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.engine import KvEngine
     from ycsbpy.minicluster.store.peer import RaftPeer
 
-__all__ = ["BadSnapshotError", "SnapshotFile", "SnapshotHost", "Snapshots", "chunks"]
-
 log = logging.getLogger(__name__)
 
 VERSION = 2  # TiKV's version number for snapshots that are sent as a stream of rows

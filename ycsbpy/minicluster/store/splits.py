@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.pdlink import PdLink
     from ycsbpy.minicluster.store.peer import RaftPeer
 
-__all__ = ["SizeScan", "SplitOptions", "Splitter", "middle_key"]
-
 log = logging.getLogger(__name__)
 
 SLICE_ROWS = 1000

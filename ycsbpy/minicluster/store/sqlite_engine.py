@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.store.engine import Mutation, Row
 
-__all__ = ["SqliteEngine"]
-
 _SET_UP = """
 PRAGMA auto_vacuum = FULL;
 PRAGMA journal_mode = WAL;

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.store.node import StoreNode
 
-__all__ = ["handler"]
-
 
 def _metrics(node: StoreNode) -> Iterator[str]:
     leaders = sum(peer.is_leader for peer in node.raft.peers.values())

@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
     from pathlib import Path
 
-__all__ = ["StoreOptions", "serve"]
-
 log = logging.getLogger(__name__)
 
 STOP_GRACE_S = 0.2

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.health import HealthReporter
     from ycsbpy.minicluster.store.txnservice import TransactionCalls
 
-__all__ = ["SplitCall", "StoreService"]
-
 SplitCall: TypeAlias = "Callable[[kvrpcpb.SplitRegionRequest], Awaitable[bytes]]"
 """Handles a client's ``SplitRegion`` call and returns the encoded response."""
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from time import perf_counter
 
-__all__ = ["CALLS", "LATCHES", "Timer"]
-
 
 class Timer:
     """The number of events, and their time together."""

@@ -32,8 +32,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.minicluster.store.engine import Mutation
 
-__all__ = ["LOGICAL_BITS", "Plan", "TransactionError", "Transactions", "is_abandoned"]
-
 LOGICAL_BITS = 18
 MAX_AHEAD_MS = 3_600_000
 Action = kvrpcpb.Action

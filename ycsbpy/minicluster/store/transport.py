@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.peer import RaftPeer
     from ycsbpy.minicluster.store.snapshots import SnapshotFile
 
-__all__ = ["RaftService", "Transport"]
-
 log = logging.getLogger(__name__)
 
 PEER_OPTIONS = [*channel_options(), ("grpc.keepalive_time_ms", 10_000), ("grpc.keepalive_timeout_ms", 3_000)]

@@ -44,8 +44,6 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.proposals import Proposals
     from ycsbpy.proto import commandpb_pb2 as commandpb
 
-__all__ = ["TransactionCalls"]
-
 log = logging.getLogger(__name__)
 
 MAX_RESOLVED = 256

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from ycsbpy.minicluster.store import encoding
 
-__all__ = ["BATCH_RESPONSES", "UNARY_RESPONSES"]
-
 TEXT = "the embedded cluster does not support this call"
 
 

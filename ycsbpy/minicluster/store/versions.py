@@ -25,21 +25,6 @@ from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
-__all__ = [
-    "MAX_TS",
-    "Reader",
-    "Version",
-    "Versions",
-    "decode_key",
-    "delete_lock",
-    "encode_key",
-    "obsolete_rows",
-    "put_lock",
-    "put_rollback",
-    "put_version",
-    "row_key",
-]
-
 MAX_TS = (1 << 64) - 1
 """As a read timestamp: the newest version."""
 

@@ -32,20 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.comparison.result import Comparison
     from ycsbpy.comparison.rows import ComparisonRow
 
-__all__ = [
-    "WORST_VERDICT_FIRST",
-    "comparison_column_titles",
-    "comparison_conclusions",
-    "comparison_json",
-    "comparison_markdown",
-    "comparison_notes",
-    "comparison_rows",
-    "describe_regression_checks",
-    "escape_markdown",
-    "format_comparison_row",
-    "format_comparison_text",
-]
-
 WORST_VERDICT_FIRST = (
     PerformanceVerdict.SLOWER,
     PerformanceVerdict.DIFFERENT_WORK,

@@ -21,16 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.function_changes import FunctionComparison
     from ycsbpy.report.sweep.turn_notes import InterleavedRow
 
-__all__ = [
-    "describe_functions",
-    "describe_left_out_pairs",
-    "format_function_row",
-    "format_functions_text",
-    "functions_csv",
-    "functions_markdown",
-    "list_function_notes",
-]
-
 _MAX_FUNCTIONS_SHOWN = 8
 _COLUMN_TITLES = ("function", "change", "interval")
 _INTERPRETER = "_PyEval_EvalFrameDefault"

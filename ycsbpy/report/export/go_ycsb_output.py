@@ -13,7 +13,8 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.overview import INGEST_ENGINE
-from ycsbpy.measure.summary import TOTAL, LatencyStats, with_inner
+from ycsbpy.measure.summary import LatencyStats, with_inner
+from ycsbpy.ops import TOTAL
 from ycsbpy.report.export.go_ycsb_styles import (
     OperationStatsRow,
     build_stats_rows,
@@ -26,16 +27,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.config import Config
-    from ycsbpy.measure.summary import Interval, Series, Summary
-
-__all__ = [
-    "SEPARATOR_LINE",
-    "format_end_of_run_banner",
-    "format_interval_metrics",
-    "format_properties",
-    "summary_table",
-    "with_go_ycsb_properties",
-]
+    from ycsbpy.measure.count_types import Series
+    from ycsbpy.measure.summary import Interval, Summary
 
 SEPARATOR_LINE = "*" * 46
 _DEFAULT_SETTINGS = OutputSettings()

@@ -19,20 +19,7 @@ from ycsbpy.ops import TOTAL, OpKind, Outcome
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.measure.summary import Series
-
-__all__ = [
-    "OperationStatsRow",
-    "build_stats_rows",
-    "column_titles",
-    "count_records",
-    "format_cells",
-    "format_rows",
-    "go_ycsb_name",
-    "regroup_by_go_ycsb_name",
-    "to_java_ycsb_series_name",
-    "to_microseconds",
-]
+    from ycsbpy.measure.count_types import Series
 
 _OPERATION_NAME_WIDTH = 6
 _GO_YCSB_OUTCOME_SUFFIXES = {Outcome.NOT_FOUND: "_NOT_FOUND", Outcome.FAILED: "_ERROR", Outcome.UNKNOWN: "_ERROR"}

@@ -23,7 +23,8 @@ from typing import TYPE_CHECKING, TextIO
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.histogram import encode_histogram_base64, encode_histogram_in_us
-from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
+from ycsbpy.measure.summary import INTENDED, with_inner
+from ycsbpy.ops import TOTAL
 from ycsbpy.report.export.go_ycsb_styles import to_java_ycsb_series_name
 from ycsbpy.report.files import check_output_folder_exists, open_for_writing
 
@@ -31,9 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from ycsbpy._native.recording import LatencyCounts
-    from ycsbpy.measure.summary import Series
-
-__all__ = ["CombinedHdrLog", "PerSeriesHdrLogs"]
+    from ycsbpy.measure.count_types import Series
 
 _LOG_FORMAT_VERSION = "1.3"
 _DIVISOR_FOR_INTERVAL_MAX_COLUMN = 1_000_000

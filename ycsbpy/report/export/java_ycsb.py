@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.series_names import operation_name_of
-from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
-from ycsbpy.ops import OpKind, Outcome
+from ycsbpy.measure.summary import INTENDED, with_inner
+from ycsbpy.ops import TOTAL, OpKind, Outcome
 from ycsbpy.report.export.go_ycsb_styles import (
     build_stats_rows,
     count_records,
@@ -23,16 +23,8 @@ from ycsbpy.report.export.go_ycsb_styles import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from ycsbpy.measure.summary import LatencyStats, Series, Summary
-
-__all__ = [
-    "ExportEntry",
-    "export_summary",
-    "format_entries",
-    "format_percentile_ordinal",
-    "latency_entries",
-    "sum_latencies_by_interval",
-]
+    from ycsbpy.measure.count_types import Series
+    from ycsbpy.measure.summary import LatencyStats, Summary
 
 ExportEntry = tuple[str, str, int | float]
 """One entry of Java YCSB's output, as (metric, measurement, value)."""

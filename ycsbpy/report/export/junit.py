@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.report.document import Document
 
-__all__ = ["comparison_junit", "sweep_junit", "write_junit"]
-
 _Outcome = Literal["", "failure", "skipped"]
 
 

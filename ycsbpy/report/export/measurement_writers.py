@@ -27,18 +27,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.config import Latency, OutputSettings
+    from ycsbpy.measure.count_types import Series
     from ycsbpy.measure.sinks import HistogramSink
-    from ycsbpy.measure.summary import Series, Summary
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.export.hdrlog import CombinedHdrLog, PerSeriesHdrLogs
     from ycsbpy.report.export.raw_latencies import RawLatencyWriter
-
-__all__ = [
-    "FileWriteResults",
-    "MeasurementWriters",
-    "check_outputs_writable",
-    "format_final_metrics",
-    "open_measurement_writers",
-]
 
 _Writer = TypeVar("_Writer", bound="CombinedHdrLog | PerSeriesHdrLogs | HistoryFile | RawLatencyWriter")
 

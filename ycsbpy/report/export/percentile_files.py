@@ -20,9 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
     from ycsbpy._native.recording import LatencyCounts
-    from ycsbpy.measure.summary import Series
-
-__all__ = ["format_go_ycsb_percentiles", "format_hgrm", "write_percentile_files"]
+    from ycsbpy.measure.count_types import Series
 
 _NS_PER_MS, _NS_PER_US = 1_000_000, 1000
 

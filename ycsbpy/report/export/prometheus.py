@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.windows import StoreWindow, WindowSeries
 
-__all__ = ["PrometheusMetrics", "serve_metrics"]
-
 _BUCKETS_NS = [factor * 10**power for power in range(4, 10) for factor in (10, 15, 20, 30, 50, 70)]
 """Histogram bucket bounds from 0.1 ms to 70 s. Quantiles computed from them are accurate to within 20 %."""
 

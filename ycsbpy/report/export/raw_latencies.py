@@ -25,8 +25,6 @@ from ycsbpy.report.storage.writing_thread import WritingThread
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["RawLatencyWriter"]
-
 _QUEUE_POLL_NS = 200_000_000
 
 

@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["brief_phase_details", "brief_report_footer"]
-
 _BUSY_CLIENT_FRACTION = 0.7
 
 

@@ -18,16 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "compute_hit_ratio_and_data_rates",
-    "describe_database_call_outcomes",
-    "describe_hit_ratios_and_data_rates",
-    "format_custom_counter_table",
-    "format_database_calls_table",
-    "format_hit_ratio_and_data_rates",
-    "format_statement_table",
-]
-
 _MIN_SHOWN_CONFLICT_FRACTION = 0.05
 """Failed compare-and-swaps and transaction retries are reported only if they exceed this fraction of all
 compare-and-swaps or transactions."""

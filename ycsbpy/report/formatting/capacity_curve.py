@@ -18,14 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = [
-    "capacity_report_lines",
-    "describe_capacity",
-    "explain_rejected_higher_rate",
-    "format_capacity_result",
-    "format_rounded_rate",
-]
-
 _BAR_WIDTH = 24
 
 

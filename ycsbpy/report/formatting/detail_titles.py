@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from enum import StrEnum
 
-__all__ = ["ReportLineTitle"]
-
 
 class ReportLineTitle(StrEnum):
     QUERY_ANOMALIES = "Calls"

@@ -13,8 +13,9 @@ from ycsbpy.measure.overview import INGEST_ENGINE, IngestMethod
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.measure.summary import TOTAL, LatencyStats, compute_tps_qps_tpmc, describe_wrong_data, error_text
+from ycsbpy.measure.summary import LatencyStats, compute_tps_qps_tpmc, describe_wrong_data, error_text
 from ycsbpy.measure.verdict_lines import stop_reason
+from ycsbpy.ops import TOTAL
 from ycsbpy.report.document import ADDRESS_AT_END, is_table_ingested
 from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes, describe_hit_ratios_and_data_rates
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
@@ -34,18 +35,9 @@ from ycsbpy.report.formatting.table_regions import describe_regions_per_store
 from ycsbpy.wording import format_count, format_latency, format_rate, format_seconds
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.summary import Accounting, Summary
+    from ycsbpy.measure.count_types import Accounting
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-
-__all__ = [
-    "describe_benchmark_setup",
-    "describe_measured_server",
-    "describe_next_step",
-    "describe_tls",
-    "format_overall_metrics",
-    "format_report_footer",
-    "phase_details",
-]
 
 _SLOW_SHARD_THROUGHPUT_RATIO, _MAX_SLOW_SHARDS_SHOWN = 0.8, 3
 _NEGLIGIBLE_MISS_RATIO = 0.001

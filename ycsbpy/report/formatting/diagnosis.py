@@ -32,17 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown, Finding, MostTimeConsumingCall
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "DiagnosisIntro",
-    "describe_disruption",
-    "describe_latency_breakdown",
-    "describe_missing_diagnosis_data",
-    "format_diagnosis",
-    "is_too_short_to_diagnose",
-    "select_findings_to_show",
-    "select_latency_breakdowns",
-]
-
 _LATENCY_CATEGORIES = {
     "waiting in the client": ("client", *CLIENT_LATENCY_COMPONENTS),
     "in the scenario's own code or sleep": ("scenario",),

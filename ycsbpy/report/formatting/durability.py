@@ -14,16 +14,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = [
-    "describe_durability",
-    "describe_table_layout",
-    "describe_write_acknowledgement",
-    "find_database_setup",
-    "format_settings",
-    "get_server_settings",
-    "has_writes",
-]
-
 _DISK_SYNC_DESCRIPTIONS = {True: "after a sync", False: "before a sync"}
 
 

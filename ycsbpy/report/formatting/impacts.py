@@ -18,17 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Impact, Period
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "build_period_table",
-    "describe_cost",
-    "describe_first_recovery",
-    "describe_impact",
-    "describe_probes_of_only_impact",
-    "format_impact_title",
-    "format_impacts",
-    "impacts_to_show",
-]
-
 _ROWS = {
     "rate": "ops/s",
     "p50_ns": "p50",

@@ -12,8 +12,6 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["describe_plan_cache_misses"]
-
 
 def describe_plan_cache_misses(summary: Summary) -> list[tuple[str, str]]:
     """Return a (title, sentence) pair on the worst plan cache hit rate, or nothing if no rate is low."""

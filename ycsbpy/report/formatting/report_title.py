@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["describe_subject", "format_report_title", "join_names"]
-
 _MAX_NAMES_SHOWN = 6
 _MAX_CHARS_PER_TITLE_PART = 60
 _OPERATION_KINDS = ("read", "update", "insert", "scan", "readmodifywrite", "delete")

@@ -12,8 +12,6 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["escape_spreadsheet_text", "format_csv", "format_csv_text"]
-
 _UNSAFE_PATTERN = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
 """Matches text that a spreadsheet would misread as a formula, a date or a different number."""
 

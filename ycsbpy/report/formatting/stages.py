@@ -12,8 +12,6 @@ from ycsbpy.wording import format_elapsed_hms, format_rate
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["build_rate_stage_table", "describe_many_stages", "format_rate_stage_table"]
-
 _MAX_STAGES_IN_TABLE = 20
 
 

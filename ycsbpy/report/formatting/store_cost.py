@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["describe_store_cost", "describe_store_cost_change", "mean_store_cost", "store_cost_table"]
-
 _PHRASES = {
     CPU_PER_OPERATION: "{value} of CPU time per {unit}",
     DISK_WRITE_RATE: "{value} written to disk",

@@ -14,8 +14,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import RegionCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["describe_regions_per_store", "get_region_counts"]
-
 _MAX_STORES_LISTED = 8
 
 

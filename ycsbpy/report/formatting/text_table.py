@@ -10,8 +10,6 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-__all__ = ["format_text_table", "format_titled_lines", "wrap_text"]
-
 _MAX_LINE_WIDTH = 80
 
 

@@ -13,8 +13,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.capacity import CapacitySearchResult
 
-__all__ = ["render_capacity_curves", "render_capacity_section"]
-
 
 def render_capacity_section(capacity: CapacitySearchResult) -> str:
     """Render the HTML section of a capacity result, with its uncertainty and its latency chart."""

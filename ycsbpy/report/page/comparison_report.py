@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.comparison.run import Run
     from ycsbpy.report.document import Document
 
-__all__ = ["CSS_CLASS_BY_RESULT", "comparison_report", "render_comparison_table", "with_latency_curves"]
-
 _CSS_CLASS_BY_VERDICT = {
     PerformanceVerdict.SLOWER: "bad",
     PerformanceVerdict.FASTER: "good",

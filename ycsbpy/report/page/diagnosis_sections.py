@@ -27,13 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.summary import Summary
 
-__all__ = [
-    "render_diagnosis_section",
-    "render_key_heat_map_section",
-    "render_session_activity_section",
-    "render_tikv_settings_section",
-]
-
 _MIN_LATENCY_FRACTION_IN_LEGEND = 0.01
 """A latency component below this fraction of the total is omitted from the chart's legend, and has only a tooltip."""
 _HEAT_MAP_SHADES, _HEAT_MAP_ROW_PX, _HEAT_MAP_LABEL_COUNT = 12, 9, 6

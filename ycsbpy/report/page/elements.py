@@ -8,8 +8,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-__all__ = ["format_browser_tab_title", "render_heading", "render_table", "render_verdict_list"]
-
 
 def render_heading(subject: str, result: str, css_class: str) -> str:
     """Render a page's heading: what was measured, and the result below it. ``css_class`` is a verdict's level."""

@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Impact
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["render_impact", "render_impacts"]
-
 
 def render_impacts(summary: Summary, impacts: Iterable[Impact]) -> str:
     """Render a section for each of these operations and outages of a phase."""

@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.function_changes import FunctionComparison
     from ycsbpy.report.sweep.turn_notes import InterleavedRow
 
-__all__ = ["interleaved_report"]
-
 _METRIC_TITLES = {
     THROUGHPUT_METRIC_KEY: "Throughput",
     CPU_METRIC_NAME: "The store's CPU time per operation",

@@ -12,7 +12,8 @@ from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.verdict_lines import list_verdict_lines, select_problems_to_show
 from ycsbpy.measure.window_index import get_time_series_cache
-from ycsbpy.report.document import deduplicated_warnings, write_whole
+from ycsbpy.report.document import deduplicated_warnings
+from ycsbpy.report.files import write_whole
 from ycsbpy.report.formatting.call_counts import (
     describe_database_call_outcomes,
     format_custom_counter_table,
@@ -49,8 +50,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.overview import Glance
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-
-__all__ = ["render_run_report", "write_html_report"]
 
 _MAX_HEADLINE_CHARS = 110
 _MAX_CLUSTER_EVENTS_SHOWN = 1000

@@ -10,8 +10,6 @@ from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = ["setup_section"]
-
 _MAX_UNFOLDED_CHARS, _PREVIEW_CHARS = 1000, 60
 
 

@@ -11,8 +11,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["percentile_chart", "percentile_points"]
-
 _POINTS_PER_DECADE = 16
 """The number of points that the percentile chart plots between p90 and p99, between p99 and p99.9, and so on."""
 

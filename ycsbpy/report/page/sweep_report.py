@@ -57,8 +57,6 @@ if TYPE_CHECKING:
     _ChartPointsByLine = Mapping[str, Sequence["_SweepChartPoint"]]
     """The points of each chart line, by the line's name."""
 
-__all__ = ["list_problems_and_gates", "render_environment_section", "sweep_report"]
-
 _CONFIDENCE_INTERVALS_CAPTION = (
     "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
 )

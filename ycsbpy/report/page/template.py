@@ -8,8 +8,6 @@ from functools import cache
 from html import escape
 from importlib.resources import files
 
-__all__ = ["read_page_css", "read_page_javascript", "render_html_page", "render_standalone_page"]
-
 
 @cache
 def read_page_css() -> str:

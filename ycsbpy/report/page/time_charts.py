@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.impacts import Period
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["IMPORTANT_EVENT_KINDS", "impact_chart", "time_series_chart"]
-
 _PERCENTILES = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 _MAX_CHART_VALUES = 100_000
 """The maximum number of values in a chart. Beyond it, windows are merged, so that a page stays below 1 MB."""

@@ -11,8 +11,6 @@ from ycsbpy.report.files import is_pipe_or_device
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["files_written_message", "wrong_extension_warning"]
-
 _EXPECTED_EXTENSIONS = {"an HTML report": ".html", "JSON": ".json", "JUnit XML": ".xml", "CSV": ".csv"}
 _HINT_BY_EXTENSION = {
     ".html": "--report writes an HTML report",

@@ -38,8 +38,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["ReportAutosaveFolder", "recover_report", "report_autosave_path_prefixes"]
-
 _JOURNAL_NAME_INFIX = ".unfinished-"
 
 

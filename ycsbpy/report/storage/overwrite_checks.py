@@ -19,16 +19,6 @@ from ycsbpy.report.files import check_writable, is_pipe_or_device
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
 
-__all__ = [
-    "SWEEP_STATE_FILE_LABEL",
-    "PathWithDescription",
-    "attach_description_to_paths",
-    "check_no_overwrites",
-    "check_outputs_safe_to_write",
-    "is_same_file",
-    "list_report_files",
-]
-
 FileName = str | os.PathLike[str] | None
 
 _STANDARD_STREAM_FDS = {"standard output": 1, "standard error": 2}

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.comparison.run import Run
 
-__all__ = ["NamedReport", "ReportSource", "ReportSources", "read_reports", "read_runs", "select_folder_paths"]
-
 ReportSource = str | os.PathLike[str] | Document | Summary
 ReportSources = ReportSource | Sequence[ReportSource]
 

@@ -9,8 +9,6 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["WritingThread"]
-
 _FINAL_JOIN_TIMEOUT_S = 1.0
 """The grace period for the writer thread at a forced shutdown, in case it is blocked on a full output pipe."""
 _SIGNAL_POLL_S = 0.2

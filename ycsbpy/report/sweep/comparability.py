@@ -26,23 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.variants import SweepVariant
     from ycsbpy.statistics.comparison import MetricChange
 
-__all__ = [
-    "check_gate_sees_all_servers",
-    "choose_side_setting",
-    "describe_sides",
-    "find_equivalent_variants",
-    "find_side_setting",
-    "find_varied_server_setting",
-    "group_by_workload_and_size",
-    "has_one_load_each",
-    "may_come_from_load",
-    "pair_values",
-    "pair_with_baseline_server",
-    "server_choice",
-    "side_setting_of",
-    "throughput_metric_name",
-]
-
 _MAX_EFFECT_OF_LOAD = 0.05
 
 

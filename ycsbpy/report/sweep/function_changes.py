@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     _Function = tuple[str, str]
     """An owner and a name."""
 
-__all__ = ["FunctionChange", "FunctionComparison", "compare_functions"]
-
 _MIN_TESTED_SHARE = 0.001
 _LEVEL_OF_SUMS = 0.05
 """The sums prove nothing, so they take no part of the error budget."""

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-__all__ = ["CLIENT", "KERNEL", "STORE", "FunctionSamples"]
-
 STORE, KERNEL, CLIENT = "store", "kernel", "client"
 """The owners of functions."""
 _MAX_DISAGREEMENT = 0.1

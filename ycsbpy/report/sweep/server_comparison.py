@@ -26,15 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.variants import SweepVariant
     from ycsbpy.statistics.comparison import MetricChange
 
-__all__ = [
-    "ServerComparison",
-    "describe_changes",
-    "list_server_changes",
-    "server_comparison_table",
-    "server_comparison_title",
-    "summarize_server_comparisons",
-]
-
 
 class ServerComparison(NamedTuple):
     """The comparison of one metric between two servers that ran with otherwise equal settings.

@@ -19,17 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-__all__ = [
-    "CSV_FILE",
-    "FUNCTIONS_FILE",
-    "HTML_REPORT_FILE",
-    "STATE_FILE",
-    "PlannedVariant",
-    "SweepOwnedTable",
-    "SweepState",
-    "describe_skipped_scans",
-]
-
 STATE_FILE, CSV_FILE, HTML_REPORT_FILE = "sweep.json", "sweep.csv", "sweep.html"
 FUNCTIONS_FILE = "functions.csv"
 _STATE_FILE_FORMAT = VersionedFormat("sweep")

@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.turn_totals import TurnTotals
     from ycsbpy.report.sweep.variants import SweepVariant
 
-__all__ = ["InterleavedRow", "Pair", "list_notes", "list_warnings"]
-
 _MAX_UNNAMED_GAP_S = 1.0
 
 

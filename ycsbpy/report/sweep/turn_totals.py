@@ -18,8 +18,6 @@ from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, MetricWithUncert
 if TYPE_CHECKING:
     from ycsbpy.report.document import Document
 
-__all__ = ["MIN_OPERATIONS_BY_RANK", "Latencies", "TurnTotals", "read_side", "totals_of"]
-
 MIN_OPERATIONS_BY_RANK = {50.0: 20, 99.0: 200}
 """The percentiles that are compared, and how many operations of a kind each needs in a run."""
 

@@ -19,21 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.statistics.comparison import IntervalEstimate, MetricWithUncertainty
 
-__all__ = [
-    "ADDRESS_PROPERTY_SUFFIXES",
-    "CHECKOUT_SETTING_NAME",
-    "LOAD_SETTINGS",
-    "SERVER_COLUMN_NAME",
-    "WORKLOAD_SETTING_NAME",
-    "SweepVariant",
-    "format_metric",
-    "group_runs_by_settings",
-    "is_address",
-    "named_runs",
-    "rate_unit",
-    "variant_name",
-]
-
 WORKLOAD_SETTING_NAME = "workload"
 CHECKOUT_SETTING_NAME = "go-ycsb"
 SERVER_COLUMN_NAME = "server"

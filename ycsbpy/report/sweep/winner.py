@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.comparison.result import Comparison
     from ycsbpy.comparison.run import Run
 
-__all__ = ["SINGLE_LOAD_NOTE", "WinnerDecision", "pick_winners", "ranking_metric"]
-
 SINGLE_LOAD_NOTE = (
     "a change with * may come from the load, because each side was loaded only once; "
     "only repetitions with --reload always average that out"

@@ -28,15 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.ops import Phase
 
-__all__ = [
-    "LiveProgress",
-    "format_cluster_event",
-    "format_progress",
-    "format_store_metrics",
-    "make_live_progress",
-    "without_zero_errors",
-]
-
 
 def make_live_progress(stream: TextIO | None = None, *, as_go_ycsb: bool = False) -> LiveProgress | None:
     """Create a live progress display, or return ``None`` if the stream (default: stderr) is not a capable terminal."""

@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["ResultView", "as_text", "render_notices", "show"]
-
 _WIDE_TERMINAL_COLUMNS = 96
 """The minimum terminal width at which the table also shows p99.9 and the maximum latency."""
 _MIN_SPARKLINE_POINTS, _MAX_SPARKLINE_POINTS = 4, 60

@@ -18,8 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["update_table_statistics"]
-
 _PROGRESS_MESSAGE_DELAY_S = 2.0
 """How long the optimizer statistics update (``ANALYZE``) may run before a progress message is shown."""
 

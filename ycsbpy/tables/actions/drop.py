@@ -34,8 +34,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Dropped", "TableDropper"]
-
 DROP_MARKER_FORMAT = VersionedFormat("note of a drop", version_key="format")
 
 _READ_BATCH_SIZE = 256

@@ -36,14 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "RecordsToVerify",
-    "find_end_of_records",
-    "find_records_to_verify",
-    "limit_run_to_existing_records",
-    "workload_without_deleted_records",
-]
-
 _NUM_PROBES_FOR_NEW_RECORDS = 8
 _MAX_UNACKED_INSERTS_TO_CHECK = 20_000
 """The maximum number of records to read before a run, to learn whether earlier unacknowledged inserts were applied. The

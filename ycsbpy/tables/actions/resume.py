@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["build_config_to_resume_load"]
-
 _HINT_TO_LOAD_WITHOUT_RESUME = "without --resume, a load writes over its records"
 _CONFLICTING_SETTING_HINT = "leave it out to continue that load"
 _LOAD_RESTART_WARNING = "--resume: the records that the load had written may be gone, so it begins again"

@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["fill_config_from_interrupted_load", "fill_config_from_table_metadata"]
-
 _KEY_SAMPLE_SIZE = 16
 
 

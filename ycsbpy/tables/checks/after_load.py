@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["PostLoadCheck"]
-
 T = TypeVar("T")
 
 _RECORD_SPOT_CHECK_TIMEOUT_S = 10.0

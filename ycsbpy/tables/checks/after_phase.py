@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["detect_data_loss"]
-
 _DATA_LOSS_CHECK_TIMEOUT_S = 10.0
 _DATA_LOSS_CHECK_SAMPLE_SIZE = 1000
 

@@ -32,14 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "are_all_records_missing",
-    "are_missing_records_allowed",
-    "check_expected_records_exist",
-    "check_load_complete",
-    "check_workload_data",
-]
-
 
 _RECORDS_EXIST_CHECK_TIMEOUT_S = 5.0
 _SAMPLE_SIZE_FOR_UNFINISHED_LOAD = 256

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
 
-__all__ = ["DataLifecycle"]
-
 
 class DataLifecycle:
     """The hooks that a job calls to create, load, check and drop a workload's data.

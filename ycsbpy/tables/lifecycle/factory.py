@@ -14,8 +14,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["make_data_lifecycle", "open_table"]
-
 
 def make_data_lifecycle(source: Workload | Config) -> DataLifecycle:
     """Return the object that creates, loads, checks and drops the data of a workload. ``source`` is the workload or its

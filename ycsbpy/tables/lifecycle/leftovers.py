@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["check_no_other_records_remain"]
-
 _KEYS_TO_COMPARE = 64
 
 

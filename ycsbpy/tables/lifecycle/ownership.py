@@ -28,15 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "claim_table",
-    "describe_foreign_row",
-    "examine_table",
-    "find_fields_of_classes",
-    "is_claimed",
-    "was_empty_before_first_load",
-]
-
 _CLAIM_FORMAT = VersionedFormat("claim of a table", version_key="format")
 
 

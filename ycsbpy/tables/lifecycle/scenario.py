@@ -67,8 +67,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.state import TableLoadState
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["ScenarioDataLifecycle"]
-
 _METADATA_UPDATE_TIMEOUT_S = 60.0
 """The timeout for updating the table's metadata at the end of a job. It is long, because Redis may have to scan all
 keys."""

@@ -14,8 +14,6 @@ from ycsbpy.formats import VersionedFormat
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["CreatedObjects", "SchemaCreationState", "parse_database_object"]
-
 CREATED_DB_OBJECTS_JSON_FORMAT = VersionedFormat("note of a scenario's tables", version_key="format")
 
 

@@ -19,8 +19,6 @@ from ycsbpy.tables.metadata.created_objects import parse_database_object
 if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
 
-__all__ = ["DoNotDropListStore", "ObjectsKeptOnDrop", "ReasonNotToDrop"]
-
 DO_NOT_DROP_LIST_JSON_FORMAT = VersionedFormat("note of kept objects", version_key="format")
 _DO_NOT_DROP_LIST_METADATA_KEY = "kept"
 

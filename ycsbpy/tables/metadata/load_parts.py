@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["CHECKPOINT_PREFIX", "ShardLoadRange", "first_unwritten_record"]
-
 CHECKPOINT_PREFIX = "load-"
 """The name prefix of the metadata entries that hold load checkpoints."""
 

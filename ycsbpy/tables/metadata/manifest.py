@@ -28,24 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.errors import UsageError
 
-__all__ = [
-    "CLAIM_METADATA_KEY",
-    "CREATED_TABLES_METADATA_KEY",
-    "DELETES_METADATA_KEY",
-    "DROP_IN_PROGRESS_KEY",
-    "INGESTED_RANGES_METADATA_KEY",
-    "MANIFEST_METADATA_KEY",
-    "TABLES_EMPTIED_METADATA_KEY",
-    "UNACKED_INSERTS_METADATA_KEY",
-    "Manifest",
-    "fill_config_from_dataset_manifest",
-    "hint_to_repeat_size",
-    "is_error_about_unset_property",
-    "is_set_by_user",
-    "properties_that_define_dataset",
-    "with_legacy_secret_masking",
-]
-
 MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY, DELETES_METADATA_KEY = "", "drop", "deletes"
 """The keys of three entries in a table's metadata: the manifest, the "drop in progress" marker, and the ranges of
 deleted records."""

@@ -11,8 +11,6 @@ from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-__all__ = ["PossiblyLostRecords", "merge_ranges"]
-
 _MAX_STORED_RANGES = 32
 """The maximum length of a list of record ranges in a load checkpoint, which must fit in a few kB. Beyond this length,
 neighbouring ranges are merged."""

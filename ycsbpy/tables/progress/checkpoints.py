@@ -46,14 +46,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "Checkpointer",
-    "checkpoint_values",
-    "ranges_to_check_on_resume",
-    "read_checkpoints",
-    "read_possibly_lost_record_ranges",
-]
-
 CHECKPOINT_FORMAT = VersionedFormat("load progress", 2, version_key="format")
 """The storage format of a load checkpoint. Version 2 is a JSON object. Version 1 was a list of two record numbers,
 ``[first, next]``."""

@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "record_untracked_deletes", "track_deletes"]
-
 DELETED_RANGES_FORMAT = VersionedFormat("note of deletes", version_key="format")
 
 _MAX_CHECKPOINT_LAG_S = 10

@@ -32,14 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "IngestCheckpointer",
-    "IngestedRanges",
-    "KeyOrderCheckpointer",
-    "check_table_can_be_ingested",
-    "wrong_progress_error",
-]
-
 _FORMAT = VersionedFormat("progress of an ingest", version_key="format")
 _END_OF_POSITIONS = 10**19
 

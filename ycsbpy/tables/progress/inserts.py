@@ -36,14 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "find_end_of_inserted_range",
-    "parse_record_number",
-    "resolve_unacknowledged_inserts",
-    "restore_insert_tracking_state",
-    "track_inserts",
-]
-
 INSERT_STATE_FORMAT = VersionedFormat("note of inserts", version_key="format")
 
 _UNACKED_INSERTS_KEY_PATTERN = re.compile(rf"{UNACKED_INSERTS_METADATA_KEY}(?:-(?P<shard>[0-9]{{1,4}}))?")

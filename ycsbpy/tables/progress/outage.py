@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["retry_after_outage"]
-
 T = TypeVar("T")
 
 _MAX_UNCLASSIFIED_ERROR_RETRIES = 2

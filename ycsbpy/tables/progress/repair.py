@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-__all__ = ["RepairPlan", "can_detect_lost_records", "plan_repair", "records_have_ttl", "undeleted_ranges"]
-
 
 class RepairPlan(NamedTuple):
     """The ranges of lost records, and the configurations of the small loads that rewrite them."""

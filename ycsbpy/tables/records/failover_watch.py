@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.workload.base import Workload
 
-__all__ = ["FailoverWatch"]
-
 _STALL_THRESHOLD_NS = 500_000_000
 _LOAD_PROGRESS_HISTORY_LENGTH = 4
 """The number of recent progress samples to keep during a data load.

@@ -37,16 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.manifest import Manifest
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "MAX_CONSECUTIVE_MISSING_RECORDS",
-    "RECORD_SAMPLE_SIZE",
-    "estimate_missing_fraction",
-    "first_existing_record",
-    "first_unused_record",
-    "make_key_generating_workload",
-    "records_exist",
-]
-
 MAX_CONSECUTIVE_MISSING_RECORDS = 64
 """The number of consecutive unused record numbers that marks the end of a table."""
 

@@ -28,14 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
     from ycsbpy.workload.base import Workload
 
-__all__ = [
-    "AcknowledgedRecords",
-    "DataLossScanner",
-    "LostRecords",
-    "can_map_record_number_to_key",
-    "intact_records_needed_to_end_scan",
-]
-
 _MIN_INTACT_RECORDS_TO_END_SCAN = 4096
 _READ_BATCH_SIZE = 256
 _MAX_RECORDS_CHECKED_ONE_BY_ONE = 1_000_000

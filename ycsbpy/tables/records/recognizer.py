@@ -13,8 +13,6 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Row
     from ycsbpy.tables.metadata.manifest import Manifest
 
-__all__ = ["BenchmarkDataRecognizer"]
-
 _MIN_NUMBER_IN_HASHED_KEY = 10**12
 """The threshold for recognising hashed YCSB keys, such as ``user6284781860667377211``. Almost all hashes are above it,
 while an application's sequential ids, as in ``user42``, are below it."""

@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.ops import Row
 
-__all__ = ["sample_table"]
-
 _TIMEOUT_S = 30.0
 
 

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.scenarios.drop import ScenarioTableDropper
     from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory
 
-__all__ = ["ScenarioKeyValueTable", "ScenarioTableGroup"]
-
 
 class ScenarioTableGroup(Catalog):
     """An adapter that lets commands written for one YCSB table check and drop all of a scenario's tables together.

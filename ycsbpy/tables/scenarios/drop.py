@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
     from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory, TableOwnership
 
-__all__ = ["ScenarioTableDropper"]
-
 _TEXT_WRAPPER = textwrap.TextWrapper(79, "  ", "    ", break_long_words=False, break_on_hyphens=False)
 
 

@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["mark_tables_as_possibly_emptied", "save_whether_load_wrote_rows", "save_whether_tables_are_empty"]
-
 _TABLES_EMPTIED_FLAG_JSON = json.dumps(VersionedFormat("note of emptied tables", version_key="format").version_field)
 _EMPTY_TABLE_CHECK_TIMEOUT_S = 5.0
 

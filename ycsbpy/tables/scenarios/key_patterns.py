@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.config import ScenarioConfig
 
-__all__ = ["make_scenario_key_matcher"]
-
 _DRY_RUN_CALLS_PER_FUNCTION = 100
 _MAX_DISTINCT_KEY_PREFIXES = 32
 _MAX_REGEX_CHAR_CLASS_SIZE = 4

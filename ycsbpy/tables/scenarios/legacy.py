@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
-__all__ = ["correct_legacy_ownership_metadata", "guess_objects_made_by_legacy_release", "infer_created_objects"]
-
 _LEGACY_VERSION_PREFIXES = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 

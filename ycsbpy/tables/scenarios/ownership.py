@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.metadata.kept_objects import ObjectsKeptOnDrop
 
-__all__ = ["ScenarioDbObjectInventory", "TableOwnership", "format_object_names", "use_schema_guard"]
-
 _RECENT_DDL_METADATA_KEY = "sent"
 _MAX_RECENT_DDL_HASHES = 100
 

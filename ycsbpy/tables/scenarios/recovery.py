@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load import ScenarioDataLoader
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = ["ScenarioCheckpointer"]
-
 _MAX_REPAIR_ATTEMPTS = 10
 _LOG_CHECK_TIMEOUT_S = 30.0
 

@@ -27,25 +27,15 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ycsbpy.drivers.scenario_tables import CommittedBatchLog
+    from ycsbpy.measure.count_types import ErrorCount
     from ycsbpy.measure.progress import PhaseProgress
-    from ycsbpy.measure.summary import ErrorCount, Summary
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.load_config import DataLoadingConfig
     from ycsbpy.scenario.load_steps import LoaderRecordRange
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.table import BenchmarkTable
-
-__all__ = [
-    "NonIdempotentWriteGuard",
-    "ResumePoint",
-    "check_tables_not_emptied",
-    "reload_advice",
-    "resume_advice",
-    "scenario_resume_point",
-    "why_load_progress_is_unreliable",
-    "why_log_forbids_resume",
-]
 
 
 class ResumePoint(NamedTuple):

@@ -38,15 +38,6 @@ if TYPE_CHECKING:
 
     Notify = Callable[[str], None]
 
-__all__ = [
-    "check_no_user_rows_deleted",
-    "check_tables_to_recreate_are_empty",
-    "create_tables",
-    "guard_schema_changes",
-    "hooks_changed_since_load",
-    "wait_for_tables",
-]
-
 _SCHEMA_CREATION_TIMEOUT_S, _TIMEOUT_PER_TABLE_S, _POLL_INTERVAL_S = 120.0, 2.0, 0.1
 """The timing for shards that wait while the first shard creates the tables: the base timeout, the extra timeout per
 table, and the poll interval."""

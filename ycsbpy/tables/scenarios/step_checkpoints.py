@@ -24,13 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.table import BenchmarkTable
 
-__all__ = [
-    "MultiStepLoadCheckpointer",
-    "check_load_steps_unchanged",
-    "describe_steps_added_since_load",
-    "describe_unfinished_load",
-]
-
 
 class MultiStepLoadCheckpointer(ScenarioCheckpointer):
     """Saves the progress of a data load with several steps, such as filling two tables and then building indexes. Call

@@ -19,8 +19,6 @@ from ycsbpy.workload.trace_formats.request import (
     validate_key,
 )
 
-__all__ = ["BasicDbFormat", "is_basic_db_line"]
-
 _OPERATION_PREFIX_PATTERN = re.compile(r"\s*(READ|SCAN|INSERT|UPDATE|DELETE)\s++(?!- Takes)", re.IGNORECASE | re.ASCII)
 _OPERATION_PATTERN = re.compile(
     _OPERATION_PREFIX_PATTERN.pattern + r"(\S++)\s++(\S++)(?:\s++([0-9]{1,10}))?(?:\s++\[ ?(.*)\])?",

@@ -28,8 +28,6 @@ from ycsbpy.workload.trace_formats.request import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = ["CacheCsvFormat", "detect_csv_format"]
-
 _TWITTER_COLUMNS = ("timestamp", "key", "key_size", "value_size", "client_id", "operation", "ttl")
 _CACHELIB_COLUMNS = ("key", "op", "size", "op_count", "key_size", "ttl")
 _COLUMN_ALIASES = {

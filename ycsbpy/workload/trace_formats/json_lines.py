@@ -36,8 +36,6 @@ from ycsbpy.workload.trace_formats.request import (
 if TYPE_CHECKING:
     from ycsbpy.ops import Operation
 
-__all__ = ["JsonLinesFormat", "format_trace_line"]
-
 _TRACE_FILE_FORMAT = VersionedFormat("trace", 2)
 _KIND_BY_NAME = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
 _WRITE_KINDS = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.workload.trace_formats.request import LineFormat, TraceRequest
 
-__all__ = ["FilePath", "TraceReader", "TraceStream", "trace_paths"]
-
 FilePath = str | os.PathLike[str]
 
 _MAX_LINE_BYTES = 65 * MIB  # the largest record, with its names

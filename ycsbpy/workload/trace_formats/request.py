@@ -13,20 +13,6 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = [
-    "MAX_FIELD_NAMES_IN_WARNING",
-    "MAX_SCAN_LENGTH",
-    "MAX_TIMESTAMP",
-    "MAX_TTL",
-    "LineFormat",
-    "TraceRequest",
-    "format_name_list",
-    "pack_request_arguments",
-    "parse_iso_timestamp",
-    "unpack_request_arguments",
-    "validate_key",
-]
-
 MAX_TIMESTAMP = 1e19
 MAX_TTL = 2**32 - 1
 MAX_SCAN_LENGTH = 2**31 - 1

@@ -13,7 +13,7 @@ from serverkit import invoke, session_on, started
 from servers import MariaDB, PostgreSQL, Redis, RedisCluster
 from shared_servers import FIVE_DATABASES, on
 
-from ycsbpy.databases.sql.settings import NOTES
+from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.ops import Outcome
 from ycsbpy.report.document import read_document

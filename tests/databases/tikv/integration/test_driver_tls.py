@@ -20,7 +20,7 @@ from ycsbpy.databases.tikv import driver as tikv_driver
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.drivers.registry import choose_driver
 from ycsbpy.errors import ClusterError, NotSupportedError
-from ycsbpy.measure.summary import Accounting
+from ycsbpy.measure.count_types import Accounting
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan

@@ -23,8 +23,9 @@ from ycsbpy.config.stages import parse_stages
 from ycsbpy.databases.tikv import pd_client
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.drivers.registry import driver_class
+from ycsbpy.measure.count_types import Accounting, Attempts
 from ycsbpy.measure.sinks import MeasurementSinks
-from ycsbpy.measure.summary import Accounting, Attempts, LatencyStats
+from ycsbpy.measure.summary import LatencyStats
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.report.export.raw_latencies import RawLatencyWriter
 from ycsbpy.runner.common_start import PhaseStartBarrier

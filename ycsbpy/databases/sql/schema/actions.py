@@ -12,8 +12,6 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["SqlEffectKind", "SqlEffectOnObject", "normalize_object_type", "parse_effects_on_objects", "unquoted"]
-
 
 class SqlEffectKind(Enum):
     """The kinds of effect that a statement can have on an object. The values are used in messages."""

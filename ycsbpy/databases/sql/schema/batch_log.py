@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.catalog import SqlTableAdmin
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
-__all__ = ["SqlLoadProgressLog"]
-
 _LOG_ROWS_PER_QUERY = 2000
 _MIN_ROWS_TO_COMPACT = 64
 """The threshold for compacting the log of loaded batches: rows are merged only if that removes at least this many."""

@@ -23,19 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.actions import SqlEffectOnObject
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
-__all__ = [
-    "OBJECT_KINDS_KEPT_IF_IN_USE",
-    "DependentObject",
-    "SchemaObjectManager",
-    "SqlSessionSettings",
-    "build_drop_sql",
-    "drop_until_no_progress",
-    "group_by_drop_statement",
-    "object_key",
-    "split_table_name",
-    "table_references",
-]
-
 OBJECT_KINDS_KEPT_IF_IN_USE = ("extension", "schema", "placement policy")
 """The object kinds that other applications may have started to use. A drop skips such an object if it is in use."""
 _IDENTIFIER_PATTERN = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'

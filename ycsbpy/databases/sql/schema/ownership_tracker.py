@@ -21,8 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.objects import SchemaObjectManager
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
 
-__all__ = ["ObjectOwnership", "ObjectReference", "SchemaObjectCreatorTracker", "object_references"]
-
 
 class ObjectOwnership(IntEnum):
     """The creator of a database object: the user or the scenario script.

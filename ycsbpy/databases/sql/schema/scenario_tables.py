@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     )
     from ycsbpy.drivers.sessions import SessionFactory
 
-__all__ = ["SqlScenarioTableManager", "query_on_client_connection"]
-
 _MAX_TABLES_PER_QUERY = 50
 _INSERT_IF_ABSENT_PATTERN = re.compile(
     r"\s*insert\b.*\bon\s+conflict\s*\([^;]*\)\s*do\s+nothing[\s;]*", re.IGNORECASE | re.DOTALL

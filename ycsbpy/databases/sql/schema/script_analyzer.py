@@ -10,8 +10,8 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.sql.schema.actions import SqlEffectKind, SqlEffectOnObject, parse_effects_on_objects, unquoted
-from ycsbpy.databases.sql.settings import NOTES
 from ycsbpy.databases.sql.statements.scripts import tokenize_sql
+from ycsbpy.drivers.catalog import NOTES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.objects import SqlSessionSettings
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.databases.sql.statements.scripts import ScriptStatement
-
-__all__ = ["CREATING_ACTIONS", "DESTRUCTIVE_ACTIONS", "AnalyzedStatement", "ScriptAnalyzer"]
 
 CREATING_ACTIONS = frozenset({SqlEffectKind.CREATES, SqlEffectKind.MAY_CREATE, SqlEffectKind.CREATES_OR_REPLACES})
 DESTRUCTIVE_ACTIONS = frozenset(

@@ -42,8 +42,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import DatabaseObject, ScriptDdlPermissions
     from ycsbpy.drivers.sessions import SessionFactory
 
-__all__ = ["DestructiveSqlGuard"]
-
 _DROP_REPLACE_TRUNCATE_ACTIONS = frozenset(
     {SqlEffectKind.DROPS, SqlEffectKind.CREATES_OR_REPLACES, SqlEffectKind.DELETES_ALL_ROWS}
 )

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.schema.script_guard import DestructiveSqlGuard
 
-__all__ = ["ScriptSession"]
-
 _SET_STATEMENT_PATTERN = re.compile(r"set\b|(select|with)\b.*\bset_config\b", re.IGNORECASE | re.DOTALL)
 _BEGIN_OR_COMMIT_PATTERN = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
 _ATOMIC_DDL_PATTERN = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)

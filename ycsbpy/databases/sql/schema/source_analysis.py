@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.scenario_tables import DatabaseObject
 
-__all__ = ["find_objects_named_in_ddl", "parse_string_literals_as_sql"]
-
 _FORMAT_FIELD_PATTERN = re.compile(r"\{\w*\}|%[sd]")
 
 

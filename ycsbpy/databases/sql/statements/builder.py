@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import PerStatementStats
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
-__all__ = ["StatementBuilder", "validate_sql_call"]
-
 _COMPARISON_CONTEXTS = (
     PlaceholderSyntaxRole.COMPARISON_OPERAND,
     PlaceholderSyntaxRole.OPERAND_OF_IN,

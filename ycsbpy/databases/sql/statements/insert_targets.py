@@ -11,8 +11,6 @@ if TYPE_CHECKING:
     Query = Callable[..., Awaitable[Sequence[tuple[Any, ...]]]]
     """A function that runs an SQL text with parameters, and returns the rows."""
 
-__all__ = ["InsertTarget", "TargetColumn", "inspect_mysql_table", "inspect_postgres_table"]
-
 _PG_CAN_REORDER_INSERTS_QUERY = """SELECT oid::text FROM pg_class
     WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity
     AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = pg_class.oid AND NOT tgisinternal)

@@ -9,8 +9,6 @@ import re
 
 from ycsbpy.errors import UsageError
 
-__all__ = ["CHARACTER_SETS_QUERY", "reject_backslash_quotes", "require_utf8mb4_charset"]
-
 CHARACTER_SETS_QUERY = "SELECT @@character_set_client, @@character_set_connection"
 
 

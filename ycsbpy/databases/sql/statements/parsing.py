@@ -14,25 +14,6 @@ from ycsbpy.errors import NotSupportedError, UsageError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-__all__ = [
-    "COMPARISON_OPERATORS",
-    "MAX_PARAMETERS",
-    "MYSQL_SYNTAX",
-    "POSTGRES_SYNTAX",
-    "TRANSACTION_STATEMENT_IDS",
-    "ParsedStatement",
-    "Placeholder",
-    "PlaceholderSyntaxRole",
-    "SqlStatementCategory",
-    "Syntax",
-    "calls_procedure",
-    "find_placeholders",
-    "iter_tokens",
-    "max_cached_statements",
-    "parse",
-    "reject_unsupported_sql",
-]
-
 
 class SqlStatementCategory(IntEnum):
     """The possible effect of a statement on data and transactions. The values must match

@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     LookupGenerator = Generator["TypeLookupRequest", Sequence[tuple[int, ...]] | str, ResultT]
     """A generator that yields requests, and receives either rows or the error code of a rejected statement."""
 
-__all__ = ["ParameterTypes", "TypeLookupRequest"]
-
 # PostgreSQL type OIDs
 _UNSPECIFIED_OID, _BOOL_OID, _BYTEA_OID, _INT8_OID, _INT2_OID, _INT4_OID, _TEXT_OID, _JSON_OID, _POINT_OID = (
     0,

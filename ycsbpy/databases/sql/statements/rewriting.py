@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     """The placeholder template for a value, or one template per item for a list."""
     MakeStatement = Callable[[str, SqlStatement | None, Sequence[int]], SqlStatement]
 
-__all__ = ["StatementRewriter"]
-
 _PLAIN_PLACEHOLDER_TEMPLATE, _CONVERT_TZ_TEMPLATE, _INTERVAL_TEMPLATE = (
     "{}",
     "CONVERT_TZ({}, '+00:00', @@session.time_zone)",

@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
-__all__ = ["ScriptStatement", "split_script", "split_sql", "tokenize_sql"]
-
 _PSQL_COMMAND_PATTERN = r"(?P<command>\\[^\n]*)"
 _IGNORED_PSQL_COMMAND_PATTERN = re.compile(r"\\(restrict|unrestrict|echo|timing|set\s+(ON_ERROR_STOP|QUIET|ECHO))\b")
 _DELIMITER_COMMAND_PATTERN = r"(?P<command>(?i:^[ \t]*delimiter[ \t]+(?P<delimiter>\S+)[^\n]*))"

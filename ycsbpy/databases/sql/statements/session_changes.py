@@ -12,8 +12,6 @@ from ycsbpy.databases.sql.statements.parsing import iter_tokens
 if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
-__all__ = ["modifies_session_state", "outlasts_transaction", "restarts_transaction"]
-
 _MAX_SQL_TOKENS_TO_INSPECT = 12
 _CHAINED_COMMIT_PATTERN = re.compile(r"(commit|end) (work |transaction )?and chain\b")
 _BEGIN_PATTERN = re.compile(r"begin\b(?! not atomic)|start transaction\b")

@@ -14,17 +14,6 @@ from uuid import UUID
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = [
-    "MICROSECOND",
-    "UNEXPECTED_LIST_ERROR_HINT",
-    "TextEncodedValue",
-    "ValueKind",
-    "array_literal",
-    "encode_mysql_parameter",
-    "encode_postgres_parameter",
-    "json_text",
-]
-
 UNEXPECTED_LIST_ERROR_HINT = "write db.sql(text, item) without a tuple around the values, or IN ($1) for a list"
 MICROSECOND = dt.timedelta(microseconds=1)
 

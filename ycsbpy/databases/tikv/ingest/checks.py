@@ -34,8 +34,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.proto import metapb_pb2 as metapb
 
-__all__ = ["IngestPlan", "can_ingest_files", "plan_ingest"]
-
 _MAX_STORES_ASKED, _SETTINGS_TIMEOUT_S = 8, 2.0
 _MAX_REGIONS_IN_FLIGHT_PER_STORE = 3
 """With three replicas, a store then has about one stream for each of its 8 threads for imports."""

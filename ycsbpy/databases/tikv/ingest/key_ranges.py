@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.workload.core import CoreWorkload
     from ycsbpy.workload.key_ranges import KeyRange
 
-__all__ = ["count_regions_by_size", "find_records", "first_key_of"]
-
 _MIN_RECORD_BYTES = 105
 """TiKV also splits a Region by its number of keys: by default, at 10,000 for each MiB of its size limit."""
 _MAX_RECORDS_PER_REGION = 2_560_000

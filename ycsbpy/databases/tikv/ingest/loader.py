@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy.workload.core import CoreWorkload
     from ycsbpy.workload.key_ranges import KeyRange
 
-__all__ = ["MESSAGE_BYTES", "AbandonedUploads", "RangeInFlight", "TableLoader"]
-
 MESSAGE_BYTES = 256 << 10
 """A store buffers 128 messages of each stream, whatever their size."""
 _DELAYS_AFTER_FAILED_UPLOADS_S = (0.2, 1.0, 4.0, 15.0)

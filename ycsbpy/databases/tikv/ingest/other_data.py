@@ -16,7 +16,8 @@ from ycsbpy.databases.tikv.catalog import METADATA_TABLE
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.pd_client import credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
+from ycsbpy.databases.tikv.raw_client import RawKvClient
+from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.drivers.rowcodec import table_range
 
 if TYPE_CHECKING:

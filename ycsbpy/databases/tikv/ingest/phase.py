@@ -42,8 +42,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import RunPhaseArguments
 
-__all__ = ["run_ingest_phase"]
-
 _INSERT = OpKind.INSERT.name
 _ERRORS_OF_LOST_STORES = ("store_unreachable", "connection_lost", "timeout")
 

@@ -35,17 +35,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.pd_directory import RegionPeers
     from ycsbpy.proto import metapb_pb2 as metapb
 
-__all__ = [
-    "RETRY_DELAYS_S",
-    "IngestError",
-    "IngestStoppedError",
-    "SstClient",
-    "SstFile",
-    "UnsafeRegionError",
-    "pause_before_retry",
-    "why_store_is_too_old",
-]
-
 RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8)
 """The pauses before the first, second, … retry. Further retries reuse the last."""
 

@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.pd_client import PdClient
     from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
-__all__ = ["CallFailed", "Transaction", "TxnClient"]
-
 
 class TxnClient:
     """A client for TiKV's transactional API, bound to one event loop."""

@@ -17,25 +17,18 @@ import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.tikv.errors import (
-    LOST_RESPONSE_FAILURE,
-    WRITE_CONFLICT,
-    Failure,
-    WriteOutcome,
-    classify_key_error,
-)
+from ycsbpy.databases.tikv.errors import LOST_RESPONSE_FAILURE, Failure, WriteOutcome, classify_key_error
 from ycsbpy.databases.tikv.lock_resolver import LockState
 from ycsbpy.databases.tikv.region_client import CallFailed, KeysSpanRegionsError, StoreRpc
 from ycsbpy.databases.tikv.txn.locks import LockBackoff, lock_cleanup_deadline
 from ycsbpy.databases.tikv.txn.timestamps import add_ms
+from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from ycsbpy.databases.tikv.txn.locks import LockManager
-
-__all__ = ["CommitOptions", "Committer", "wait_for_locks"]
 
 _PREWRITE_BATCH_BYTES = 16 * 1024
 """The target size of one prewrite request. A larger transaction is split into several requests, as in TiKV's Go

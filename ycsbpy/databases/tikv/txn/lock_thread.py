@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.lock_resolver import LockResolution
     from ycsbpy.databases.tikv.txn.client import TxnClient
 
-__all__ = ["LockResolverThread"]
-
 ResultT = TypeVar("ResultT")
 _PHASE_ENDED_MESSAGE = "the phase has ended"
 

@@ -29,8 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.region_client import RegionClient
     from ycsbpy.databases.tikv.txn.timestamps import TsoClient
 
-__all__ = ["LockBackoff", "LockManager", "check_key_error", "lock_cleanup_deadline"]
-
 _TXN_STATUS_CACHE_SIZE = 2048
 _LARGE_TXN_MIN_KEY_COUNT = 16
 """The key count at which a transaction counts as large. A large transaction's leftover locks are resolved for a whole

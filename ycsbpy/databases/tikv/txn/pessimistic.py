@@ -23,8 +23,6 @@ from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 if TYPE_CHECKING:
     from ycsbpy.databases.tikv.txn.locks import LockManager
 
-__all__ = ["PessimisticLocks"]
-
 _INITIAL_BACKOFF_S = 0.01
 _LOCK_TTL_S = 20.0
 _LOCK_TTL_MARGIN_S = 3.0

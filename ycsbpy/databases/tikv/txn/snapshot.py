@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.tikv.txn.locks import LockManager
 
-__all__ = ["Snapshot"]
-
 _INITIAL_BACKOFF_S = 0.002
 
 

@@ -19,8 +19,6 @@ from ycsbpy.proto import pdpb_pb2 as pdpb
 if TYPE_CHECKING:
     from ycsbpy.databases.tikv.pd_client import PdClient
 
-__all__ = ["MAX_TS", "TsoClient", "add_ms", "ms_between"]
-
 MAX_TS = 2**64 - 1
 """A timestamp later than any that PD can issue."""
 
