@@ -23,7 +23,7 @@ from ycsbpy.measure.diagnosis import (
     Diagnosis,
     get_server_counters,
 )
-from ycsbpy.measure.overview import INGEST_ENGINE
+from ycsbpy.measure.overview import has_latencies
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.store_info import shift_timestamps
 from ycsbpy.ops import TOTAL
@@ -71,7 +71,7 @@ def diagnose(
         summary, parts, stores, keys, covers_all_shards, () if TOTAL in late else _operation_types_to_diagnose(missed)
     )
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
-    if summary.engine == INGEST_ENGINE:  # the rules for bottlenecks rest on latencies
+    if not has_latencies(summary):  # the rules for bottlenecks rest on latencies
         gap = problem or _describe_unreachable_stores(stores)
         return replace(diagnosis, gap=gap, _store_cost=compute_store_cost(run, received=0.0, of_others=0.0))
     if _is_too_short_to_diagnose(run, few_slow_calls_are_enough=bool(summary.calls)):

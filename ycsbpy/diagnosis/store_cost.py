@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.overview import INGEST_ENGINE
+from ycsbpy.measure.overview import has_latencies
 from ycsbpy.measure.store_info import CPU_PER_OPERATION, DATA_GROWTH, DISK_WRITE_RATE, WRITE_AMPLIFICATION
 from ycsbpy.measure.window_index import get_time_series_cache
 
@@ -86,7 +86,7 @@ def _cpu_ns_per_operation(summary: Summary, stores: Sequence[Store]) -> float:
 
 def _operations_between(summary: Summary, begin_s: float, end_s: float) -> float:
     """Estimate how many operations, or records of batches, were completed in a part of the phase."""
-    if summary.engine == INGEST_ENGINE:  # it has no time line
+    if not has_latencies(summary):  # nor a time line
         return summary.records * (min(end_s, summary.seconds) - max(0.0, begin_s)) / summary.seconds
     index = get_time_series_cache(summary.windows)
     if not any(index.successes):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from typing import TYPE_CHECKING, ClassVar, NamedTuple
+from typing import TYPE_CHECKING, ClassVar, NamedTuple, Protocol
 
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.ops import TOTAL
@@ -15,6 +15,16 @@ if TYPE_CHECKING:
 
 INGEST_ENGINE = "ingest"
 """``Summary.engine`` of a load that sends files. Its operations are records, and they have no latencies."""
+
+
+class _PhaseResult(Protocol):
+    @property
+    def engine(self) -> str: ...
+
+
+def has_latencies(result: _PhaseResult) -> bool:
+    """Return whether a phase has timed its operations. ``result`` is its summary or its counts."""
+    return result.engine != INGEST_ENGINE
 
 
 class IngestMethod(StrEnum):

@@ -15,7 +15,7 @@ from ycsbpy.measure.merge_rules import (
     make_summed_dict_field,
     make_summed_field,
 )
-from ycsbpy.measure.overview import INGEST_ENGINE, Glance, in_records, untimed_glance
+from ycsbpy.measure.overview import Glance, has_latencies, in_records, untimed_glance
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.sql_throughput import count_queries
 from ycsbpy.measure.success_gaps import WindowActivity
@@ -105,7 +105,7 @@ class PhaseProgress:
     def _glance(self) -> Glance:
         """Return the metrics of ``window``, in records if the operations are batches."""
         assert self.window is not None
-        if self.counts.engine == INGEST_ENGINE:
+        if not has_latencies(self.counts):
             return untimed_glance(TOTAL, sum(self.records_in_window.values()), self.window.seconds)
         return in_records(self.window.glance(block_sizes=self.block_sizes), self.batch)
 

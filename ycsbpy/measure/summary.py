@@ -24,7 +24,7 @@ from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports 
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.impacts import Impact, period_rows
 from ycsbpy.measure.load_steps import mean_batch_sizes
-from ycsbpy.measure.overview import INGEST_ENGINE, Glance, downsample_max, in_records, untimed_glance
+from ycsbpy.measure.overview import Glance, downsample_max, has_latencies, in_records, untimed_glance
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.series_names import denotes_successful_operations
@@ -442,7 +442,7 @@ class Summary:
 
     def _latencies(self, name: str) -> LatencyCounts:
         name = self._match_case(name)
-        if self.engine == INGEST_ENGINE:
+        if not has_latencies(self):
             raise UsageError("this load has ingested files, so it has no latencies")
         if name not in self.series:
             if reason := self._explain_missing_latencies(name):
@@ -486,7 +486,7 @@ class Summary:
         the count and the rate are those of records instead of batches.
         """
         name = self._match_case(name)
-        if self.engine == INGEST_ENGINE:
+        if not has_latencies(self):
             ended = self.accounting if name == TOTAL else self.by_kind.get(name, Accounting())
             return untimed_glance(name, ended.ok, self.seconds, ended.failed + ended.unknown)
         series = self.series.get(name)

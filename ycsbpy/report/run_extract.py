@@ -18,7 +18,7 @@ from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS, CapacityLimitReason
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call
-from ycsbpy.measure.overview import INGEST_ENGINE
+from ycsbpy.measure.overview import has_latencies
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.measure.store_info import summarize_stores
 from ycsbpy.ops import TOTAL
@@ -127,7 +127,7 @@ def _extract_setup(name: str, document: Document) -> Run:
         is_embedded=document.is_embedded,
         is_private=document.is_private,
         subject=describe_subject(document),
-        is_ingest=any(phase.engine == INGEST_ENGINE for phase in document.phases),
+        is_ingest=not all(map(has_latencies, document.phases)),
         conditions=_shared(_extract_conditions(document, settings)),
         properties=_shared(document.config),
         unused_settings=_shared(unused_settings(document)),

@@ -19,7 +19,7 @@ from ycsbpy.measure.dataclass_json import (
 from ycsbpy.measure.facts import ConnectionBreak, facts_of, has_misses, with_facts
 from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_base64
 from ycsbpy.measure.objectives import Objective, PeriodObjective, Verdict
-from ycsbpy.measure.overview import INGEST_ENGINE
+from ycsbpy.measure.overview import has_latencies
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.summary import LatencyStats, Summary
 from ycsbpy.measure.window_stats import WindowStats
@@ -103,7 +103,7 @@ def validate_summary(summary: Summary) -> None:
         "target": not summary.target or summary.target > 1e-18,
         "accounting": min(astuple(summary.accounting)) >= 0,
         "impacts": all(one.replicas.keys() == one.leaders.keys() for one in summary.impacts),
-        "series": TOTAL in summary.series or not summary.accounting.ok or summary.engine == INGEST_ENGINE,
+        "series": TOTAL in summary.series or not summary.accounting.ok or not has_latencies(summary),
     }
     for name, is_possible in possible.items():
         if not is_possible:

@@ -12,7 +12,7 @@ from ycsbpy.config.masking import replace_control_chars
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.load_steps import mean_batch_sizes
-from ycsbpy.measure.overview import INGEST_ENGINE
+from ycsbpy.measure.overview import has_latencies
 from ycsbpy.measure.summary import LatencyStats, with_inner
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.export.go_ycsb_styles import (
@@ -76,7 +76,7 @@ def format_end_of_run_banner(summary: Summary) -> list[str]:
 
 def summary_table(summary: Summary, show: Latency, settings: OutputSettings = _DEFAULT_SETTINGS) -> list[str]:
     """Format a phase's final metrics in the go-ycsb style that ``settings`` selects."""
-    if summary.engine == INGEST_ENGINE:
+    if not has_latencies(summary):
         count = LatencyStats(summary.records, 0.0, 0, 0, {})
         rows = [
             OperationStatsRow(name, summary.seconds, count, has_latencies=False) for name in (*summary.by_kind, TOTAL)

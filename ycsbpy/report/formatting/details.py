@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.count_types import format_client_load
-from ycsbpy.measure.overview import INGEST_ENGINE, IngestMethod
+from ycsbpy.measure.overview import IngestMethod, has_latencies
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
@@ -47,7 +47,7 @@ def phase_details(
     summary: Summary, show: Latency = Latency.BOTH, *, below_table: bool = False
 ) -> list[tuple[str, str]]:
     """Return the (title, sentence) pairs shown below a result table, such as operation counts, errors and CPU usage."""
-    if summary.engine == INGEST_ENGINE:
+    if not has_latencies(summary):
         return _ingest_details(summary)
     lines = [("Operations", _format_operation_counts(summary))]
     if summary.records_by_kind or summary.batch > 1 or summary.ingest_method:

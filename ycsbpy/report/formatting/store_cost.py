@@ -5,7 +5,7 @@ from __future__ import annotations
 from statistics import fmean
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.overview import INGEST_ENGINE
+from ycsbpy.measure.overview import has_latencies
 from ycsbpy.measure.store_info import CPU_PER_OPERATION, DATA_GROWTH, DISK_WRITE_RATE, WRITE_AMPLIFICATION
 from ycsbpy.wording import format_latency, format_rate
 
@@ -33,7 +33,7 @@ _MIN_SHOWN_MB_PER_S = 0.1
 def describe_store_cost(summary: Summary) -> list[tuple[str, str]]:
     """Return the (title, text) line of a result; none without figures."""
     texts = {name: _format_figure(name, value) for name, value in _worth_showing(summary.store_cost).items()}
-    unit = "record" if summary.engine == INGEST_ENGINE else _unit(summary.batch)
+    unit = _unit(summary.batch) if has_latencies(summary) else "record"
     return [("Store cost", _join_phrases(texts, unit))] if texts else []
 
 

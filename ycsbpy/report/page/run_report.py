@@ -7,7 +7,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.overview import INGEST_ENGINE, result_columns
+from ycsbpy.measure.overview import has_latencies, result_columns
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.verdict_lines import list_verdict_lines, select_problems_to_show
@@ -117,7 +117,7 @@ def format_headline(summary: Summary) -> str:
     glance = summary.glance(records=True)
     if summary.tps:
         return format_overall_metrics(summary)
-    if summary.engine == INGEST_ENGINE:
+    if not has_latencies(summary):
         return f"{format_rate(glance.rate)} {glance.unit}/s"
     return (
         f"{format_rate(glance.rate)} {glance.unit}/s, p99 {glance.time(glance.p99_ns)}"

@@ -14,7 +14,7 @@ from rich.table import Table
 from rich.text import Text
 
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.overview import INGEST_ENGINE, Glance, downsample_max, format_headline_metrics, result_columns
+from ycsbpy.measure.overview import Glance, downsample_max, format_headline_metrics, has_latencies, result_columns
 from ycsbpy.measure.verdict_lines import list_verdict_lines
 from ycsbpy.report.chart import sparkline
 from ycsbpy.report.formatting.brief import brief_phase_details
@@ -63,7 +63,7 @@ class ResultView:
             _render_headline_metrics(self.summary.glance(service=self.latency_display_mode is Latency.OP, records=True))
         )
         yield ""
-        if self.summary.engine != INGEST_ENGINE:  # whose table would only repeat the line above
+        if has_latencies(self.summary):  # otherwise, the table would only repeat the line above
             rows = self.summary.glances(service=self.latency_display_mode is Latency.OP, over_time=True, records=True)
             yield _build_operation_metrics_table(rows, width)
             yield ""
