@@ -130,7 +130,7 @@ def test_a_duration_overrides_the_count_of_a_file_only():
     Path("file").write_text("recordcount=1\noperationcount=5\nwarmuptime=1m30s\ntikv.ttl=2d\nstatus.interval=500ms")
     config = load_config(["file"], flags={"maxexecutiontime": "2min"})
     run = RunSettings.from_config(config, "run")
-    assert (run.operations, run.max_seconds, run.warmup_seconds, run.interval_seconds) == (None, 120, 90, 0.5)
+    assert (run.max_operations, run.time_limit_s, run.warmup_seconds, run.report_interval_s) == (None, 120, 90, 0.5)
     assert config.integer("tikv.ttl") == 172_800
     assert counts(ran("run memory -P workloadc --duration 1h -p operationcount=3"))["READ"] == 3
 

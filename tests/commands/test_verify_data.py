@@ -65,7 +65,7 @@ def test_it_reads_every_record_also_with_the_properties_of_a_shorter_run(
     CliRunner().invoke(app, ["verify", "data", "memory", "-P", "workloada", *properties])
     (job,) = jobs
     (plan,) = phase_plans(job, load_first=False)
-    assert (plan.max_operations, plan.time_limit_s, plan.slo_abort_after_s, plan.late_operation_policy) == (
+    assert (plan.max_operations, plan.time_limit_s, plan.slo_abort_after_s, plan.catch_up) == (
         1000,
         None,
         0,

@@ -178,7 +178,7 @@ def test_an_outage_is_blamed_for_the_waits_of_the_operations_that_it_has_dropped
         await clock.sleep_ns(frozen.stop - clock.now_ns() if clock.now_ns() in frozen else MS)
         return OK
 
-    plan = PhasePlan(Phase.RUN, None, clients=2, target_rate=200, time_limit_s=50, late_operation_policy="none")
+    plan = PhasePlan(Phase.RUN, None, clients=2, target_rate=200, time_limit_s=50, catch_up="none")
     [phase] = conclude(report_of(replace(go(clock, plan, answer), diagnosis=Diagnosis(0)))).phases
     assert phase.accounting.dropped > 300
     assert phase.findings[0].explains_ns == pytest.approx(phase.glance().mean_ns - MS, rel=0.02)

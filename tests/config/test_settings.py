@@ -171,13 +171,13 @@ def test_a_load_needs_records() -> None:
 
 def test_a_load_needs_no_operations_and_has_no_warm_up() -> None:
     settings = RunSettings.from_config(make_config({"recordcount": 10, "insertstart": 3, "warmuptime": 5}), "load")
-    assert settings.operations == 7
+    assert settings.max_operations == 7
     assert settings.warmup_seconds == 0
 
 
 def test_a_run_that_only_inserts_needs_no_records() -> None:
     config = make_config({"operationcount": 5, "readproportion": 0, "updateproportion": 0, "insertproportion": 1})
-    assert RunSettings.from_config(config, "run").operations == 5
+    assert RunSettings.from_config(config, "run").max_operations == 5
     assert WorkloadSettings.from_config(config).insertcount == 0
 
 
@@ -193,8 +193,8 @@ def test_values_are_those_of_the_profiles_tool() -> None:
 
 def test_a_run_may_be_limited_by_time_alone() -> None:
     settings = RunSettings.from_config(make_config({"recordcount": 1, "maxexecutiontime": 1.5}), "run")
-    assert settings.operations is None
-    assert settings.max_seconds == 1.5
+    assert settings.max_operations is None
+    assert settings.time_limit_s == 1.5
 
 
 def test_a_time_limit_replaces_the_operations_of_a_shipped_workload(tmp_path: Path) -> None:
@@ -202,8 +202,8 @@ def test_a_time_limit_replaces_the_operations_of_a_shipped_workload(tmp_path: Pa
     own.write_text("recordcount=1000\noperationcount=1000\n")
     for file, operations in (("workloada", None), (str(own), 1000)):
         timed = RunSettings.from_config(load_config([file], ["maxexecutiontime=120"]), "run")
-        assert timed.operations == operations
-    assert RunSettings.from_config(load_config(["workloada"]), "run").operations == 1000
+        assert timed.max_operations == operations
+    assert RunSettings.from_config(load_config(["workloada"]), "run").max_operations == 1000
 
 
 @pytest.mark.parametrize("count", [1, 2**31 - 1, 2**31, 2**31 + 1, 2**40, 2**60])
@@ -213,7 +213,7 @@ def test_counts_have_64_bits(count: int) -> None:
     )
     settings = WorkloadSettings.from_config(config)
     assert (settings.recordcount, settings.insertcount, settings.operationcount) == (count, count, count)
-    assert RunSettings.from_config(config, "run").operations == count
+    assert RunSettings.from_config(config, "run").max_operations == count
     source = OperationSource(seed=1, **settings.source_arguments())
     assert source.draw(PHASE_LOAD, count - 1).key == f"user{count - 1}".encode()
 
@@ -227,16 +227,16 @@ def test_all_of_a_run() -> None:
         }
     )  # fmt: skip
     assert RunSettings.from_config(config, "run") == RunSettings(
-        threadcount=8, operations=50, target=500, max_seconds=60, warmup_seconds=2.5,
-        allowed_errors=AllowedErrors(percent=1), interval_seconds=3, shown_latency=Latency.INTENDED,
+        clients=8, max_operations=50, target_rate=500, time_limit_s=60, warmup_seconds=2.5,
+        allowed_errors=AllowedErrors(percent=1), report_interval_s=3, shown_latency=Latency.INTENDED,
         seed=9,
     )  # fmt: skip
 
 
 def test_defaults_of_a_run() -> None:
     assert RunSettings.from_config(config_of(), "run") == RunSettings(
-        threadcount=1, operations=1000, target=None, max_seconds=None, warmup_seconds=0,
-        allowed_errors=AllowedErrors(), interval_seconds=10, shown_latency=Latency.OP, seed=None,
+        clients=1, max_operations=1000, target_rate=None, time_limit_s=None, warmup_seconds=0,
+        allowed_errors=AllowedErrors(), report_interval_s=10, shown_latency=Latency.OP, seed=None,
     )  # fmt: skip
 
 
@@ -263,7 +263,7 @@ def test_seconds_between_status_lines(file: str, options: str, flags: str, secon
     Path("file").write_text(file)
     flag = dict([flags.split("=")]) if flags else {}
     config = load_config(["file"], [*ENOUGH, *options.split()], flag)
-    assert RunSettings.from_config(config, "run").interval_seconds == seconds
+    assert RunSettings.from_config(config, "run").report_interval_s == seconds
 
 
 @pytest.mark.parametrize(

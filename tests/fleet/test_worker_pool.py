@@ -120,7 +120,7 @@ def test_a_load_of_one_record_has_one_process(links):
 
 def test_a_shard_without_a_client_is_named():
     job = job_of(threadcount=1, shard="1/2", seed=1)
-    assert (job.settings.threadcount, job.config.integer("threadcount"), len(job.warnings)) == (2, 2, 1)
+    assert (job.settings.clients, job.config.integer("threadcount"), len(job.warnings)) == (2, 2, 1)
 
 
 def test_the_workload_may_be_an_object():

@@ -38,7 +38,7 @@ def test_the_limit_and_the_clients_that_size_the_engine(values, limit, expected,
 
 def test_a_capacity_search_chooses_as_without_it():
     job = max_rate_search_from_config("redis", config(slo="p99<5ms"), 1)
-    assert (job.has_auto_clients, job.settings.threadcount) == (False, 1)
+    assert (job.has_auto_clients, job.settings.clients) == (False, 1)
 
 
 @pytest.mark.parametrize(

@@ -65,7 +65,7 @@ def run(seconds: int, slower: float, seed: int, target: float | None = None, fai
 
     summary = go(
         clock,
-        PhasePlan(Phase.RUN, None, clients=2, time_limit_s=seconds, target_rate=target, late_operation_policy="none"),
+        PhasePlan(Phase.RUN, None, clients=2, time_limit_s=seconds, target_rate=target, catch_up="none"),
         answer,
     )
     settings = {"threadcount": "2", "seed": str(seed)}

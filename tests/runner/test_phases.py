@@ -189,7 +189,7 @@ def test_after_a_stall_operations_catch_up_as_wished(catch_up: str, in_next_seco
         return OK
 
     workload = Numbered(lambda _: OpKind.INSERT)
-    plan = PhasePlan(Phase.RUN, 6000, clients=clients, target_rate=1000, late_operation_policy=catch_up)
+    plan = PhasePlan(Phase.RUN, 6000, clients=clients, target_rate=1000, catch_up=catch_up)
     summary = go(clock, plan, answer, workload)
     assert sum(3 * SECOND <= start < 4 * SECOND for start in starts) == pytest.approx(in_next_second, rel=0.02)
     done = summary.accounting
@@ -224,7 +224,7 @@ def test_too_few_clients_for_the_rate_show_as_waiting_and_as_dropped() -> None:
 def test_dropped_operations_count_for_latencies_but_not_for_the_rate() -> None:
     clock, watching = VirtualClock(), Watching()
     plan = PhasePlan(
-        Phase.RUN, None, clients=1, target_rate=1000, time_limit_s=10, late_operation_policy="none", report_interval_s=5
+        Phase.RUN, None, clients=1, target_rate=1000, time_limit_s=10, catch_up="none", report_interval_s=5
     )
     summary = go(clock, plan, taking(clock, 10 * MS), observer=watching)
     assert summary.accounting.dropped > 8000

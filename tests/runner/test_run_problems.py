@@ -131,7 +131,7 @@ def test_a_phase_in_which_nothing_succeeds_is_ended() -> None:
         await clock.sleep_ns(20 * SECOND)
         return Result(Outcome.FAILED, error="timeout")
 
-    summary = go(clock, PhasePlan(Phase.RUN, 60_000, clients=16, no_progress_timeout_s=60), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, 60_000, clients=16, give_up_after_s=60), answer)
     assert 64 <= summary.seconds <= 67
     assert summary.stopped_by == "no progress"
     assert "nothing succeeded for 60 s; the most frequent error: timeout" in summary.problems[0].text
@@ -141,7 +141,7 @@ def test_a_phase_in_which_nothing_succeeds_is_ended() -> None:
 
 def test_a_call_that_never_ends_is_given_up_as_well() -> None:
     clock = VirtualClock()
-    summary = go(clock, PhasePlan(Phase.RUN, 10, no_progress_timeout_s=5), taking(clock, 10**6 * SECOND))
+    summary = go(clock, PhasePlan(Phase.RUN, 10, give_up_after_s=5), taking(clock, 10**6 * SECOND))
     assert summary.stopped_by == "no progress"
     assert summary.seconds <= 7
 
@@ -153,7 +153,7 @@ def test_a_slow_schedule_is_no_dead_cluster() -> None:
         await clock.sleep_ns(MS)
         return Result(Outcome.FAILED, error="timeout") if number % 2 else OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, 6, target_rate=0.01, no_progress_timeout_s=60), answer)
+    summary = go(clock, PhasePlan(Phase.RUN, 6, target_rate=0.01, give_up_after_s=60), answer)
     assert (summary.accounting.ok, summary.stopped_by) == (3, "")
 
 

@@ -112,7 +112,7 @@ def test_late_operations_can_be_dropped() -> None:
         clock.advance(10 * NS_PER_SECOND)
         return OK
 
-    plan = PhasePlan(Phase.RUN, 100, target_rate=100, late_operation_policy="none")
+    plan = PhasePlan(Phase.RUN, 100, target_rate=100, catch_up="none")
     summary = asyncio.run(run_phase(plan, Numbered(), Blocking(answer), clock))
     assert (summary.accounting.ok, summary.accounting.dropped, summary.accounting.not_started) == (1, 99, 0)
 

@@ -52,7 +52,7 @@ def test_without_a_target_each_phase_counts_from_its_start():
 
 @pytest.mark.parametrize("catch_up", ["burst", "paced", "none"])
 def test_a_late_operation_has_the_time_at_which_it_was_due(catch_up):
-    times = SlowScenario().run(PhasePlan(Phase.RUN, 50, target_rate=1000, late_operation_policy=catch_up))
+    times = SlowScenario().run(PhasePlan(Phase.RUN, 50, target_rate=1000, catch_up=catch_up))
     assert len(times) > 3
     assert times == {number: number / 1000 for number in times}
 

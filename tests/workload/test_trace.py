@@ -35,7 +35,7 @@ def test_a_trace_contains_what_a_run_sends(tmp_path: Path) -> None:
     file = tmp_path / "run.trace"
     file.write_text("\n".join(generate_trace_lines(same, Phase.RUN, 20, 200)))
     with prepare_trace_replay(file, "memory", make_config()) as job:
-        assert job.settings.operations == 200
+        assert job.settings.max_operations == 200
         replayed = [job.workload.draw(Phase.RUN, number) for number in range(200)]
     for number in range(220):
         drawn = workload.draw(Phase.RUN, number)

@@ -55,7 +55,7 @@ def job_of(tmp_path_factory):
 def read(job_of):
     def read(text, *members):
         with job_of(text) as job:
-            drawn = [job.workload.draw(Phase.RUN, number) for number in range(job.settings.operations)]
+            drawn = [job.workload.draw(Phase.RUN, number) for number in range(job.settings.max_operations)]
         return [tuple(getattr(one, name) for name in members or ("kind", "key", "values")) for one in drawn]
 
     return read

@@ -356,7 +356,7 @@ class _RateTrialRunner:
             max_operations=None,
             report_interval_s=0.0,
             stages=(),
-            late_operation_policy="burst",
+            catch_up="burst",
             slo_abort_after_s=0.0,
             allowed_errors=AllowedErrors(percent=100),  # errors count as SLO violations instead
         )

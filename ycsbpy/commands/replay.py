@@ -191,8 +191,8 @@ def _read_trace_up_to_run_limit(
         yield request
         if count == 1 and limits is not None:
             limit = _max_operations_to_replay(limits) + _READ_AHEAD_OPERATIONS
-            if speed and limits.max_seconds and request.timestamp_s is not None:
-                last_at = request.timestamp_s + limits.max_seconds * speed
+            if speed and limits.time_limit_s and request.timestamp_s is not None:
+                last_at = request.timestamp_s + limits.time_limit_s * speed
         if (
             count >= limit
             and speed
@@ -219,10 +219,10 @@ def _max_operations_to_replay(limits: RunSettings) -> float:
         return 1.01 * mean_rate(limits.stages) * sum(stage.seconds for stage in limits.stages)
     in_time = (
         1.01
-        * (limits.max_seconds or math.inf)
-        * min(limits.target or _ASSUMED_MAX_OPS_PER_SECOND, _ASSUMED_MAX_OPS_PER_SECOND)
+        * (limits.time_limit_s or math.inf)
+        * min(limits.target_rate or _ASSUMED_MAX_OPS_PER_SECOND, _ASSUMED_MAX_OPS_PER_SECOND)
     )
-    return min(limits.operations or math.inf, in_time)
+    return min(limits.max_operations or math.inf, in_time)
 
 
 def _schedule_from_timestamps(reader: TraceReader, store: DiskBackedTrace, speed: float | None) -> TraceSchedule | None:

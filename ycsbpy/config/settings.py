@@ -181,49 +181,51 @@ class WorkloadSettings:
 class RunSettings:
     """The concurrency, rate and limits of a load or run. Times are in seconds; None means unlimited or unset.
 
-    - ``max_seconds``: the maximum duration.
-    - ``insert_retries``, ``insert_retry_seconds``: how often a failed insert is retried, and after what delay.
+    A setting keeps its name in ``PhasePlan`` and in the native engine.
+
+    - ``time_limit_s``: the maximum duration.
+    - ``max_retries``, ``retry_interval_s``: how often a failed insert is retried, and after what delay.
     - ``arrivals``: whether operations start at fixed intervals (``uniform``) or at random (``poisson``).
     - ``catch_up``: whether overdue operations are sent at once (``burst``), at twice the rate (``paced``) or dropped
       (``none``).
     - ``warnings``: messages for the user about questionable settings.
     """
 
-    threadcount: int
-    operations: int | None
+    clients: int
+    max_operations: int | None
     """The total number of operations to perform: the number of records to insert in a load, or ``operationcount`` in a
     run."""
-    target: float | None
+    target_rate: float | None
     """The target rate of all clients together, in operations per second; None if unlimited or set by ``stages``."""
-    max_seconds: float | None
+    time_limit_s: float | None
     warmup_seconds: float
     """The warm-up duration; 0 for none, and always 0 for a load."""
     allowed_errors: AllowedErrors
-    interval_seconds: float
+    report_interval_s: float
     """Time between status lines; 0 for none."""
     shown_latency: Latency
     """The kind of latency that result tables show. Without a target rate, it is always ``OP``, the service time."""
     seed: int | None
     """The seed for generating operations; None to choose one at random."""
-    batch: int = 1
+    batch_size: int = 1
     """Records per operation."""
     shard: Shard = UNSHARDED
     """This load generator's part of a distributed run. The other settings describe the whole run."""
     start_at_ns: int | None = None
     """The start time of the first phase, in nanoseconds since 1970; None to start immediately."""
-    insert_retries: int = 0
-    insert_retry_seconds: float = 3.0
+    max_retries: int = 0
+    retry_interval_s: float = 3.0
     insert_from_found: bool = True
     """Whether the inserts of a run start after the existing records, rather than at ``recordcount``."""
     pre_split: int = 1
     """The number of Regions to pre-split the table into before a load; 0 to derive it from the data size."""
-    give_up_seconds: float = 60.0
+    give_up_after_s: float = 60.0
     """How long a load or run continues without any successful operation before it aborts; 0 for no limit."""
     stages: tuple[RateRamp, ...] = ()
     """The stages that ramp the target rate; empty for a constant rate."""
     arrivals: str = "uniform"
     catch_up: str = "burst"
-    abort_seconds: float = 0.0
+    slo_abort_after_s: float = 0.0
     """How long an SLO may be missed before the run aborts; 0 to never abort."""
     warnings: tuple[str, ...] = ()
     command: Command = "run"
@@ -260,27 +262,27 @@ class RunSettings:
         return cls(
             command=command,
             label=config.text("label"),
-            threadcount=config.integer("threadcount"),
-            operations=operations,
-            target=target or None,
-            max_seconds=config.number("maxexecutiontime") or None,
+            clients=config.integer("threadcount"),
+            max_operations=operations,
+            target_rate=target or None,
+            time_limit_s=config.number("maxexecutiontime") or None,
             warmup_seconds=config.number("warmuptime") if command == "run" else 0.0,
             allowed_errors=config.allowed_errors(),
-            interval_seconds=_status_interval_seconds(config),
+            report_interval_s=_status_interval_seconds(config),
             shown_latency=latency,
             seed=config.optional_integer("seed"),
-            batch=config.integer("batch.size"),
+            batch_size=config.integer("batch.size"),
             shard=_parse_shard_property(config),
             start_at_ns=_start_at_ns(config),
-            insert_retries=config.integer("core_workload_insertion_retry_limit"),
-            insert_retry_seconds=config.number("core_workload_insertion_retry_interval"),
+            max_retries=config.integer("core_workload_insertion_retry_limit"),
+            retry_interval_s=config.number("core_workload_insertion_retry_interval"),
             insert_from_found=config.text("insertfrom") == "found",
             pre_split=config.integer("presplit"),
-            give_up_seconds=config.number("giveupafter"),
+            give_up_after_s=config.number("giveupafter"),
             stages=stages,
             arrivals=config.text("arrivals"),
             catch_up=catch_up,
-            abort_seconds=config.number("slo.abort"),
+            slo_abort_after_s=config.number("slo.abort"),
             warnings=tuple(warnings),
         )
 

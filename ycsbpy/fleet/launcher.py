@@ -173,7 +173,7 @@ class _WorkerLauncher:
             return count
         limits = {"operation": phase_plans(job, load_first=False)[-1].shard_operation_count or count}
         if job.config.was_set("threadcount"):
-            limits["client"] = job.settings.threadcount
+            limits["client"] = job.settings.clients
         what, max_workers = min(limits.items(), key=lambda limit: limit[1])
         if max_workers < count:
             running.warn(
@@ -213,8 +213,8 @@ def _max_useful_workers(job: Job, database: DatabaseUnderTest) -> int:
 
 def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:
     """Return the job with at least one client per process, and with its ``workers`` property matching ``--workers``."""
-    config, clients = job.config, max(count, job.settings.threadcount)
-    if clients > job.settings.threadcount:
+    config, clients = job.config, max(count, job.settings.clients)
+    if clients > job.settings.clients:
         config = config.with_value("threadcount", str(clients), Origin.WORKERS_FLAG)
     if workers_setting(config) not in (None, workers_spec):
         config = config.with_value(
@@ -222,7 +222,7 @@ def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:
             AUTO_WORKERS_KEYWORD if workers_spec == AUTO_WORKERS_KEYWORD else str(count),
             Origin.WORKERS_FLAG,
         )
-    return replace(job, config=config, settings=replace(job.settings, threadcount=clients))
+    return replace(job, config=config, settings=replace(job.settings, clients=clients))
 
 
 def _config_for_workers(job: Job) -> Config:
@@ -308,6 +308,6 @@ async def _load_data_into_new_cluster(job: Job, running: RunningJob) -> None:
     load = Job.from_config(
         "load", job.database, config, workload=job.workload if job.is_workload_user_supplied else None
     )
-    load = replace(load, settings=replace(load.settings, interval_seconds=0.0))
+    load = replace(load, settings=replace(load.settings, report_interval_s=0.0))
     if (error := most_severe_error(await run_job_async(load, observer=running.observer))) is not None:
         raise ClusterError(f"the load has failed: {error}")

@@ -247,7 +247,7 @@ def _limits_in_reports(phase: Summary, document: Document) -> Limits:
     return replace(
         facts_of(phase).limits,
         allowed_errors=allowed,
-        no_progress_timeout_s=give_up,
+        give_up_after_s=give_up,
         slos=slos,
         has_rate_slo=any(slo.figure == "rate" for slo in slos),
     )

@@ -133,7 +133,7 @@ class Worker:
         job = replace(job, **spec.job_fields)
         job = replace(
             job,
-            settings=replace(job.settings, interval_seconds=0.0),
+            settings=replace(job.settings, report_interval_s=0.0),
             watchers=(self._reporter.run_phase_and_send_metrics, *job.watchers),
             needs_existing_data=spec.needs_existing_data,
             skipped_records=spec.skipped_records,

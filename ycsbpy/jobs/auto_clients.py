@@ -21,8 +21,8 @@ def max_auto_clients(config: Config, settings: RunSettings, workload: Workload) 
     """Return the clients that are busy if every operation runs into its timeout, within the limits of clients and
     memory."""
     rates = [max(stage.start, stage.end) for stage in settings.stages]
-    highest_rate = max(rates, default=settings.target or 0.0)
-    needed = clients_needed(highest_rate / settings.batch, config.number("tikv.timeout") * NS_PER_SECOND)
+    highest_rate = max(rates, default=settings.target_rate or 0.0)
+    needed = clients_needed(highest_rate / settings.batch_size, config.number("tikv.timeout") * NS_PER_SECOND)
     allowed = min(MAX_CLIENTS, _count_clients_that_fit(config, workload))
     return max(settings.shard.count, min(needed, allowed))
 

@@ -54,7 +54,7 @@ class DuringRun:
     def __init__(self, plan: DuringPlan, running: RunningJob, watcher: SettlingWatcher | None) -> None:
         self._plan, self._running, self._watcher = plan, running, watcher
         self._index = TimeSeriesCache()
-        self._origin_wall_ns, self._time_limit_s = 0, running.job.settings.max_seconds or 0.0
+        self._origin_wall_ns, self._time_limit_s = 0, running.job.settings.time_limit_s or 0.0
         self._commands: list[UserCommand] = []
         self._impacts: list[Impact] = []
         self._problems: list[Problem] = []
@@ -131,14 +131,14 @@ class DuringRun:
     def _gives_up(self) -> bool:
         """Fail the run if the database has stayed down for too long since the last command returned."""
         returned_s = self._commands[-1].returned_s if self._commands else None
-        if returned_s is None or not self._plan.give_up_s:
+        if returned_s is None or not self._plan.give_up_after_s:
             return False
         seconds, operation, _ = self._normal.downtime.ongoing()
         since_return_s = self._origin_wall_ns / NS_PER_SECOND + self._now_s - returned_s
-        if min(seconds or 0, since_return_s) < self._plan.give_up_s:
+        if min(seconds or 0, since_return_s) < self._plan.give_up_after_s:
             return False
         what = "nothing" if operation == TOTAL else f"no {operation}"
-        patience = format_seconds(self._plan.give_up_s)
+        patience = format_seconds(self._plan.give_up_after_s)
         self._fail(ProblemKind.GAVE_UP, f"{what} succeeded within {patience} after the command; see --give-up-after")
         return True
 

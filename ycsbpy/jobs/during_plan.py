@@ -35,14 +35,14 @@ class DuringPlan:
     actions: tuple[Action, ...]
     steady_s: float = DEFAULT_STEADY_S
     waits_for_pd: bool = True
-    give_up_s: float = 0.0
+    give_up_after_s: float = 0.0
     """How long an operation may go without a success once a command has returned; 0 for no limit."""
 
     def with_patience(self, config: Config) -> DuringPlan:
         """Return the plan with the user's ``giveupafter``, or with a default if the run has no time limit either."""
         if config.was_set("giveupafter"):
-            return replace(self, give_up_s=config.number("giveupafter"))
-        return self if _has_time_limit(config) else replace(self, give_up_s=_DEFAULT_GIVE_UP_S)
+            return replace(self, give_up_after_s=config.number("giveupafter"))
+        return self if _has_time_limit(config) else replace(self, give_up_after_s=_DEFAULT_GIVE_UP_S)
 
     def configure(self, config: Config) -> Config:
         """Return the properties of a run that lasts until its commands are measured. Raises ``UsageError``."""

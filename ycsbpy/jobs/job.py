@@ -159,9 +159,9 @@ class Job:
             config = config.with_value("allowerrors", "100%", "the SLO for errors")  # the SLO is the limit
         settings = RunSettings.from_config(config, command, paced=paced)
         is_auto = config.value("threadcount") == AUTO_CLIENTS
-        if settings.threadcount < settings.shard.count and not is_auto:
+        if settings.clients < settings.shard.count and not is_auto:
             config = _ensure_thread_for_each_shard(config, settings.shard.count)
-            settings = replace(settings, threadcount=settings.shard.count)
+            settings = replace(settings, clients=settings.shard.count)
         seed = secrets.randbits(_SEED_BITS) if settings.seed is None else settings.seed
         is_object = workload is not None
         if workload is None:
@@ -172,7 +172,7 @@ class Job:
         if is_auto:
             from ycsbpy.jobs.auto_clients import max_auto_clients
 
-            settings = replace(settings, threadcount=max_auto_clients(config, settings, workload))
+            settings = replace(settings, clients=max_auto_clients(config, settings, workload))
         phase = Phase.LOAD if command == "load" else Phase.RUN
         names = workload.operation_names(phase)
         if not names:
@@ -210,7 +210,9 @@ class Job:
         if type(self.workload) is not CoreWorkload or self.is_workload_user_supplied:
             return self  # it will be refused
         config = config_with_batches(self.config, self.workload.settings, batches, can_batch=can_batch)
-        settings = replace(self.settings, batch=config.integer("batch.size"), threadcount=config.integer("threadcount"))
+        settings = replace(
+            self.settings, batch_size=config.integer("batch.size"), clients=config.integer("threadcount")
+        )
         return replace(self, config=config, settings=settings, workload=make_workload(config, self.seed))
 
     def with_resolved_config(self, config: Config) -> Job:
@@ -240,7 +242,7 @@ class Job:
 
     @property
     def has_auto_clients(self) -> bool:
-        """Whether clients start on demand. ``settings.threadcount`` is then their limit."""
+        """Whether clients start on demand. ``settings.clients`` is then their limit."""
         return self.config.value("threadcount") == AUTO_CLIENTS
 
     @property
@@ -314,7 +316,7 @@ class Job:
         This excludes ``operationcount`` in a timed run, and a scenario's TiKV-only settings on other databases.
         """
         chosen = self.config.non_default()
-        if self.command == "run" and self.settings.operations is None:
+        if self.command == "run" and self.settings.max_operations is None:
             chosen.pop("operationcount", None)
         for name in make_data_lifecycle(self.workload).properties_ignored_by_database(self.database, self.driver):
             chosen.pop(name, None)

@@ -37,20 +37,22 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
     is_in_memory = choice is not None and choice.driver_class.name == "memory"
     kept = loaded if is_in_memory else 0
     if job.command == "load":  # a timed or paced load may never write all records
-        kept = 0 if settings.max_seconds or settings.target else settings.shard.operations_in_shard(kept)
+        kept = 0 if settings.time_limit_s or settings.target_rate else settings.shard.operations_in_shard(kept)
     # Fail early: sampling the size of records with very many fields takes seconds.
     _check_dataset_fits_in_memory(job, kept, 0)
     record = job.workload.load_bytes() // loaded
     in_flight = min(
-        max(1, settings.shard.operations_in_shard(settings.threadcount)) * settings.batch,
-        settings.operations or math.inf,
+        max(1, settings.shard.operations_in_shard(settings.clients)) * settings.batch_size,
+        settings.max_operations or math.inf,
     )
     if lack := memory_shortage_message("the records in flight", int(in_flight) * record * IN_MEMORY_COPIES_PER_WRITE):
         raise conflicting_properties_error(
             config, f"{lack}; lower one of them", "threadcount", "batch.size", "fieldlength", "fieldcount"
         )
     _check_dataset_fits_in_memory(job, kept, record)
-    if job.command == "run" and not (settings.target or settings.stages):  # at a target rate, most clients may be idle
+    if job.command == "run" and not (
+        settings.target_rate or settings.stages
+    ):  # at a target rate, most clients may be idle
         _check_scans_fit_in_memory(job, in_flight, record)
 
 

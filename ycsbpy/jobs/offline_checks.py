@@ -60,7 +60,7 @@ def validate_job_without_connecting(
     _check_auto_clients(job, database)
     if is_local:
         check_records_fit_in_memory(job, database.choice if job.driver is None else None)
-    if settings.batch > 1:
+    if settings.batch_size > 1:
         check_batch_support(job.driver or database.choice.driver_class, job.workload)
     if settings.start_at_ns is None and not is_worker:
         _require_start_time_for_inserts(job)
@@ -160,7 +160,7 @@ def _check_auto_clients(job: Job, database: DatabaseUnderTest) -> None:
 
 def check_auto_clients_have_rate(job: Job) -> None:
     """Raise ``PropertyError`` if clients are to start whenever an operation is due, but the job has no schedule."""
-    if job.has_auto_clients and not job.settings.target and not job.settings.stages:
+    if job.has_auto_clients and not job.settings.target_rate and not job.settings.stages:
         raise job.config.error("threadcount", "auto needs a rate; add --target, or write a number")
 
 

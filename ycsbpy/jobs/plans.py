@@ -31,49 +31,49 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     shard = settings.shard
     measured = PhasePlan(
         phase=Phase.LOAD if job.command == "load" else Phase.RUN,
-        max_operations=settings.operations,
-        clients=shard.operations_in_shard(settings.threadcount),
-        clients_in_all_processes=0 if shard.is_unsharded else settings.threadcount,
+        max_operations=settings.max_operations,
+        clients=shard.operations_in_shard(settings.clients),
+        clients_in_all_processes=0 if shard.is_unsharded else settings.clients,
         has_auto_clients=job.has_auto_clients,
         has_fixed_clients=job.declared_capabilities.has_fixed_clients,
         can_split_across_processes=error_if_job_cannot_use_workers(job) is None
         and job.preload_record_count is None,  # replay has no --workers
-        target_rate=settings.target,
-        time_limit_s=settings.max_seconds,
+        target_rate=settings.target_rate,
+        time_limit_s=settings.time_limit_s,
         measurement_window_s=job.outputs.measurement_window_s,
-        report_interval_s=settings.interval_seconds,
-        batch_size=settings.batch,
+        report_interval_s=settings.report_interval_s,
+        batch_size=settings.batch_size,
         ingest_method=job.ingest_method.value if job.ingest_method else "",
         reads_per_batch=job.reads_per_batch,
-        insert_retries=InsertRetryPolicy(settings.insert_retries, settings.insert_retry_seconds),
-        no_progress_timeout_s=settings.give_up_seconds,
+        insert_retries=InsertRetryPolicy(settings.max_retries, settings.retry_interval_s),
+        give_up_after_s=settings.give_up_after_s,
         allowed_errors=settings.allowed_errors,
         missing_records_are_errors=job.expects_all_records_to_exist,
-        allowed_not_found_results=allowed_misses(job.config),
+        allowed_misses=allowed_misses(job.config),
         aborts_if_table_empty=not (
             job.needs_existing_data or job.config.as_go_ycsb or database_may_evict_records(job.config)
         ),
         slos=tuple(one for one in job.whole_phase_slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
         has_rate_slo=any(one.figure == "rate" for one in job.whole_phase_slos),
         shard=shard,
-        slo_abort_after_s=settings.abort_seconds,
+        slo_abort_after_s=settings.slo_abort_after_s,
         stages=settings.stages,
         arrival_seed=job.seed if settings.arrivals == "poisson" else None,
-        late_operation_policy=settings.catch_up,
+        catch_up=settings.catch_up,
         engine=job.config.text("engine"),
         threads=job.config.integer("native.threads"),
     )
     if job.command == "load":
         measured = with_load_steps(_with_load_retries(measured, job), job.workload)
     else:
-        is_timed = bool(settings.max_seconds or settings.stages or is_endless(job.config))
+        is_timed = bool(settings.time_limit_s or settings.stages or is_endless(job.config))
         measured = replace(measured, max_outage_s=outage_timeout_s_for_run(job.config, is_timed=is_timed))
     if settings.stages:
         times = make_send_schedule(measured)
         assert times is not None
         length = times.end_ns / NS_PER_SECOND
-        planned = times.count_operations_due_before(times.end_ns) * settings.batch
-        measured = replace(measured, max_operations=planned, time_limit_s=min(length, settings.max_seconds or length))
+        planned = times.count_operations_due_before(times.end_ns) * settings.batch_size
+        measured = replace(measured, max_operations=planned, time_limit_s=min(length, settings.time_limit_s or length))
     plans = []
     if records := _count_records_to_preload(job, is_needed=load_first):
         load = PhasePlan(
@@ -81,7 +81,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
             max_operations=records,
             clients=measured.clients if measured.has_fixed_clients else max(job.config.integer("threadcount"), 16),
             insert_retries=measured.insert_retries,
-            no_progress_timeout_s=measured.no_progress_timeout_s,
+            give_up_after_s=measured.give_up_after_s,
             engine="python" if measured.engine == "python" else "auto",
         )
         plans.append(_with_load_retries(load, job))
@@ -94,7 +94,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
             report_interval_s=0.0,
         )
         rates = (max(stage.start, stage.end) for stage in settings.stages)
-        target = next((rate for rate in rates if rate), settings.target)
+        target = next((rate for rate in rates if rate), settings.target_rate)
         plans.append(replace(warmup, slos=(), stages=(), target_rate=target))
     plans.append(measured)
     return plans
@@ -122,5 +122,5 @@ def _count_records_to_preload(job: Job, *, is_needed: bool) -> int | None:
     if is_needed and type(job.workload) is CoreWorkload and job.workload.settings.original:
         return job.workload.settings.insertcount  # its run may request more records than a load writes
     if is_needed and job.workload.operation_names(Phase.LOAD):
-        return RunSettings.from_config(job.config, "load").operations
+        return RunSettings.from_config(job.config, "load").max_operations
     return 0

@@ -291,14 +291,14 @@ async def _set_next_insert_key(running: RunningJob, driver: Driver | SyncDriver,
 def _max_insert_count(job: Job) -> int:
     """Return how many records a run inserts at most, unless chance is extremely unkind."""
     settings, core = job.settings, settings_of(job.workload)
-    operations = settings.operations
-    if operations is None and settings.target and settings.max_seconds:
-        operations = math.ceil(settings.target * settings.max_seconds)
+    operations = settings.max_operations
+    if operations is None and settings.target_rate and settings.time_limit_s:
+        operations = math.ceil(settings.target_rate * settings.time_limit_s)
     if operations is None or settings.warmup_seconds or job.capacity_search is not None or core is None:
         return MAX_RECORDS_OR_OPERATIONS
     expected = operations * core.proportions[OpKind.INSERT] / sum(core.proportions)
-    deviation = math.sqrt(expected * settings.batch)
-    return min(operations, math.ceil(expected + 6 * (deviation + settings.batch)))
+    deviation = math.sqrt(expected * settings.batch_size)
+    return min(operations, math.ceil(expected + 6 * (deviation + settings.batch_size)))
 
 
 def make_heartbeat_info(job: Job) -> WriterProcessInfo:

@@ -69,7 +69,7 @@ class Limits:
     allowed_misses: AllowedErrors | None = None
     """``None`` if the records need not exist."""
     starts_with_empty_table: bool = False
-    no_progress_timeout_s: float = 0.0
+    give_up_after_s: float = 0.0
     max_outage_s: float | None = None
     slos: tuple[Objective, ...] = ()
     has_rate_slo: bool = False

@@ -282,7 +282,7 @@ def _make_engine(
         count=plan.max_operations,
         shard=(plan.shard.index, plan.shard.count),
         schedule=make_send_schedule(plan),
-        catch_up=CATCH_UP_POLICIES[plan.late_operation_policy],
+        catch_up=CATCH_UP_POLICIES[plan.catch_up],
         retries_inserts=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
         backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff_delays_s],
         transient=TRANSIENT_ERRORS,

@@ -99,9 +99,7 @@ class PhaseState:
         deadline = None
         if plan.time_limit_s is not None and turns is None:
             deadline = self.origin_ns + round(plan.time_limit_s * NS_PER_SECOND)
-        self.dispenser = OperationDispenser(
-            plan.shard_operation_count, schedule, deadline, plan.shard, plan.late_operation_policy
-        )
+        self.dispenser = OperationDispenser(plan.shard_operation_count, schedule, deadline, plan.shard, plan.catch_up)
         paced = schedule is not None
         sinks.on_phase_start(self.started_wall_ns, self.origin_ns, paced=paced)
         self.recorder: LatencyRecorder = new_latency_recorder(

@@ -53,11 +53,11 @@ class PhasePlan:
     - ``target_rate``: the operations per second; ``None`` for as fast as possible.
     - ``stages``: a rate that changes over time, used instead of ``target_rate``.
     - ``arrival_seed``: if set, operations arrive at random times.
-    - ``late_operation_policy``: the policy for late operations; see ``OperationDispenser``.
+    - ``catch_up``: the policy for late operations; see ``OperationDispenser``.
     - ``report_interval_s``: the seconds between interval reports; 0 for none.
     - ``measurement_window_s``: the seconds between points of the time series.
     - ``batch_size``: the records per operation. Above 1, ``max_operations`` and ``target_rate`` count records.
-    - ``no_progress_timeout_s``: the seconds without a successful operation that end the phase; 0 means never.
+    - ``give_up_after_s``: the seconds without a successful operation that end the phase; 0 means never.
     - ``allowed_errors``: how many operations may fail.
     - ``missing_records_are_errors``: whether every record that is read must exist.
 
@@ -74,7 +74,7 @@ class PhasePlan:
     measurement_window_s: float = 1.0
     batch_size: int = 1
     insert_retries: InsertRetryPolicy = InsertRetryPolicy()
-    no_progress_timeout_s: float = 0.0
+    give_up_after_s: float = 0.0
     allowed_errors: AllowedErrors = field(default_factory=AllowedErrors)
     missing_records_are_errors: bool = False
     slos: tuple[Objective, ...] = ()
@@ -83,10 +83,10 @@ class PhasePlan:
     """The phase is aborted after missing an SLO for this many seconds; 0 means never."""
     stages: tuple[RateRamp, ...] = ()
     arrival_seed: int | None = None
-    late_operation_policy: str = "burst"
+    catch_up: str = "burst"
     trace_schedule: TraceSchedule | None = None
     """When the operations of a replayed trace are due. ``target_rate`` is then their average rate."""
-    allowed_not_found_results: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
+    allowed_misses: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
     """How many operations may find no record before the run counts as invalid. Applies only with
     ``missing_records_are_errors``."""
     engine: str = "auto"
@@ -109,7 +109,7 @@ class PhasePlan:
     max_outage_s: float | None = None
     """The longest time without a successful operation before the benchmark is aborted, in seconds.
 
-    ``no_progress_timeout_s`` applies instead if this is ``None``, or if the failures do not look like a database
+    ``give_up_after_s`` applies instead if this is ``None``, or if the failures do not look like a database
     outage: nothing has succeeded yet, or a load has had a non-transient error.
     """
     stops_on_permanent_errors: bool = False
@@ -158,9 +158,9 @@ class PhasePlan:
         return Limits(
             is_load=self.phase == Phase.LOAD,
             allowed_errors=self.allowed_errors,
-            allowed_misses=self.allowed_not_found_results if counts_misses else None,
+            allowed_misses=self.allowed_misses if counts_misses else None,
             starts_with_empty_table=self.starts_with_empty_table,
-            no_progress_timeout_s=self.no_progress_timeout_s,
+            give_up_after_s=self.give_up_after_s,
             max_outage_s=self.max_outage_s,
             slos=self.slos,
             has_rate_slo=self.has_rate_slo,

@@ -126,12 +126,9 @@ class PhaseMonitor:
         if plan.stops_on_permanent_errors and self._stop.reason in ("", LOW_DISK):
             self._stop_if_errors_are_permanent(now_ns, errors, attempts)
         limit_ns = stall_timeout_s(self._limits, ended, errors) * NS_PER_SECOND
-        if (
-            plan.time_limit_s
-            and now_ns - self._began_ns > (plan.time_limit_s + plan.no_progress_timeout_s) * NS_PER_SECOND
-        ):
+        if plan.time_limit_s and now_ns - self._began_ns > (plan.time_limit_s + plan.give_up_after_s) * NS_PER_SECOND:
             # A driver may never end its last operations.
-            limit_ns = limit_ns or plan.no_progress_timeout_s * NS_PER_SECOND
+            limit_ns = limit_ns or plan.give_up_after_s * NS_PER_SECOND
         if (
             plan.insert_retries.backoff_delays_s
             and self._stalled_ns >= STALL_THRESHOLD_NS

@@ -360,7 +360,7 @@ def stall_timeout_s(limits: Limits, outcomes: Accounting, errors: Sequence[Error
         one.error not in TRANSIENT_ERRORS and one.error != INTERRUPTED_ERROR_NAME for one in errors
     )
     if limits.max_outage_s is None or not outcomes.ok + outcomes.not_found or (limits.is_load and has_permanent_error):
-        return limits.no_progress_timeout_s
+        return limits.give_up_after_s
     return limits.max_outage_s
 
 
@@ -376,7 +376,7 @@ def _early_stop_problem(summary: Summary, *, is_planned: bool) -> Problem | None
     if summary.stopped_by == NO_PROGRESS:
         causes = [problem for problem in observed if problem.kind == ProblemKind.STORE_UNREACHABLE]
         why = f"; {causes[0].text}" if causes else describe_top_error(summary.errors, summary.calls)
-        limit_s = stall_timeout_s(limits, outcomes, summary.errors) or limits.no_progress_timeout_s
+        limit_s = stall_timeout_s(limits, outcomes, summary.errors) or limits.give_up_after_s
         text = (
             f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; "
             "see --give-up-after"

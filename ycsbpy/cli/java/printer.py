@@ -82,9 +82,9 @@ class JavaPrinter(ResultPrinter):
         click.echo("Starting test.", err=True)
         if job.database == BASIC_DRIVER and job.config.boolean("basicdb.verbose"):
             click.echo("\n".join(format_properties(job.properties_for_display())))
-        if job.settings.batch > 1:
+        if job.settings.batch_size > 1:
             self.notify(WarningLine("each record is shown with the latency of its whole batch"))
-        if job.settings.interval_seconds:
+        if job.settings.report_interval_s:
             self._print_status(0, "0 operations; ")
 
     def notify(self, text: str) -> None:
@@ -138,7 +138,7 @@ class JavaPrinter(ResultPrinter):
     def print_result(self, document: Document) -> None:
         for phase in document.phases:
             counted = Counted.of(with_inner(phase.series, phase.inner), phase.batch, phase.short_batch)
-            if self._job.settings.interval_seconds and (rest := counted.since(self._reported)).series:
+            if self._job.settings.report_interval_s and (rest := counted.since(self._reported)).series:
                 self._print_interval(phase.elapsed_ns, phase.records, rest, "")
             self._write_final_block(phase, counted, job_facts_of(document).closing_ns)
             self._print_details(document, phase)

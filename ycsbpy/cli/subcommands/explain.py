@@ -215,20 +215,20 @@ def _describe_job_or_error(name: str, job: Job | UsageError) -> str:
         return f"{name:<8} not possible: {job}"
     settings = job.settings
     if job.ingests:
-        return f"{name:<8} {settings.operations:,} records, ingested in the quickest way that the server has"
-    count = "operations without limit" if settings.operations is None else f"{settings.operations:,} operations"
+        return f"{name:<8} {settings.max_operations:,} records, ingested in the quickest way that the server has"
+    count = "operations without limit" if settings.max_operations is None else f"{settings.max_operations:,} operations"
     if steps := phase_plans(job, load_first=False)[-1].load_step_sizes:
         count = format_count(sum(step.records for step in steps), "record")
     if settings.stages:
         length = sum(stage.seconds for stage in settings.stages)
         count = f"about {mean_rate(settings.stages) * length:,.0f} operations in {format_seconds(length)}"
-    clients = f"{settings.threadcount:,} client{'s' * (settings.threadcount != 1)}"
+    clients = f"{settings.clients:,} client{'s' * (settings.clients != 1)}"
     if job.has_auto_clients:
         clients = f"up to {clients}"
-    pace = f"{format_rate(settings.target)} per second" if settings.target else "as fast as possible"
+    pace = f"{format_rate(settings.target_rate)} per second" if settings.target_rate else "as fast as possible"
     if settings.stages:
         pace = f"up to {format_rate(max(stage.end for stage in settings.stages))} per second in stages"
-    limit = f", at most {settings.max_seconds:g} s" if settings.max_seconds else ""
+    limit = f", at most {settings.time_limit_s:g} s" if settings.time_limit_s else ""
     return f"{name:<8} {count} by {clients}, {pace}{limit}"
 
 

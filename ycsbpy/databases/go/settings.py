@@ -41,7 +41,7 @@ class BindingSettings:
         config, workload = job.config, job.workload
         core, declared = settings_of(workload), declared_fields(workload)
         fields = (declared and declared.names) or (core.fieldnames if core else field_names(config))
-        clients = job.settings.shard.operations_in_shard(job.settings.threadcount)
+        clients = job.settings.shard.operations_in_shard(job.settings.clients)
         is_checked = bool(core and core.dataintegrity)
         timeout_s = config.number("giveupafter") or None
         sizes = {

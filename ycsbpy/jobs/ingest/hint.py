@@ -31,7 +31,7 @@ def would_ingest_help(running: RunningJob, database: DatabaseUnderTest) -> bool:
         return False
     if is_setting_from_resumed_load(config.origin("insertstart")) or (running.table_size and not job.drops_table):
         return False
-    if capabilities.batches and job.settings.batch == 1:
+    if capabilities.batches and job.settings.batch_size == 1:
         return True
     return database.may_ingest_files or capabilities.get_batches_for_key_order(database.driver()) is not None
 

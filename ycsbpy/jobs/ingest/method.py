@@ -42,9 +42,9 @@ def _conflicting_properties(job: Job) -> Iterator[str]:
     config = job.config
     is_conflict = {
         "insertstart": config.integer("insertstart"),
-        "insertcount": job.settings.operations != config.integer("recordcount"),
+        "insertcount": job.settings.max_operations != config.integer("recordcount"),
         "shard": not job.settings.shard.is_unsharded,
-        "target": job.settings.target,
+        "target": job.settings.target_rate,
         "slo": job.slos,
         "dataintegrity": job.workload.strict_data is not None,
         "history": job.outputs.history,

@@ -136,7 +136,7 @@ class ProbedRun:
                 client = await stack.enter_async_context(self._connect(is_first=True))
                 clients = MAX_IN_FLIGHT + 1
                 if client.driver is self._database.user_driver:
-                    clients += self._running.job.settings.threadcount
+                    clients += self._running.job.settings.clients
                 await client.expect_clients(clients)
                 await client.protect_replication()
                 self._why_not_replicated = await client.why_not_replicated()

@@ -42,14 +42,14 @@ class ShardLoadRange(NamedTuple):
         """Return the record range and shard that the configuration selects for loading, with no progress yet."""
         settings = RunSettings.from_config(config, "load")
         first, shard = config.integer("insertstart"), settings.shard
-        end = first + (settings.operations or 0)
+        end = first + (settings.max_operations or 0)
         return cls(
             first=first,
             next=first,
             end=end,
             shard=shard.index,
             shards=shard.count,
-            batch=settings.batch,
+            batch=settings.batch_size,
             recordcount=config._total_records_to_load(),  # noqa: SLF001  ours
         )
 

@@ -277,7 +277,7 @@ async def track_deletes(
         yield
         return
     before = await read_deleted_ranges(driver, table, workload)
-    tracker = _DeleteTracker(table, workload, before, job.settings.threadcount * job.settings.batch)
+    tracker = _DeleteTracker(table, workload, before, job.settings.clients * job.settings.batch_size)
     await tracker.save_progress()
     try:
         async with call_every_second(tracker.save_progress):

@@ -52,7 +52,7 @@ def intact_records_needed_to_end_scan(settings: RunSettings) -> int:
     Concurrent inserts commit out of order, so lost and intact records can be interleaved. More clients therefore need a
     larger number.
     """
-    return max(_MIN_INTACT_RECORDS_TO_END_SCAN, 8 * settings.threadcount * settings.batch)
+    return max(_MIN_INTACT_RECORDS_TO_END_SCAN, 8 * settings.clients * settings.batch_size)
 
 
 def can_map_record_number_to_key(workload: Workload) -> bool:

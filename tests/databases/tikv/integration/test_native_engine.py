@@ -441,7 +441,7 @@ def test_waiting_counts_one_stall(tmp_path: Path) -> None:
 
 def test_the_engine_has_the_schedule_of_the_python_runners_and_drops_late_operations(tmp_path: Path) -> None:
     """Poisson arrivals at a rising rate, and a store that stands still for 0.3 s."""
-    load: dict[str, Any] = {"stages": parse_stages(["1s:2000"]), "arrival_seed": SEED, "late_operation_policy": "none"}
+    load: dict[str, Any] = {"stages": parse_stages(["1s:2000"]), "arrival_seed": SEED, "catch_up": "none"}
     times = make_send_schedule(PhasePlan(Phase.RUN, None, **load))
     assert times is not None
     count = times.count_operations_due_before(times.end_ns)

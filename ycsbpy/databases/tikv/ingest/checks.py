@@ -101,7 +101,7 @@ async def plan_ingest(job: Job, settings: TikvSettings, warn: Notify) -> IngestP
     regions = max(needed, wanted if wanted > 1 else region_count_for_table_size(0, len(stores)))
     concurrency = len(stores) + 1
     if config.origin("threadcount") is not Origin.INGEST:
-        concurrency = job.settings.threadcount
+        concurrency = job.settings.clients
     if concurrency > (limit := _MAX_REGIONS_IN_FLIGHT_PER_STORE * len(stores)):
         warn(
             f"{format_setting(config, 'threadcount')} would overload {format_count(len(stores), 'store')}, "

@@ -84,7 +84,7 @@ class _IngestPhase:
             clients=ingest.concurrency,
             batch_size=1,
             insert_retries=replace(request.plan.insert_retries, backoff_delays_s=RETRY_DELAYS_S),
-            no_progress_timeout_s=request.plan.max_outage_s or 0.0,  # the manifest has shown that the cluster works
+            give_up_after_s=request.plan.max_outage_s or 0.0,  # the manifest has shown that the cluster works
         )
         self._clock = request.clock
         self._began_ns, self._began_wall_ns = self._clock.now_ns(), self._clock.wall_ns()
