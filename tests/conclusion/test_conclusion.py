@@ -154,7 +154,9 @@ def test_a_run_with_a_check_of_its_writes_gets_no_such_warning(properties, is_wa
     ],
 )
 def test_a_proof_is_qualified_beside_lost_or_unchecked_writes(kind, is_qualified):
-    document = conclude(report_of(writing()), observed=(make_problem(kind, "seen"),), passed_checks=("sums agree",))
+    document = conclude(
+        report_of(writing()), observed=(make_problem(kind, "seen", is_warning=True),), passed_checks=("sums agree",)
+    )
     assert (document.proofs != ("sums agree",)) == is_qualified
 
 

@@ -13,7 +13,7 @@ from ycsbpy.measure.problems import Problem, ProblemCause, ProblemKind, has_prob
 def test_a_stored_title_gives_the_kind(kind):
     title = kind.replace("_", " ").capitalize().replace("python", "Python")  # of the releases that stored no kind
     assert dataclass_from_json(Problem, {"title": title, "text": "text"}) == replace(
-        make_problem(kind, "text"), title=title
+        make_problem(kind, "text", is_warning=True), title=title
     )
 
 
@@ -31,3 +31,11 @@ def test_the_kind_and_the_cause_outlive_another_wording():
 
 def test_a_kind_of_a_later_version_is_kept():
     assert dataclass_from_json(Problem, {"title": "New", "text": "", "kind": "later", "cause": "too"}).kind == "later"
+
+
+def test_a_problem_has_the_exit_code_of_its_kind_unless_its_case_has_another():
+    assert make_problem(ProblemKind.WRITES_LOST, "text").exit_code == 3
+    assert make_problem(ProblemKind.WRITES_LOST, "text", is_warning=True).exit_code == 0
+    assert make_problem(ProblemKind.LOAD_INCOMPLETE, "text", 130).exit_code == 130
+    assert make_problem(ProblemKind.TARGET_MISSED, "text").exit_code == 0
+    assert dataclass_from_json(Problem, {"title": "Writes lost", "text": "", "exit_code": 1}).exit_code == 1

@@ -123,7 +123,7 @@ async def run_jobs_under_faults(
     observed = job_facts_of(document).observed
     if not injector.faults and not job_options["stop"].reason:
         text = "no fault was injected, so the checks prove nothing; raise --seconds, or choose another --seed"
-        observed = (*observed, make_problem(ProblemKind.NOT_PROVEN, text, RunError.exit_code))
+        observed = (*observed, make_problem(ProblemKind.NOT_PROVEN, text))
     return conclude(replace(document, events=tuple(events)), observed=observed)  # names each outage's fault
 
 

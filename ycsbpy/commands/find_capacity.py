@@ -21,7 +21,7 @@ from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.registry import declared_capabilities
-from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
+from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError
 from ycsbpy.jobs.build import build_job_for_run_command
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
@@ -94,7 +94,7 @@ _ADVICE_BY_OVERRIDDEN_PROPERTY = {
     "slo.abort": "it has to try rates that miss the SLOs",
 }
 """The run properties that a capacity search overrides, each with a reason or the flag to use instead."""
-_NO_RATE_TESTED_PROBLEM = make_problem(ProblemKind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
+_NO_RATE_TESTED_PROBLEM = make_problem(ProblemKind.INTERRUPTED, "no rate was tested to its end")
 
 
 def build_capacity_job(
@@ -656,7 +656,7 @@ def _choose_slo_to_display(slos: Sequence[Objective], limiting_index: int = 0) -
 
 def _all_operations_failed_problem(summary: Summary) -> Problem:
     text = f"none succeeded in {_FULL_SPEED_RUN_DURATION_S} s{describe_top_error(summary.errors, summary.calls)}"
-    return make_problem(ProblemKind.OPERATIONS_FAILED, text, RunError.exit_code)
+    return make_problem(ProblemKind.OPERATIONS_FAILED, text)
 
 
 def _no_capacity_estimate_problem(limit: CapacityLimitReason, last: Summary) -> Problem:
@@ -685,9 +685,7 @@ def _search_result_problems(
     longer = f"--minutes {3 * minutes:g}"
     if capacity.limit is CapacityLimitReason.INTERRUPT:
         found = "the result is the best rate found before the interruption"
-        yield make_problem(
-            ProblemKind.INTERRUPTED, found if capacity.rate else "no rate was low enough yet", Interrupted.exit_code
-        )
+        yield make_problem(ProblemKind.INTERRUPTED, found if capacity.rate else "no rate was low enough yet")
     elif capacity.limit is CapacityLimitReason.TOO_STRICT:
         lowest = capacity.points[0]
         text = f"{capacity.objective} is missed at {format_rate(lowest.rate)} operations per second already"
@@ -695,7 +693,6 @@ def _search_result_problems(
         yield make_problem(
             ProblemKind.OBJECTIVE_MISSED,
             f"{text}: {lowest.late:.0%} of them are late or failed, and p99 is {p99}",
-            ObjectiveMissed.exit_code,
         )
     elif capacity.limit is CapacityLimitReason.CLIENT:
         yield _client_bottleneck_problem(last)

@@ -293,9 +293,11 @@ async def _watch_replay(
     last = reached[-1] if reached else 0
     if stream.error and last >= stream.operations_before_error:
         text = f"{stream.error}; the replay went back to the first line there"
-        problems.append(make_problem(ProblemKind.TRACE_DAMAGED, text, UsageError.exit_code))
+        problems.append(make_problem(ProblemKind.TRACE_DAMAGED, text))
     elif stream.error:  # the engine reads ahead
-        problems.append(make_problem(ProblemKind.TRACE_DAMAGED, f"{stream.error}; the run ended before that line"))
+        problems.append(
+            make_problem(ProblemKind.TRACE_DAMAGED, f"{stream.error}; the run ended before that line", is_warning=True)
+        )
     if truncated_at is not None and last >= truncated_at:
         text = f"only the first {truncated_at:,} operations were read, and the run used more"
         problems.append(make_problem(ProblemKind.TRACE_REPEATED, f"{text}; set operationcount instead of --duration"))
@@ -304,6 +306,7 @@ async def _watch_replay(
             make_problem(
                 ProblemKind.RECORDS_NOT_FOUND,
                 f"{ended.not_found:,} of {ended.done:,} operations; {not_found_explanation}",
+                is_warning=True,
             )
         )
     return with_observed(with_facts(summary, key_waits=key_order.waits), *problems)

@@ -110,7 +110,7 @@ def _shared_label(side: Sequence[Run]) -> str:
 
 
 def _obstacle(reason: str) -> Problem:
-    return make_problem(ProblemKind.NOT_COMPARED, reason, ObjectiveMissed.exit_code)
+    return make_problem(ProblemKind.NOT_COMPARED, reason)
 
 
 def _list_failures(side: Sequence[Run], *, counts_outages: bool) -> Iterator[Problem]:
@@ -155,7 +155,7 @@ def _find_missed_targets(old: Sequence[Run], new: Sequence[Run]) -> Iterator[Pro
             rate = math.exp(run.figures[THROUGHPUT_METRIC_KEY].value)
             rates = f"{format_rate(rate)} of {format_rate(run.target)} per second"
             text = f"{run.file} did not keep up with the target ({rates})"
-            yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
+            yield make_problem(ProblemKind.GOT_SLOWER, text)
 
 
 # ---- metrics
@@ -232,7 +232,7 @@ def _with_judged_work(
         return unranked
     if difference.at_fault == "new":
         text = "the new runs did not complete the same operations as the old ones"
-        problem = make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
+        problem = make_problem(ProblemKind.GOT_SLOWER, text)
         return replace(unranked, behind=(*comparison.behind, problem))
     if not comparison.conditions:
         return unranked

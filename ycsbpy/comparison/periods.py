@@ -14,7 +14,6 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.comparison.levels import LEVEL_OF_PERIODS
 from ycsbpy.comparison.rows import PeriodRow
 from ycsbpy.config.shell_commands import program_of
-from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, MetricChange, PerformanceVerdict
 from ycsbpy.statistics.student_t import critical_value
@@ -66,7 +65,7 @@ def unrecovered_runs(old: Sequence[Run], new: Sequence[Run]) -> Iterator[Problem
         for run in new:
             if not all(impact.has_ended for impact in compared_impacts(run.impacts)):
                 text = f"{run.file} had not recovered when it ended"
-                yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
+                yield make_problem(ProblemKind.GOT_SLOWER, text)
 
 
 def compared_impacts(impacts: Sequence[Impact]) -> list[Impact]:

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.gate import RegressionCheck, describe_needed_runs
 from ycsbpy.comparison.rows import format_row_change
-from ycsbpy.errors import Inconclusive, ObjectiveMissed
 from ycsbpy.measure.problems import ProblemKind, make_problem, quote_problem, worst_first
 from ycsbpy.statistics.comparison import PerformanceVerdict
 from ycsbpy.wording import format_truncated_list
@@ -107,7 +106,7 @@ class Comparison:
             if slower := [row for row in rows if row.change.speed is not PerformanceVerdict.DIFFERENT_WORK]:
                 changes = format_truncated_list(f"{row.name} {format_row_change(row)}" for row in slower)
                 text = f"{changes} (--fail-on '{condition}')"
-                yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
+                yield make_problem(ProblemKind.GOT_SLOWER, text)
 
     def _lack_of_evidence(self) -> Iterator[Problem]:
         if conditions := [each for each in self.conditions if self.result_of(each) == "inconclusive"]:
@@ -120,7 +119,7 @@ class Comparison:
                 text += f" in {format_truncated_list(parts)}"
             runs = min(len(side) for part in parts.values() or [self] for side in runs_of(part))
             text += f"; {describe_needed_runs(checks, runs)}"
-            yield make_problem(ProblemKind.INCONCLUSIVE, text, Inconclusive.exit_code if self.fail_inconclusive else 0)
+            yield make_problem(ProblemKind.INCONCLUSIVE, text, is_warning=not self.fail_inconclusive)
 
 
 def combine(parts: Mapping[str, Comparison], gate: Gate) -> Comparison:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
-from ycsbpy.errors import DataIntegrityError, RunError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.facts import facts_of, has_observed
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
@@ -36,11 +35,11 @@ def probe_problems(summary: Summary) -> Iterator[Problem]:
     if (check := summary.write_check) is None:
         return
     if check.is_split_brain:
-        yield make_problem(ProblemKind.SPLIT_BRAIN, check.verdict, DataIntegrityError.exit_code)
+        yield make_problem(ProblemKind.SPLIT_BRAIN, check.verdict)
     elif check.lost:
-        yield make_problem(ProblemKind.WRITES_LOST, check.verdict, DataIntegrityError.exit_code)
+        yield make_problem(ProblemKind.WRITES_LOST, check.verdict)
     elif check.unknown_reason:
-        yield make_problem(ProblemKind.WRITES_UNKNOWN, check.verdict, RunError.exit_code)
+        yield make_problem(ProblemKind.WRITES_UNKNOWN, check.verdict)
 
 
 def unchecked_writes_warning(summary: Summary, events: Sequence[ClusterEvent]) -> Iterator[Problem]:

@@ -18,7 +18,7 @@ from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import metrics_of_merged_shards
-from ycsbpy.errors import RunError, UsageError
+from ycsbpy.errors import UsageError
 from ycsbpy.measure.collector import truncated_time_series_warnings
 from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.facts import JobFacts, Limits, PhaseFacts, facts_of, with_facts
@@ -171,10 +171,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     if 0 < len(early) < len(parts):
         seen.append(make_problem(ProblemKind.ENDED_EARLY, f"shard {', '.join(early)}; the load was lower from then on"))
     without = [shard for shard in documents if shard not in parts]
-    seen += [
-        make_problem(ProblemKind.SHARD_MISSING, f"shard {shard} has measured nothing", RunError.exit_code)
-        for shard in without
-    ]
+    seen += [make_problem(ProblemKind.SHARD_MISSING, f"shard {shard} has measured nothing") for shard in without]
     document = next(iter(documents.values()))
     if points := next((part.targets for part in parts.values() if part.targets), ()):
         merged = replace(merged, targets=tuple((at, rate * len(documents)) for at, rate in points))

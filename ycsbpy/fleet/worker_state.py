@@ -8,7 +8,6 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.errors import RunError
 from ycsbpy.fleet.packed_histograms import LatencySeriesAccumulator, add_total_across_operations
 from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.facts import with_observed
@@ -142,7 +141,7 @@ class WorkerState:
 
     def lost_worker_problem(self, details: str = "") -> Problem:
         text = f"{self.link.name}: {self.error or self.lost_contact_reason}{details}"
-        return make_problem(ProblemKind.WORKER_LOST, text, RunError.exit_code, subject=self.link.name)
+        return make_problem(ProblemKind.WORKER_LOST, text, subject=self.link.name)
 
     def estimate_summary_after_crash(
         self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_elapsed_ns: int

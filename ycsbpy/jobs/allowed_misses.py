@@ -14,7 +14,7 @@ from ycsbpy.config.settings import allowed_misses
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
-from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.errors import ClusterError
 from ycsbpy.measure.call_counts import sends_deletes
 from ycsbpy.measure.facts import facts_of, has_misses, with_facts
 from ycsbpy.measure.problems import ProblemKind, make_problem
@@ -72,7 +72,7 @@ class MissWatcher:
             limits = replace(limits, allowed_misses=AllowedErrors())
         if not limits.allows_misses(sampled - found, sampled):
             text = f"{sampled - found:,} of {sampled:,} sampled rows are missing; load the table again"
-            self.running.problems.append(make_problem(ProblemKind.ROWS_NOT_FOUND, text, RunError.exit_code))
+            self.running.problems.append(make_problem(ProblemKind.ROWS_NOT_FOUND, text))
         return with_facts(summary, limits=limits)
 
     async def _tell_later_runs(self) -> None:

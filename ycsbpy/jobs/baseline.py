@@ -12,7 +12,7 @@ from ycsbpy.comparison.gate import NO_GATE, Gate
 from ycsbpy.comparison.result import runs_of
 from ycsbpy.comparison.sides import check_gate_applies, compare_each_workload
 from ycsbpy.conclusion.report import conclude, with_later_problems
-from ycsbpy.errors import ObjectiveMissed, UsageError
+from ycsbpy.errors import UsageError
 from ycsbpy.measure.diagnosis import FEW_CLIENTS
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, has_problem, make_problem
 from ycsbpy.report.export.comparison_formats import format_comparison_text
@@ -64,11 +64,14 @@ class Baseline:
         try:
             comparison = compare_each_workload(self.runs, [new], self.gate)
         except UsageError as error:
-            exit_code = ObjectiveMissed.exit_code if self.gate.conditions else 0
-            return with_later_problems(document, make_problem(ProblemKind.NOT_COMPARED, str(error), exit_code)), []
+            problem = make_problem(ProblemKind.NOT_COMPARED, str(error), is_warning=not self.gate.conditions)
+            return with_later_problems(document, problem), []
         problems = [problem for problem in comparison.problems if problem not in comparison.failed]  # it has those
         if not self.gate.conditions:
-            problems = [make_problem(ProblemKind.NOT_COMPARED, problem.text) for problem in comparison.obstacles]
+            problems = [
+                make_problem(ProblemKind.NOT_COMPARED, problem.text, is_warning=True)
+                for problem in comparison.obstacles
+            ]
         if not comparison.rows:
             return with_later_problems(document, *problems), []
         if _advises_more_clients(document) and _was_faster_without_more_clients(new, comparison):

@@ -8,7 +8,6 @@ from statistics import median_high
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.errors import RunError
 from ycsbpy.jobs.user_command import UserCommand, describe_action
 from ycsbpy.measure.facts import CommandFacts, with_facts, with_observed
 from ycsbpy.measure.impacts import Impact
@@ -125,7 +124,7 @@ class DuringRun:
         self._running.notify(f"--during: {text}")
 
     def _fail(self, kind: ProblemKind, text: str) -> bool:
-        self._problems.append(make_problem(kind, text, RunError.exit_code))
+        self._problems.append(make_problem(kind, text))
         return False
 
     def _gives_up(self) -> bool:
@@ -265,9 +264,9 @@ class DuringRun:
                 parts.append(f'"{command.title}" was not stopped ({command.whereabouts})')
             elif command.failure:
                 text = f'"{command.title}" {command.failure}'
-                yield make_problem(ProblemKind.COMMAND_FAILED, text, RunError.exit_code)
+                yield make_problem(ProblemKind.COMMAND_FAILED, text)
         parts += [f'"{describe_action(one)}" was not started' for one in self._plan.actions[len(self._commands) :]]
         if parts and summary.stopped_by != TABLE_LOST:
-            yield make_problem(ProblemKind.NOT_SETTLED, "; ".join(parts), RunError.exit_code)
-        elif any(command.returned_s is None for command in self._commands):  # the user may have to stop it
             yield make_problem(ProblemKind.NOT_SETTLED, "; ".join(parts))
+        elif any(command.returned_s is None for command in self._commands):  # the user may have to stop it
+            yield make_problem(ProblemKind.NOT_SETTLED, "; ".join(parts), is_warning=True)

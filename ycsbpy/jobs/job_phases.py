@@ -146,7 +146,7 @@ async def _store_final_checkpoint(
             await running.stop.unless_requested(checkpointer.ensure_checkpoint_stored(running.notify, running.warn))
     elif has_observed(summary, ProblemKind.CONNECTIONS_LOST):
         text = "connections broke, so acknowledged records may be gone, and this workload cannot look them up"
-        running.problems.append(make_problem(ProblemKind.LOAD_NOT_CHECKED, text))
+        running.problems.append(make_problem(ProblemKind.LOAD_NOT_CHECKED, text, is_warning=True))
 
 
 async def _load_records_before_run(

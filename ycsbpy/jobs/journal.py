@@ -184,5 +184,5 @@ def _summarize_partial_results(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     text = f"killed after {format_seconds(phase.seconds)} or more; later operations are missing"
     if plan.slos:
         text += ", and SLOs are not evaluated"
-    incomplete = make_problem(ProblemKind.INCOMPLETE, text, RunError.exit_code)
+    incomplete = make_problem(ProblemKind.INCOMPLETE, text)
     return with_observed(replace(phase, stopped_by=KILLED), incomplete)

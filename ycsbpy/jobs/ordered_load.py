@@ -89,7 +89,7 @@ async def confirm_load_step(running: RunningJob, *, is_written: bool) -> bool:
 
 
 def stop_after_lost_writes(running: RunningJob, reason: str) -> None:
-    running.report_problem(make_problem(ProblemKind.RECORDS_LOST, reason, RunError.exit_code))
+    running.report_problem(make_problem(ProblemKind.RECORDS_LOST, reason))
     if not running.stop.reason:
         running.stop.request(INCOMPLETE_STEP)
 

@@ -7,7 +7,6 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import sanitize_for_output
-from ycsbpy.errors import Interrupted, RunError
 from ycsbpy.jobs.conflicts import allowed_conflicts_warning
 from ycsbpy.measure.facts import JobFacts, with_observed
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -35,7 +34,7 @@ if TYPE_CHECKING:
 
 def file_write_problem(reason: str) -> Problem:
     """Build the report's error entry for a failure to write an output file. ``reason`` includes the file name."""
-    return make_problem(ProblemKind.FILE_NOT_WRITTEN, reason, RunError.exit_code)
+    return make_problem(ProblemKind.FILE_NOT_WRITTEN, reason)
 
 
 @dataclass(slots=True)
@@ -130,7 +129,7 @@ class RunningJob:
             and not self.has_run_measured_phase
             and not any(phase.stopped_by for phase in self.phase_summaries)
         ):
-            problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
+            problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet"))
         if phases and not self.is_worker and (conflicts := allowed_conflicts_warning(job, phases[-1])):
             phases = [*phases[:-1], with_observed(phases[-1], conflicts)]
         is_checked = job.config.boolean("check.writes") or job.workload.strict_data is not None

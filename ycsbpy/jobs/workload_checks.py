@@ -74,7 +74,7 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
         return
     if not have_all_ended or running.stop.reason:
         running.problems.append(
-            make_problem(ProblemKind.NOT_PROVEN, f"the {job.command} was stopped, so no check has run")
+            make_problem(ProblemKind.NOT_PROVEN, f"the {job.command} was stopped, so no check has run", is_warning=True)
         )
         return
     try:
@@ -85,7 +85,7 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
         if proof is None:
             raise Interrupted("the checks were interrupted")
     except DataIntegrityError as error:
-        running.problems.append(make_problem(ProblemKind.CHECK_FAILED, str(error), error.exit_code))
+        running.problems.append(make_problem(ProblemKind.CHECK_FAILED, str(error)))
     except YcsbpyError as error:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
         running.problems.append(make_problem(ProblemKind.NOT_PROVEN, str(error), exit_code))

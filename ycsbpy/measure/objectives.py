@@ -12,7 +12,7 @@ from dataclasses import astuple, dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.config.values import format_value, parse_duration, printable
-from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
+from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.measure.impacts import PERIOD_NAMES
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import denotes_successful_operations, operation_name_of
@@ -362,7 +362,7 @@ class Verdict:
     @property
     def problem(self) -> Problem | None:
         """The problem to report for a missed SLO, which sets the exit code; ``None`` if the SLO is met."""
-        return None if self.met else make_problem(ProblemKind.OBJECTIVE_MISSED, self.text, ObjectiveMissed.exit_code)
+        return None if self.met else make_problem(ProblemKind.OBJECTIVE_MISSED, self.text)
 
     def overruled(self, reason: str) -> Verdict:
         """Return a met latency SLO as missed, for a reason that its figure does not show. Other verdicts stay."""

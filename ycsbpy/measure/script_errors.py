@@ -116,7 +116,7 @@ def describe_script_errors(summary: Summary, names: Iterable[str]) -> list[Probl
         if error is not None and error.example not in problems:
             text = _ScriptErrorDetails.from_summary(summary, error).text
             kind = ProblemKind.OPERATIONS_FAILED if summary.accounting.failed else ProblemKind.OUTCOME_UNKNOWN
-            problems[error.example] = make_problem(kind, text, RunError.exit_code, cause=ProblemCause.SCRIPT_ERROR)
+            problems[error.example] = make_problem(kind, text, cause=ProblemCause.SCRIPT_ERROR)
     return list(problems.values())
 
 

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.dataclass_json import from_json_value
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.script_errors import select_user_script_errors
@@ -42,9 +41,9 @@ def infer_failures_in_legacy_report(data: Mapping[str, Any], phases: Sequence[Su
     allowed = from_json_value(PROPERTY_TABLE["allowerrors"].parse, text, "everything", "allowerrors")
     assert isinstance(allowed, AllowedErrors)
     files = from_json_value(list[str], data.get("problems", []), "problems")
-    problems = [make_problem(ProblemKind.FILE_NOT_WRITTEN, reason, RunError.exit_code) for reason in files]
+    problems = [make_problem(ProblemKind.FILE_NOT_WRITTEN, reason) for reason in files]
     if not phases:
-        problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
+        problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet"))
     return {
         "phases": tuple(
             replace(phase, problems=worst_first(_infer_failures_in_legacy_phase(phase, allowed))) for phase in phases
@@ -57,17 +56,17 @@ def _infer_failures_in_legacy_phase(phase: Summary, allowed: AllowedErrors) -> I
     ended = phase.accounting
     if phase.integrity_violations:
         text = f"{phase.integrity_violations:,} reads returned wrong data; the first: {phase.integrity_example}"
-        yield make_problem(ProblemKind.WRONG_DATA, text, DataIntegrityError.exit_code)
+        yield make_problem(ProblemKind.WRONG_DATA, text)
     if phase.stopped_by == "interrupt":
-        yield make_problem(
-            ProblemKind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
-        )
+        yield make_problem(ProblemKind.INTERRUPTED, "the results cover only the time before the interruption")
     if not allowed.allows(ended.failed + ended.unknown, ended.done):
         text = f"{ended.failed:,} of {ended.done:,}, and {ended.unknown:,} with an unknown outcome"
-        yield make_problem(ProblemKind.OPERATIONS_FAILED, text, RunError.exit_code)
+        yield make_problem(ProblemKind.OPERATIONS_FAILED, text)
     if ended.not_found:
         yield make_problem(
-            ProblemKind.RECORDS_NOT_FOUND, f"{ended.not_found:,} of {ended.done:,} operations found no record"
+            ProblemKind.RECORDS_NOT_FOUND,
+            f"{ended.not_found:,} of {ended.done:,} operations found no record",
+            is_warning=True,
         )
     if phase.target and phase.elapsed_ns:
         records = ended.done * phase.batch

@@ -14,7 +14,6 @@ from ycsbpy.comparison.rows import PERCENTILES
 from ycsbpy.comparison.run import ClientImplementation, ClientSize, Run
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.values import printable
-from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS, CapacityLimitReason
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call
@@ -67,7 +66,7 @@ def extract_run(name: str, document: Document, percentiles: Collection[float] = 
         or run.is_ingest
         or not (capacity.rate if capacity else TOTAL in phase.series and phase.throughput)
     ):
-        failure = run.failure or make_problem(ProblemKind.FAILED, "nothing succeeded", RunError.exit_code)
+        failure = run.failure or make_problem(ProblemKind.FAILED, "nothing succeeded")
         return replace(run, failure=failure, failure_beside_outages=failure, work=extract_work(document, used, ()))
     estimates = RunEstimates(document)
     target = None if capacity else phase.target

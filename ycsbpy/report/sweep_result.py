@@ -13,7 +13,7 @@ from ycsbpy.comparison.result import combine
 from ycsbpy.comparison.run import Run
 from ycsbpy.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
 from ycsbpy.config.values import printable
-from ycsbpy.errors import Interrupted, RunError, UsageError
+from ycsbpy.errors import UsageError
 from ycsbpy.measure import notebook
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.report.document import read_document
@@ -320,7 +320,7 @@ class SweepResult:
         if self._is_unfinished():
             missing = sum(variant.missing for variant in self.variants)
             text = f"{len(self.points)} of {format_count(len(self.points) + missing, 'run')} ended"
-            yield make_problem(ProblemKind.UNFINISHED, f"{text}; --resume makes the others", Interrupted.exit_code)
+            yield make_problem(ProblemKind.UNFINISHED, f"{text}; --resume makes the others")
         if self._without_scans:
             yield make_problem(ProblemKind.SKIPPED, describe_skipped_scans(self._without_scans))
         for whose, problem in list_problems_of_runs(self.rows):
@@ -357,5 +357,5 @@ def _read_run_report(path: Path, failure: Problem | None, read: Callable[[str, D
     except UsageError as error:
         return Run(
             str(path),
-            make_problem(ProblemKind.NOT_READABLE, f"{error}; delete it to repeat the run", RunError.exit_code),
+            make_problem(ProblemKind.NOT_READABLE, f"{error}; delete it to repeat the run"),
         )

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
-from ycsbpy.errors import RunError, YcsbpyError
+from ycsbpy.errors import YcsbpyError
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LostStore
@@ -154,7 +154,7 @@ class PhaseMonitor:
             now_ns, errors, attempts, has_success=self._last_success_ns == now_ns
         ):
             text = f"only permanent errors for {PERMANENT_ERRORS_LIMIT_S} s; {error}"
-            self._gave_up = [make_problem(ProblemKind.GAVE_UP, text.removesuffix(": "), RunError.exit_code)]
+            self._gave_up = [make_problem(ProblemKind.GAVE_UP, text.removesuffix(": "))]
             self._stop_once(NO_PROGRESS)
 
     def _do_results_suggest_empty_table(

@@ -13,7 +13,6 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import AllowedErrors, printable
 from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
-from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import count_missing_rows, reads_rows
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION, Accounting
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
@@ -160,7 +159,7 @@ def missing_records_problem(
     misses, lookups = count_misses(by_kind)
     counts = f"{misses:,} of {lookups:,} operations"
     if is_running:
-        return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
+        return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?")
     missed = {kind.removeprefix("BATCH_") for kind, outcomes in by_kind.items() if outcomes.not_found}
     on_purpose = _NOT_FOUND_HINT_BY_OPERATION.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
@@ -174,7 +173,7 @@ def missing_records_problem(
             + other_keys
         )
     text = f"{counts} found no record: {reason}{on_purpose}; {CACHE_MISSES_HINT}"
-    return make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code)
+    return make_problem(ProblemKind.RECORDS_NOT_FOUND, text)
 
 
 def count_lookups_on_empty_table(limits: Limits, by_kind: Mapping[str, Accounting]) -> int:
@@ -211,9 +210,11 @@ def _missing_rows_problem(summary: Summary) -> Problem | None:
     text = f"{missing:,} of {statements:,} statements found no row, so the server did less work"
     if summary.phase != "load" and not facts_of(summary).limits.allows_misses(missing, statements):
         advice = "load the table again, or accept that with -p allowmisses=100%"
-        return make_problem(ProblemKind.ROWS_NOT_FOUND, f"{text}; {advice}", RunError.exit_code)
+        return make_problem(ProblemKind.ROWS_NOT_FOUND, f"{text}; {advice}")
     if missing > _MISSING_ROWS_TO_WARN_FRACTION * statements:
-        return make_problem(ProblemKind.ROWS_NOT_FOUND, f"{text}; the IDs have gaps, or a run has deleted rows")
+        return make_problem(
+            ProblemKind.ROWS_NOT_FOUND, f"{text}; the IDs have gaps, or a run has deleted rows", is_warning=True
+        )
     return None
 
 
@@ -224,9 +225,9 @@ def _empty_reads_problem(summary: Summary) -> Problem | None:
     share, (misses, lookups) = EMPTY_READS.ratio(summary, summary.accounting), count_misses(summary.by_kind)
     text = f"{share.part:,} of {share.whole:,} lacked a record, which is missing, or which the driver does not return"
     if facts_of(summary).limits.allows_misses(misses + summary.empty_reads, lookups):
-        return make_problem(ProblemKind.EMPTY_READS, text)
+        return make_problem(ProblemKind.EMPTY_READS, text, is_warning=True)
     advice = "load the table, or accept that with -p allowmisses=100%"
-    return make_problem(ProblemKind.EMPTY_READS, f"{text}; {advice}", RunError.exit_code)
+    return make_problem(ProblemKind.EMPTY_READS, f"{text}; {advice}")
 
 
 def _detect_load_without_writes(summary: Summary) -> Problem | None:
@@ -239,7 +240,7 @@ def _detect_load_without_writes(summary: Summary) -> Problem | None:
     text = f"the load sent only {' and '.join(kinds)}; draw must return inserts if phase == ycsbpy.Phase.LOAD"
     allowed, done = facts_of(summary).limits.allowed_misses, summary.accounting.done
     is_allowed = allowed is not None and allowed.allows(done, done)
-    return make_problem(ProblemKind.NOTHING_WRITTEN, text, 0 if is_allowed else RunError.exit_code)
+    return make_problem(ProblemKind.NOTHING_WRITTEN, text, is_warning=is_allowed)
 
 
 def failed_operations_problem(
@@ -263,9 +264,7 @@ def failed_operations_problem(
     elif outcomes.unknown:
         more = f", and {outcomes.unknown:,} with an unknown outcome"
     if is_running:
-        return make_problem(
-            kind, f"{count:,} of {outcomes.done:,} so far{more}{describe_top_error(errors)}", RunError.exit_code
-        )
+        return make_problem(kind, f"{count:,} of {outcomes.done:,} so far{more}{describe_top_error(errors)}")
     text = f"{count:,} of {outcomes.done:,}{more}{describe_top_error(errors, calls)}"
     rejected = format_rejected_statements(errors, calls or {}, is_load=limits.is_load)
     text += rejected
@@ -274,7 +273,7 @@ def failed_operations_problem(
             text += f"; also {location}"
     elif not rejected or not limits.is_load:
         text += f"; --allow-errors sets how many may fail (now {limits.allowed_errors})"
-    return make_problem(kind, text, RunError.exit_code)
+    return make_problem(kind, text)
 
 
 def late_start_problem(late_ns: int) -> Problem:
@@ -351,7 +350,7 @@ def _restart_and_eviction_problems(summary: Summary) -> list[Problem]:
 def _wrong_data_problem(summary: Summary) -> Problem | None:
     if not (text := describe_wrong_data(summary)):
         return None
-    return make_problem(ProblemKind.WRONG_DATA, text, DataIntegrityError.exit_code)
+    return make_problem(ProblemKind.WRONG_DATA, text)
 
 
 def stall_timeout_s(limits: Limits, outcomes: Accounting, errors: Sequence[ErrorCount]) -> float:
@@ -368,9 +367,7 @@ def _early_stop_problem(summary: Summary, *, is_planned: bool) -> Problem | None
     """Return a problem if the phase ended before it was complete. A planned stop fails only a load."""
     outcomes, limits, observed = summary.accounting, facts_of(summary).limits, facts_of(summary).observed
     if summary.stopped_by == INTERRUPT and not is_planned:
-        return make_problem(
-            ProblemKind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
-        )
+        return make_problem(ProblemKind.INTERRUPTED, "the results cover only the time before the interruption")
     if gave_up := next((problem for problem in observed if problem.kind == ProblemKind.GAVE_UP), None):
         return gave_up
     if summary.stopped_by == NO_PROGRESS:
@@ -381,20 +378,20 @@ def _early_stop_problem(summary: Summary, *, is_planned: bool) -> Problem | None
             f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; "
             "see --give-up-after"
         )
-        return make_problem(ProblemKind.GAVE_UP, text, RunError.exit_code)
+        return make_problem(ProblemKind.GAVE_UP, text)
     if summary.stopped_by == INCOMPLETE_STEP:
         text = (
             "a step is not complete, so the later steps were not "
             f"begun{describe_top_error(summary.errors, summary.calls)}"
         )
-        return make_problem(ProblemKind.LOAD_INCOMPLETE, text, RunError.exit_code)
+        return make_problem(ProblemKind.LOAD_INCOMPLETE, text)
     if summary.stopped_by and limits.is_load:
         records = "records" if summary.batch == 1 else "batches of records"
         why = "the time limit (maxexecutiontime)" if summary.stopped_by == "time limit" else "the load was stopped"
         text = f"{outcomes.ok:,} of {outcomes.planned:,} {records} were loaded before {why}"
         if summary.records_by_kind:
             text = f"{summary.records:,} records were loaded before {why}"
-        return make_problem(ProblemKind.LOAD_INCOMPLETE, text, RunError.exit_code)
+        return make_problem(ProblemKind.LOAD_INCOMPLETE, text)
     return None
 
 

@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.load_steps import mean_planned_batch_size
 from ycsbpy.measure.objectives import TimeSpanMetrics, count_responses
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -98,5 +97,5 @@ class SloMonitor:
         if self._stop.reason:
             return
         text = f"an SLO was missed for {self._plan.slo_abort_after_s:g} s (--slo-abort); in the end, {verdict.text}"
-        self.problem = make_problem(ProblemKind.STOPPED, text, ObjectiveMissed.exit_code)
+        self.problem = make_problem(ProblemKind.STOPPED, text)
         self._stop.request(MISSED_OBJECTIVE)

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import current_connection_log
-from ycsbpy.errors import DataIntegrityError, RunError, UsageError, YcsbpyError
+from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
@@ -285,8 +285,7 @@ class Heartbeat:
             await asyncio.sleep(HEARTBEAT_INTERVAL_S)
             await table.refresh_metadata()
             if marker in table.metadata and self._was_last_heartbeat_write_lost():
-                exit_code = DataIntegrityError.exit_code
-                self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE, exit_code))
+                self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
         finally:
             if marker in table.written_metadata:
                 await table.delete_metadata(marker)
@@ -308,7 +307,7 @@ class Heartbeat:
         if not (load.did_failover_cause_metadata_loss() if are_gone else self._was_last_heartbeat_write_lost()):
             return False
         load.on_metadata_write_lost()
-        self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
+        self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE, is_warning=True))
         if are_gone:
             for name in sorted(table.written_metadata.keys() - table.metadata.keys() - {self.name}, reverse=True):
                 if load.can_look_up_records or not name.startswith(load_parts.CHECKPOINT_PREFIX):
@@ -382,7 +381,7 @@ class Heartbeat:
         self._table.is_lost = True
         text = f"this {self._writer.command} has lost {self._table}: {why}; records may be missing or wrong"
         flag = " with -p dropdata=true" if CREATED_TABLES_METADATA_KEY in self._table.last_known_metadata else ""
-        self._report(make_problem(ProblemKind.TABLE_LOST, f"{text}, so load it again{flag}", RunError.exit_code))
+        self._report(make_problem(ProblemKind.TABLE_LOST, f"{text}, so load it again{flag}"))
         if not self._stop.reason:
             self._stop.request(TABLE_LOST)
 
@@ -418,7 +417,7 @@ class Heartbeat:
                     f"{other} also inserts into or deletes from {self._table}, so both use the same records; "
                     "divide one run with --shard or --workers instead"
                 )
-                self._report_once(make_problem(ProblemKind.SHARED_TABLE, text, 0 if is_allowed else RunError.exit_code))
+                self._report_once(make_problem(ProblemKind.SHARED_TABLE, text, is_warning=is_allowed))
 
     def _report_once(self, problem: Problem) -> None:
         if problem.kind not in self._reported_problem_kinds:

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 from ycsbpy.databases.common.watcher import format_byte_size
 from ycsbpy.databases.etcd.counters import fetch_metrics
 from ycsbpy.drivers.force import refuse_unless_forced
-from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import LOW_DISK
@@ -103,9 +102,7 @@ async def _stop_before_quota(running: RunningJob, members: MemberConnections, fi
         before, space = space, await _read_fullest_member(members) or space
         growth = max(0.0, space.size - before.size)
     if not running.stop.reason and not running.has_run_measured_phase:
-        running.report_problem(
-            make_problem(ProblemKind.DISK_ALMOST_FULL, f"{space}; {_ADVICE}", ClusterError.exit_code)
-        )
+        running.report_problem(make_problem(ProblemKind.DISK_ALMOST_FULL, f"{space}; {_ADVICE}"))
         running.stop.request(LOW_DISK)
 
 

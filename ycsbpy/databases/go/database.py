@@ -11,7 +11,7 @@ from ycsbpy.databases.go.checkout import build_library, find_go
 from ycsbpy.databases.go.driver import GoDriver, describe_binding
 from ycsbpy.databases.go.settings import BindingSettings, check_deletes_nothing_unasked
 from ycsbpy.drivers.go_bindings import BindingName
-from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError, RunError
+from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError
 from ycsbpy.jobs.database import DatabaseUnderTest, PinnedBuild
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
@@ -94,7 +94,7 @@ class GoDatabase(DatabaseUnderTest):
 
 
 def _stop_after_failure(running: RunningJob, cause: str) -> None:
-    running.report_problem(make_problem(ProblemKind.BINDING_FAILED, cause, RunError.exit_code))
+    running.report_problem(make_problem(ProblemKind.BINDING_FAILED, cause))
     if not running.stop.reason:
         running.stop.request(BINDING_FAILED)
     asyncio.get_running_loop().call_later(_GRACE_AFTER_FAILURE_S, running.stop.request)  # other calls may hang now
@@ -114,7 +114,7 @@ async def _close(running: RunningJob, binding: Binding) -> None:
         errors.append(error)
     for failure in filter(None, errors):
         text = f"{failure}; the store may have lost writes"
-        running.problems.append(make_problem(ProblemKind.BINDING_FAILED, text, RunError.exit_code))
+        running.problems.append(make_problem(ProblemKind.BINDING_FAILED, text))
 
 
 def _warn_if_cores_were_busy(running: RunningJob) -> None:

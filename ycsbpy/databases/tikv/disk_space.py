@@ -227,7 +227,7 @@ async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskSp
             break
         await asyncio.sleep(DISK_POLL_INTERVAL_S * max(1, len(disks) / _MAX_STORES_POLLED_PER_SECOND))
     if not running.stop.reason and not running.has_run_measured_phase:
-        running.report_problem(make_problem(ProblemKind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
+        running.report_problem(make_problem(ProblemKind.DISK_ALMOST_FULL, danger))
         running.stop.request(LOW_DISK)
 
 

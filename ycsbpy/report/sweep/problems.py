@@ -39,7 +39,10 @@ def list_problems_of_runs(rows: Sequence[SweepVariant]) -> Iterator[tuple[str, P
         yield describe_variants(alike, rows), worst_first(alike[0].failures)[0]
     if with_errors := [row for row in rows if not row.failures and any(point.errors for point in row.points)]:
         errors = format_count(sum(point.errors for row in with_errors for point in row.points), "operation")
-        yield describe_variants(with_errors, started), make_problem(ProblemKind.OPERATIONS_FAILED, f"{errors} in all")
+        yield (
+            describe_variants(with_errors, started),
+            make_problem(ProblemKind.OPERATIONS_FAILED, f"{errors} in all", is_warning=True),
+        )
     for found in warned.values():
         (name, first), *_ = found.items()
         whose = describe_variants([row for row in rows if row.name in found], started)

@@ -9,7 +9,7 @@ from ycsbpy.comparison.compare import compare
 from ycsbpy.comparison.estimators import IndependentRuns, Pairs
 from ycsbpy.comparison.result import Comparison
 from ycsbpy.comparison.settings import differing_settings
-from ycsbpy.errors import Interrupted, ObjectiveMissed
+from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.report.sweep.comparability import find_equivalent_variants, pair_with_baseline_server, side_setting_of
 from ycsbpy.report.sweep.variants import named_runs, variant_name
@@ -65,11 +65,11 @@ def _compare_pair(old: SweepVariant, new: SweepVariant, gate: Gate, estimator: I
         for failure in worst_first(variant.failures)[:1]
     ]
     if failed or not all(sides):
-        failed = failed or [make_problem(ProblemKind.UNFINISHED, "nothing was compared", Interrupted.exit_code)]
+        failed = failed or [make_problem(ProblemKind.UNFINISHED, "nothing was compared")]
         return Comparison((old.name,), (new.name,), (), failed=tuple(failed), conditions=gate.conditions)
     varied = {*old.values, *differing_settings([run.settings for side in sides for run in side])}
     comparison = compare(sides[0], sides[1], gate, estimator, varied=varied)
     if not isinstance(estimator, Pairs) and (reason := find_equivalent_variants([old, new]).get(new.name)):
-        obstacle = make_problem(ProblemKind.NOT_COMPARED, reason, ObjectiveMissed.exit_code)
+        obstacle = make_problem(ProblemKind.NOT_COMPARED, reason)
         comparison = replace(comparison, obstacles=(*comparison.obstacles, obstacle))
     return replace(comparison, warnings=(), notes=())  # the sweep has each of these once, for all its rows

@@ -176,7 +176,7 @@ async def limit_run_to_existing_records(
             "and no run has recorded such deletes"
         )
         is_allowed = are_missing_records_allowed(job, lost, lost + len(records))
-        report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
+        report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, is_warning=is_allowed))
     if records == wanted:
         remaining = with_record_range(workload, records, gaps) if gaps else workload
         return remaining, ""

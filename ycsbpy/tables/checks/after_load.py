@@ -10,7 +10,7 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
 from ycsbpy.tables.checks.before_run import are_missing_records_allowed
@@ -179,7 +179,7 @@ class PostLoadCheck:
                 return None
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
             remedy = self._checkpointer.advice("repeats them")
-            return make_problem(ProblemKind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
+            return make_problem(ProblemKind.LOAD_NOT_CHECKED, f"{text}; {remedy}")
         if table.is_lost or records_have_ttl(job.config, job.workload):
             return None
         failover_watch = self._checkpointer.failover_watch
@@ -190,22 +190,23 @@ class PostLoadCheck:
             is_allowed = self._are_missing_records_tolerated(
                 self._lost_records.missing_count, part.offset_of_record(part.end)
             )
-            exit_code = 0 if is_allowed else RunError.exit_code
             return make_problem(
-                ProblemKind.RECORDS_LOST, text if is_disturbed else f"{text}; {CACHE_MISSES_HINT}", exit_code
+                ProblemKind.RECORDS_LOST,
+                text if is_disturbed else f"{text}; {CACHE_MISSES_HINT}",
+                is_warning=is_allowed,
             )
         if self._missing_fraction and (table.is_evictable or (self._why_unchecked and not is_disturbed)):
             text = (
                 f"{self._missing_fraction:.0%} of a sample of the acknowledged records are gone; load the table again"
             )
-            return make_problem(ProblemKind.RECORDS_LOST, f"{text}, or {CACHE_MISSES_HINT}", RunError.exit_code)
+            return make_problem(ProblemKind.RECORDS_LOST, f"{text}, or {CACHE_MISSES_HINT}")
         return self._problem_if_data_not_verified() if is_disturbed and not table.is_evictable else None
 
     def _problem_if_data_not_verified(self) -> Problem | None:
         """Return the error to report if connections broke during the load and ycsbpy could not verify that no records
         were lost; otherwise ``None``."""
         text = "connections broke, so acknowledged records may be gone"
-        exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
+        has_load_failed = not self._is_complete
         if not can_map_record_number_to_key(self._job.workload) and not self._checkpointer.has_batch_log:
             first = self._checkpointer.load_range.record_at_offset(0)
             if all(
@@ -215,9 +216,11 @@ class PostLoadCheck:
                 return None  # nothing had been acknowledged yet
             remedy = self._checkpointer.advice("repeats the steps from there")
             return make_problem(
-                ProblemKind.LOAD_NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}", exit_code
+                ProblemKind.LOAD_NOT_CHECKED,
+                f"{text}, and this workload cannot look them up; {remedy}",
+                is_warning=has_load_failed,
             )
         if not self._why_unchecked or self._checkpointer.is_data_loss_suspected:  # the load has said why it stops
             return None
         text = f"{text}, and they were not read ({self._why_unchecked}); {self._checkpointer.advice('looks for them')}"
-        return make_problem(ProblemKind.LOAD_NOT_CHECKED, text, exit_code)
+        return make_problem(ProblemKind.LOAD_NOT_CHECKED, text, is_warning=has_load_failed)

@@ -7,7 +7,7 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.errors import ClusterError
 from ycsbpy.measure.facts import count_misses
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind
@@ -42,11 +42,11 @@ async def detect_data_loss(
         async with asyncio.timeout(_DATA_LOSS_CHECK_TIMEOUT_S):
             if table is not None and await _was_table_emptied(job, table, workload, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
-                return make_problem(ProblemKind.TABLE_LOST, text, RunError.exit_code)
+                return make_problem(ProblemKind.TABLE_LOST, text)
             if await _has_scenario_loaded_nothing(job, table, summary):
                 text = f"no call of {' or '.join(summary.by_kind)} wrote anything; --dry-run shows the calls"
                 is_allowed = are_missing_records_allowed(job, summary.accounting.ok, summary.accounting.ok)
-                return make_problem(ProblemKind.NOTHING_WRITTEN, text, 0 if is_allowed else RunError.exit_code)
+                return make_problem(ProblemKind.NOTHING_WRITTEN, text, is_warning=is_allowed)
             if job.command == "run" and isinstance(workload, CoreWorkload) and has_deletes(workload):
                 return _detect_more_deletes_than_records(workload, summary) or await _detect_vanished_records(
                     job, driver, workload, summary
@@ -98,7 +98,7 @@ def _detect_more_deletes_than_records(workload: CoreWorkload, summary: Summary) 
     if excess <= 0:
         return None
     text = f"at least {excess:,} deletes had no record left to delete; load more records, or run fewer operations"
-    return make_problem(ProblemKind.TABLE_EMPTIED, text, RunError.exit_code)
+    return make_problem(ProblemKind.TABLE_EMPTIED, text)
 
 
 def _count_affected_records(summary: Summary, kind: OpKind) -> int:
@@ -138,6 +138,4 @@ async def _detect_vanished_records(
         if not await estimate_missing_fraction(driver, workload, range(oldest, end), _DATA_LOSS_CHECK_SAMPLE_SIZE):
             return None
     text = f"{not_found:,} of {lookups:,} operations found no record, and the run's deletes do not explain that"
-    return make_problem(
-        ProblemKind.RECORDS_NOT_FOUND, f"{text}; ycsbpy verify data counts the missing records", RunError.exit_code
-    )
+    return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{text}; ycsbpy verify data counts the missing records")

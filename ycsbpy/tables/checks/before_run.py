@@ -116,7 +116,9 @@ async def _check_load_state(
         _report_or_raise(job, report, make_problem(ProblemKind.NOT_LOADED, text), is_fatal=is_empty)
     elif state.status is LoadStatus.DATA_LOST:
         is_fatal = not are_missing_records_allowed(job, 1, 1)
-        _report_or_raise(job, report, make_problem(ProblemKind.TABLE_LOST, state.problem_message), is_fatal=is_fatal)
+        _report_or_raise(
+            job, report, make_problem(ProblemKind.TABLE_LOST, state.problem_message, is_warning=True), is_fatal=is_fatal
+        )
     elif state.status is LoadStatus.EMPTIED_BY_WORKLOAD:
         report(make_problem(ProblemKind.NOT_LOADED, state.problem_message))
     elif state.status is LoadStatus.USABLE_PART:
@@ -285,4 +287,4 @@ async def _check_record_sample(
             f"{fraction:.0%} of a sample of the {len(records):,} records are missing: perhaps nothing was loaded into "
             "this table, or recordcount is too large"
         )
-        report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code))
+        report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text))

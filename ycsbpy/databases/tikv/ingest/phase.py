@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.tikv.ingest.loader import TableLoader
 from ycsbpy.databases.tikv.ingest.sst_client import RETRY_DELAYS_S, IngestStoppedError
-from ycsbpy.errors import RunError
 from ycsbpy.measure.count_types import Accounting, Attempts, ErrorCount, merge_errors
 from ycsbpy.measure.facts import with_observed
 from ycsbpy.measure.overview import INGEST_ENGINE
@@ -69,7 +68,7 @@ async def run_ingest_phase(
         return phase.build_summary()
     stop.request(NO_PROGRESS)
     text = f"{why_stopped}; load --resume tries again, and with -p load.ingest=false it sends no files"
-    return with_observed(phase.build_summary(), make_problem(ProblemKind.GAVE_UP, text, RunError.exit_code))
+    return with_observed(phase.build_summary(), make_problem(ProblemKind.GAVE_UP, text))
 
 
 class _IngestPhase:
