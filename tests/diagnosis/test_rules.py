@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
+from ycsbpy.diagnosis.cluster_metrics import ClusterMetrics
 from ycsbpy.diagnosis.rules import find_tikv_bottlenecks
 from ycsbpy.diagnosis.store_metrics import THREAD_POOLS
 from ycsbpy.measure.call_counts import CallCounts
@@ -45,7 +45,7 @@ def findings(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, 
     summary = Summary("run", 0, SECONDS * 10**9, 0, 1000, RATE, done, {"READ": done}, series, attempts=Attempts(count))
     summary = replace(summary, windows=[Window(0, summary.elapsed_ns, {}, served)], **more)
     breakdown = Breakdown("READ", operations or count, {name: ms * MS for name, ms in parts.items()})
-    causes = find_tikv_bottlenecks(PhaseMetrics(summary, [breakdown], stores, keys, is_whole))
+    causes = find_tikv_bottlenecks(ClusterMetrics(summary, [breakdown], is_whole, stores=stores, key_heatmap=keys))
     return [cause.finding for cause in causes]
 
 

@@ -30,6 +30,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+    from ycsbpy.report.storage.overwrite_checks import PathWithDescription
+
 STOP_TIMEOUT_S = 60.0
 
 
@@ -182,3 +184,17 @@ class Playground:
             host.stop(STOP_TIMEOUT_S)
         if not keeps_data:
             home.remove_if_dead()
+
+
+def playground_files(spec: Spec) -> list[PathWithDescription]:
+    """Return the files that a local TiKV test cluster uses: its executables, configuration files and state file."""
+    from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME
+    from ycsbpy.report.storage.overwrite_checks import attach_description_to_paths
+
+    programs = attach_description_to_paths("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
+    if spec.bin_dir:
+        programs += attach_description_to_paths("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
+    state = attach_description_to_paths(
+        "the state of the playground", spec.data_dir and spec.data_dir / TOPOLOGY_FILE_NAME
+    )
+    return [*attach_description_to_paths("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]

@@ -1,14 +1,27 @@
-"""Diagnosis rules that need only the client's call statistics, and so apply to every database."""
+"""Diagnosis rules that need only the client's measurements, and so apply to every database."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
-from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
+from ycsbpy.diagnosis.client_waits import (
+    busiest_thread_load,
+    is_builtin_scenario,
+    thread_time_fraction_in_scenario_code,
+)
+from ycsbpy.diagnosis.common_findings import (
+    MIN_BOTTLENECK_TIME_FRACTION,
+    SLOW_ROUND_TRIP_NS,
+)
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.diagnosis import SLOW_NETWORK_RULE_ID, Finding
+from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, SLOW_NETWORK_RULE_ID, Finding
+from ycsbpy.measure.facts import has_observed
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.ops import TOTAL
+from ycsbpy.runner.client_estimate import diagnose_too_few_clients
+from ycsbpy.runner.run_problems import advice_for_cpu_bound_client, has_missed_target, is_client_bound
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
@@ -18,6 +31,10 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
+_YCSB_DEFAULT_RECORD_COUNT = 1000
+"""The record count of YCSB's sample workloads. The diagnosis does not suggest more clients for loading so few
+records."""
+_CPU_WAIT_FRACTION_THRESHOLD = 0.6
 _MIN_OP_TIME_FRACTION_TO_REPORT = 0.5
 _MIN_STATEMENT_REPEATS_TO_REPORT = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""
@@ -136,3 +153,57 @@ def detect_large_results(
             Finding("large_results", title, evidence, advice, call.time_in_statement_ns / run.operation_count), call
         )
     return None
+
+
+def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False) -> Finding | None:
+    """Detect that throughput is limited by the number of clients: all are busy, but the database has spare capacity.
+
+    Slow writes could instead mean a slow disk or replica. A run with slow writes is therefore judged only if the server
+    measured its fsync and replication waits (``has_write_timings``), or TiKV's store metrics are available.
+    """
+    summary, waited = run.summary, run.time_spent_on("client")
+    if (
+        summary.phase == "load"
+        and not summary.target
+        and not summary.stopped_by
+        and run.operation_count * summary.batch - summary.short_batch <= _YCSB_DEFAULT_RECORD_COUNT
+    ):
+        return None
+    missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}
+    if not summary.target and missed and "rate" not in missed:  # more clients make no operation faster
+        return None
+    capacity, is_behind = run.server_capacity, waited.mean_ns >= run.mean_service_ns or has_missed_target(summary)
+    if capacity.is_exhausted or (summary.target and not is_behind):
+        return None
+    finding = diagnose_too_few_clients(
+        summary,
+        capacity.store_count,
+        has_headroom=capacity.has_headroom,
+        has_write_metrics=has_write_timings or capacity.has_write_metrics,
+    )
+    return finding and replace(finding, explains_ns=waited.mean_ns)
+
+
+def detect_client_cpu_bottleneck(run: PhaseMetrics) -> Finding | None:
+    """Detect a client thread that is saturated or starved of CPU, and so delays responses."""
+    summary = run.summary
+    load, scenario_fraction = busiest_thread_load(summary), thread_time_fraction_in_scenario_code(summary)
+    is_starved = (
+        load.waiting >= _CPU_WAIT_FRACTION_THRESHOLD
+        and run.time_spent_on("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
+    )
+    if not (is_client_bound(summary) or (is_starved and not run.has_store_metrics)):
+        return None
+    title, advice = "Client's CPU", f"Give it {advice_for_cpu_bound_client(summary)}"
+    evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
+    if scenario_fraction >= max(MIN_BOTTLENECK_TIME_FRACTION, load.cpu + load.waiting) / 2 and not is_builtin_scenario(
+        summary
+    ):
+        title, evidence = "Own code", "while it blocks or computes, the responses of all other clients wait for Python"
+        advice = "Await instead of blocking, compute less, or use more processes"
+        advice += "" if summary.load_generators else " (--workers)"
+    elif load.waiting >= load.cpu:
+        title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
+    elif has_observed(summary, ProblemKind.DELAYED_BY_PYTHON):
+        evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
+    return Finding("client_cpu", title, evidence, advice, run.time_spent_on(*CLIENT_LATENCY_COMPONENTS).mean_ns)

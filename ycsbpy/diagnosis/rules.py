@@ -1,4 +1,4 @@
-"""Rules that detect bottlenecks in a TiKV cluster or in the load generator.
+"""Rules that detect bottlenecks in a TiKV cluster.
 
 Each rule is a pure function of the recorded metrics, and returns a finding or ``None``. Most rules report an unusual
 metric only if it also accounts for a notable fraction of the latency. Three findings are reported regardless: too few
@@ -8,16 +8,22 @@ the cluster's sustainable capacity.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from statistics import fmean, median
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
-from ycsbpy.diagnosis.call_rules import detect_large_results, detect_many_round_trips, detect_slow_network
-from ycsbpy.diagnosis.client_waits import (
-    busiest_thread_load,
-    is_builtin_scenario,
-    thread_time_fraction_in_scenario_code,
+from ycsbpy.diagnosis.call_rules import (
+    detect_client_cpu_bottleneck,
+    detect_large_results,
+    detect_many_round_trips,
+    detect_slow_network,
+    detect_too_few_clients,
+)
+from ycsbpy.diagnosis.cluster_metrics import (
+    CPU_SATURATION_THRESHOLD,
+    SATURATED_MACHINE_FRACTION,
+    TIKV_QUEUE_NAMES,
+    thread_pool_size,
 )
 from ycsbpy.diagnosis.common_findings import (
     CONTENTION_ADVICE,
@@ -28,34 +34,25 @@ from ycsbpy.diagnosis.common_findings import (
     other_traffic_finding,
     slow_disk_finding,
 )
-from ycsbpy.diagnosis.phase_metrics import thread_pool_size
-from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_FSYNC_THRESHOLD_S, THREAD_POOLS
-from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, FEW_CLIENTS, SLOW_NETWORK_RULE_ID, Finding
-from ycsbpy.measure.facts import has_observed
+from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS
+from ycsbpy.measure.diagnosis import FEW_CLIENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.outages.stalls import has_outage
-from ycsbpy.measure.problems import BUSY_MACHINE_TITLE, ProblemKind
+from ycsbpy.measure.problems import BUSY_MACHINE_TITLE
+from ycsbpy.measure.store_info import SLOW_FSYNC_THRESHOLD_S
 from ycsbpy.observe.health import ACCEPTED_LEADER_DIFFERENCE
-from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.contention import count_conflict_failures, count_conflicts, time_lost_to_conflicts
-from ycsbpy.runner.run_problems import advice_for_cpu_bound_client, has_missed_target, is_client_bound
+from ycsbpy.runner.run_problems import is_client_bound
 from ycsbpy.wording import format_count, format_latency, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.phase_metrics import HostLoad, LatencyComponent, PhaseMetrics
+    from ycsbpy.diagnosis.cluster_metrics import ClusterMetrics, HostLoad
+    from ycsbpy.diagnosis.phase_metrics import LatencyComponent
     from ycsbpy.measure.store_info import Store
 
-CPU_SATURATION_THRESHOLD = 0.8
-"""The utilisation from which a thread or core counts as saturated, because queues then grow quickly."""
-_YCSB_DEFAULT_RECORD_COUNT = 1000
-"""The record count of YCSB's sample workloads. The diagnosis does not suggest more clients for loading so few
-records."""
 _NS_PER_MS = 1_000_000
 _MIB = 1 << 20
-_TIKV_QUEUE_NAMES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
-_CPU_WAIT_FRACTION_THRESHOLD = 0.6
-_SATURATED_MACHINE_FRACTION = 0.95
 _DOMINANT_CAUSE_TIME_FRACTION = 0.4
 """A bottleneck counts as the main limit on throughput if it accounts for at least this fraction of the mean latency.
 
@@ -65,8 +62,6 @@ _CAUSES_NOT_FIXED_BY_MORE_CLIENTS = (
     *("large_results", "round_trips", "client_cpu"),
     *("full_host", "one_stream", "busy_stores", "compaction_debt"),
 )
-_MIN_THROTTLED_FRACTION = 0.02
-"""A store that delays writes at all has set their rate, so far less than a bottleneck's share counts."""
 _SYMPTOM_CAUSE_PAIRS = {
     ("round_trips", "conflicts"),
     ("large_results", "conflicts"),
@@ -79,7 +74,7 @@ If both are detected, only the cause is reported, unless the symptom accounts fo
 """
 
 
-def find_tikv_bottlenecks(run: PhaseMetrics) -> list[BottleneckCause]:
+def find_tikv_bottlenecks(run: ClusterMetrics) -> list[BottleneckCause]:
     """Apply all TiKV diagnosis rules, and return the most important causes."""
     if not run.has_successful_operations:  # nothing can be tuned
         return []
@@ -94,7 +89,7 @@ def find_tikv_bottlenecks(run: PhaseMetrics) -> list[BottleneckCause]:
     return top_bottlenecks([*filter(None, causes), *map(BottleneckCause, filter(None, findings))], run)
 
 
-def top_bottlenecks(found: Sequence[BottleneckCause], run: PhaseMetrics) -> list[BottleneckCause]:
+def top_bottlenecks(found: Sequence[BottleneckCause], run: ClusterMetrics) -> list[BottleneckCause]:
     """Return up to three bottlenecks to report, starting with the one that adds the most latency.
 
     A bottleneck is omitted if it is only a side effect of another one in ``found``.
@@ -105,14 +100,14 @@ def top_bottlenecks(found: Sequence[BottleneckCause], run: PhaseMetrics) -> list
     return sorted(causes, key=lambda cause: -cause.finding.explains_ns)[:3]
 
 
-def _is_symptom_of(one: BottleneckCause, other: BottleneckCause, run: PhaseMetrics) -> bool:
+def _is_symptom_of(one: BottleneckCause, other: BottleneckCause, run: ClusterMetrics) -> bool:
     rules = one.finding.rule, other.finding.rule
     if rules in _SYMPTOM_CAUSE_PAIRS and other.finding.explains_ns >= one.finding.explains_ns / 2:
         return True
     return _is_explained_by(one.finding, other.finding, run)
 
 
-def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> bool:
+def _is_explained_by(finding: Finding, other: Finding, run: ClusterMetrics) -> bool:
     """Return whether ``finding`` is only a symptom of ``other``."""
     if other is finding:
         return False
@@ -131,73 +126,10 @@ def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> boo
     return finding.rule == "hot_keys" and other.rule == "conflicts"  # which names the keys
 
 
-# ---- the client
+# ---- PD and other programs
 
 
-def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False) -> Finding | None:
-    """Detect that throughput is limited by the number of clients: all are busy, but the database has spare capacity.
-
-    Slow writes could instead mean a slow disk or replica. A run with slow writes is therefore judged only if the server
-    measured its fsync and replication waits (``has_write_timings``), or TiKV's store metrics are available.
-    """
-    summary, waited = run.summary, run.time_spent_on("client")
-    if (
-        summary.phase == "load"
-        and not summary.target
-        and not summary.stopped_by
-        and run.operation_count * summary.batch - summary.short_batch <= _YCSB_DEFAULT_RECORD_COUNT
-    ):
-        return None
-    missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}
-    if not summary.target and missed and "rate" not in missed:  # more clients make no operation faster
-        return None
-    if not summary.target and run.machine_cpu_fraction >= _SATURATED_MACHINE_FRACTION:
-        return None
-    if _are_writes_throttled(run):
-        return None
-    is_behind = waited.mean_ns >= run.mean_service_ns or has_missed_target(summary)
-    if (summary.target and not is_behind) or any(
-        host.used_cores >= CPU_SATURATION_THRESHOLD * host.total_cores for host in run.host_loads
-    ):
-        return None
-    has_capacity = True if run.host_loads else None
-    if run.time_spent_on(*_TIKV_QUEUE_NAMES).mean_ns > run.mean_service_ns / 2:
-        has_capacity = False
-    finding = diagnose_too_few_clients(
-        summary,
-        len(run.requests_by_store),
-        has_headroom=has_capacity,
-        has_write_metrics=has_write_timings or bool(run.host_loads),
-    )
-    return finding and replace(finding, explains_ns=waited.mean_ns)
-
-
-def detect_client_cpu_bottleneck(run: PhaseMetrics) -> Finding | None:
-    """Detect a client thread that is saturated or starved of CPU, and so delays responses."""
-    summary = run.summary
-    load, scenario_fraction = busiest_thread_load(summary), thread_time_fraction_in_scenario_code(summary)
-    is_starved = (
-        load.waiting >= _CPU_WAIT_FRACTION_THRESHOLD
-        and run.time_spent_on("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
-    )
-    if not (is_client_bound(summary) or (is_starved and not run.stores)):
-        return None
-    title, advice = "Client's CPU", f"Give it {advice_for_cpu_bound_client(summary)}"
-    evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
-    if scenario_fraction >= max(MIN_BOTTLENECK_TIME_FRACTION, load.cpu + load.waiting) / 2 and not is_builtin_scenario(
-        summary
-    ):
-        title, evidence = "Own code", "while it blocks or computes, the responses of all other clients wait for Python"
-        advice = "Await instead of blocking, compute less, or use more processes"
-        advice += "" if summary.load_generators else " (--workers)"
-    elif load.waiting >= load.cpu:
-        title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
-    elif has_observed(summary, ProblemKind.DELAYED_BY_PYTHON):
-        evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
-    return Finding("client_cpu", title, evidence, advice, run.time_spent_on(*CLIENT_LATENCY_COMPONENTS).mean_ns)
-
-
-def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
+def detect_slow_timestamps(run: ClusterMetrics) -> Finding | None:
     """Detect slow timestamp requests. PD serves them from memory, so they should take no longer than a read."""
     time = run.time_spent_on("timestamps")
     if (
@@ -211,7 +143,7 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
     return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.mean_ns)
 
 
-def detect_non_benchmark_traffic(run: PhaseMetrics) -> Finding | None:
+def detect_non_benchmark_traffic(run: ClusterMetrics) -> Finding | None:
     """Detect that programs other than this benchmark send many requests to the TiKV stores.
 
     If they send 30 % of all requests, they are blamed for 30 % of the benchmark's latency, not counting waits such as
@@ -226,7 +158,7 @@ def detect_non_benchmark_traffic(run: PhaseMetrics) -> Finding | None:
 # ---- keys and their placement
 
 
-def detect_conflicts(run: PhaseMetrics) -> Finding | None:
+def detect_conflicts(run: ClusterMetrics) -> Finding | None:
     """Detect operations that wait, fail or retry because they contend for the same keys."""
     met, failed = count_conflicts(run.summary), count_conflict_failures(run.summary)
     lost = [
@@ -259,7 +191,7 @@ def detect_conflicts(run: PhaseMetrics) -> Finding | None:
     )
 
 
-def detect_hot_keys(run: PhaseMetrics) -> Finding | None:
+def detect_hot_keys(run: ClusterMetrics) -> Finding | None:
     """Detect queueing on a few keys that get most requests. Splitting Regions cannot spread a single key."""
     store, excess = find_overloaded_store(run)
     keys = _describe_hot_keys(run)
@@ -272,7 +204,7 @@ def detect_hot_keys(run: PhaseMetrics) -> Finding | None:
     return Finding("hot_keys", "Hot keys", keys, advice, _latency_due_to_store_cpu_ns(run) * (excess or 0.5), stores)
 
 
-def detect_uneven_load(run: PhaseMetrics) -> Finding | None:
+def detect_uneven_load(run: ClusterMetrics) -> Finding | None:
     """Detect queueing on one store that gets far more requests than the others."""
     store, excess = find_overloaded_store(run)
     if not store or _describe_hot_keys(run):
@@ -296,7 +228,7 @@ def detect_uneven_load(run: PhaseMetrics) -> Finding | None:
     return Finding("hot_region", "Hot Region" + "s" * (hottest < share / 2), evidence, advice, ns, (store,))
 
 
-def detect_slow_store(run: PhaseMetrics) -> Finding | None:
+def detect_slow_store(run: ClusterMetrics) -> Finding | None:
     """Detect a store that is much slower than the others, constantly or in stalls.
 
     Uses the client's timings, because a frozen store cannot time its own pause.
@@ -320,7 +252,7 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
 # ---- CPU
 
 
-def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
+def detect_saturated_host(run: ClusterMetrics) -> Finding | None:
     """Detect a machine whose CPU the stores saturate together, even if no single store looks busy."""
     hosts = _saturated_hosts(run)
     stores = sorted(store for host in hosts for store in host.store_ids)
@@ -329,7 +261,7 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
         return None
     evidence = f"{hosts[0].used_cores:.1f} of {hosts[0].total_cores:g} cores are busy on "
     evidence += f"{'the machine of ' * (len(hosts) == 1)}{format_stores(run, stores)}"
-    if queued := run.time_spent_on(*_TIKV_QUEUE_NAMES).mean_ns:
+    if queued := run.time_spent_on(*TIKV_QUEUE_NAMES).mean_ns:
         evidence += f"; an operation waits {format_latency(queued)} for threads"
     advice = "Give each store a machine of its own" if len(hosts[0].store_ids) > 1 else "Add cores or stores"
     return Finding(
@@ -342,10 +274,10 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
     )
 
 
-def detect_cpu_taken_by_other_programs(run: PhaseMetrics) -> Finding | None:
+def detect_cpu_taken_by_other_programs(run: ClusterMetrics) -> Finding | None:
     """Detect that programs other than the stores and the client saturate the machine's CPU."""
     if (
-        run.machine_cpu_fraction < _SATURATED_MACHINE_FRACTION
+        run.machine_cpu_fraction < SATURATED_MACHINE_FRACTION
         or not run.host_loads
         or _saturated_hosts(run)
         or not _are_requests_queueing(run, run.host_loads[0].total_cores)
@@ -361,7 +293,7 @@ def detect_cpu_taken_by_other_programs(run: PhaseMetrics) -> Finding | None:
     return Finding("other_programs", BUSY_MACHINE_TITLE, evidence, "Stop the other programs", ns)
 
 
-def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
+def detect_saturated_pool(run: ClusterMetrics) -> Finding | None:
     """Detect a TiKV thread pool that is saturated, or has a queue while the machine has idle cores."""
     found = []
     for name, pool in THREAD_POOLS.items():
@@ -388,7 +320,7 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
     return max(found, key=lambda finding: finding.explains_ns, default=None)
 
 
-def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
+def detect_saturated_grpc_thread(run: ClusterMetrics) -> Finding | None:
     """Detect one saturated gRPC thread among idle ones. This happens because one thread serves a whole connection."""
     full = [
         store
@@ -416,7 +348,7 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
 # ---- disks
 
 
-def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
+def detect_slow_syncs(run: ClusterMetrics) -> Finding | None:
     """Detect that writes are delayed by slow fsyncs of the Raft log.
 
     A write can wait for two fsyncs: the one already in progress, and the one that includes the write.
@@ -445,7 +377,7 @@ def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
     return Finding(finding.rule, title, finding.evidence, finding.advice, finding.explains_ns, tuple(stores))
 
 
-def detect_cache_misses(run: PhaseMetrics) -> Finding | None:
+def detect_cache_misses(run: ClusterMetrics) -> Finding | None:
     """Detect reads that wait for the disk after block cache misses. Misses served by the page cache cost little."""
     misses, hits = (sum(store.rate(name) for store in run.stores) for name in ("cache_misses", "cache_hits"))
     of_reads = _disk_read_fraction(run, run.stores)
@@ -462,7 +394,7 @@ def detect_cache_misses(run: PhaseMetrics) -> Finding | None:
     return cache_miss_finding("Block cache misses", "blocks", missed, time, "storage.block-cache.capacity")
 
 
-def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
+def detect_compaction_debt(run: ClusterMetrics) -> Finding | None:
     """Detect that RocksDB's compaction is falling behind, from throttled writes or a growing backlog. TiKV does not
     throttle raw writes, so raw workloads show only the backlog."""
     growing = [store for store in run.stores if _is_compaction_debt_growing(store)]
@@ -490,7 +422,7 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
     return Finding("compaction_debt", "Compaction debt", "; ".join(evidence), advice, time.mean_ns, stores)
 
 
-def detect_busy_stores(run: PhaseMetrics) -> Finding | None:
+def detect_busy_stores(run: ClusterMetrics) -> Finding | None:
     """Detect stores that reject requests with ``ServerIsBusy``, so that the clients pause before they retry.
 
     The cause is flow control, which rejects writes while too much data waits for compaction, or else a full queue.
@@ -543,21 +475,13 @@ TIKV_DIAGNOSIS_RULES = (
 # ---- shared helpers
 
 
-def _raft_log_fsync_wait_time(run: PhaseMetrics) -> LatencyComponent:
+def _raft_log_fsync_wait_time(run: ClusterMetrics) -> LatencyComponent:
     return run.summarize_latency_component(
         lambda each: min(2 * each.of("sync"), each.of("sync", "replication", "raft_queue", "apply_queue"))
     )
 
 
-def _are_writes_throttled(run: PhaseMetrics) -> bool:
-    """Return whether TiKV's flow control or RocksDB delays or rejects writes."""
-    return run.time_spent_on("throttle").service_time_fraction >= _MIN_THROTTLED_FRACTION or any(
-        store.figures.get("discarding") or store.rate("stall_us") / 1e6 >= _MIN_THROTTLED_FRACTION
-        for store in run.stores
-    )
-
-
-def _latency_due_to_store_cpu_ns(run: PhaseMetrics) -> float:
+def _latency_due_to_store_cpu_ns(run: ClusterMetrics) -> float:
     """Return the mean latency minus the waits that more store CPU would not shorten, such as for locks, disk or
     network."""
     other_ns = run.time_spent_on(
@@ -566,7 +490,7 @@ def _latency_due_to_store_cpu_ns(run: PhaseMetrics) -> float:
     return max(0.0, run.mean_service_ns - other_ns - _raft_log_fsync_wait_time(run).mean_ns)
 
 
-def _non_hotspot_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> float:
+def _non_hotspot_load_fraction(run: ClusterMetrics, stores: Sequence[int]) -> float:
     """Return the fraction of the stores' load that is caused neither by hotspots nor by other programs.
 
     Only this part counts as a CPU shortage. Hotspots and other programs are reported as separate bottlenecks.
@@ -575,7 +499,7 @@ def _non_hotspot_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> floa
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
 
-def _are_requests_queueing(run: PhaseMetrics, parallelism: float) -> bool:
+def _are_requests_queueing(run: ClusterMetrics, parallelism: float) -> bool:
     """Return whether requests queue for a resource with ``parallelism`` threads or cores.
 
     They do if more than two operations per thread are in flight, or if much of the latency is spent in TiKV's queues.
@@ -583,11 +507,11 @@ def _are_requests_queueing(run: PhaseMetrics, parallelism: float) -> bool:
     """
     return (
         run.mean_operations_in_flight > 2 * parallelism
-        or run.time_spent_on(*_TIKV_QUEUE_NAMES).service_time_fraction >= 2 * MIN_BOTTLENECK_TIME_FRACTION
+        or run.time_spent_on(*TIKV_QUEUE_NAMES).service_time_fraction >= 2 * MIN_BOTTLENECK_TIME_FRACTION
     )
 
 
-def _saturated_hosts(run: PhaseMetrics) -> list[HostLoad]:
+def _saturated_hosts(run: ClusterMetrics) -> list[HostLoad]:
     return [
         host
         for host in run.host_loads
@@ -596,7 +520,7 @@ def _saturated_hosts(run: PhaseMetrics) -> list[HostLoad]:
     ]
 
 
-def _is_pool_saturated(run: PhaseMetrics, store: Store, pool: str) -> bool:
+def _is_pool_saturated(run: ClusterMetrics, store: Store, pool: str) -> bool:
     size = thread_pool_size(store, pool)
     if size and store.rate(f"cpu.{pool}") >= CPU_SATURATION_THRESHOLD * size:
         return _are_requests_queueing(run, size)
@@ -607,7 +531,7 @@ def _is_pool_saturated(run: PhaseMetrics, store: Store, pool: str) -> bool:
     return not waits_for_disk and not _is_on_saturated_host(run, store.id)
 
 
-def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
+def find_overloaded_store(run: ClusterMetrics) -> tuple[int, float]:
     """Find a TiKV store that is a bottleneck because it gets far more requests than the others.
 
     Return the store's ID and the fraction of total request time that an even distribution would save. Return ``(0,
@@ -627,7 +551,7 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
     is_slower = 0 < 1.5 * run.latency_on_other_stores_ns(busiest) < served.mean_latency_ns - served.mean_stall_ns
     queues = (
         is_slower
-        or run.time_spent_on(*_TIKV_QUEUE_NAMES).service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
+        or run.time_spent_on(*TIKV_QUEUE_NAMES).service_time_fraction >= MIN_BOTTLENECK_TIME_FRACTION
         or _is_on_saturated_host(run, busiest)
     )
     excess = of_time * (1 - fair / share)
@@ -643,17 +567,17 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
     )
 
 
-def _count_lasting_stores(run: PhaseMetrics) -> int:
+def _count_lasting_stores(run: ClusterMetrics) -> int:
     """Count the stores without those that joined or left during the run, which cannot have had their full share."""
     changed = {store for impact in run.summary.impacts for store, counts in impact.replicas.items() if 0 in counts}
     return max(1, len({*(store.id for store in run.stores), *run.requests_by_store} - changed))
 
 
-def _is_on_saturated_host(run: PhaseMetrics, store: int) -> bool:
+def _is_on_saturated_host(run: ClusterMetrics, store: int) -> bool:
     return any(store in host.store_ids for host in _saturated_hosts(run))
 
 
-def _time_fraction_lost_to_slow_store(run: PhaseMetrics, store: int) -> float:
+def _time_fraction_lost_to_slow_store(run: ClusterMetrics, store: int) -> float:
     """Return the fraction of total request time that is lost because this store is slower than the others."""
     served, usual = run.requests_by_store[store], run.latency_on_other_stores_ns(store)
     stalls = median([each.mean_stall_ns for other, each in run.requests_by_store.items() if other != store] or [0.0])
@@ -676,7 +600,7 @@ def _time_fraction_lost_to_slow_store(run: PhaseMetrics, store: int) -> float:
     return run.fraction_of_latency_from([store]) * excess / max(1.0, served.mean_latency_ns)
 
 
-def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:
+def _disk_read_fraction(run: ClusterMetrics, stores: Sequence[Store]) -> float:
     """Estimate the fraction of the stores' read time that is spent waiting for the disk after block cache misses.
 
     The disk wait is the larger of two estimates:
@@ -710,7 +634,7 @@ def _is_compaction_debt_growing(store: Store) -> bool:
     return store.seconds >= 20 and is_rising and late - early >= max(128, store.seconds) * _MIB
 
 
-def _describe_hot_keys(run: PhaseMetrics) -> str:
+def _describe_hot_keys(run: ClusterMetrics) -> str:
     """Describe the hot keys, or return an empty string if there are none.
 
     Keys are hot if one gets at least 30 % of the requests, or up to ten get 50 % together and at least 3 % each. This
@@ -726,7 +650,7 @@ def _describe_hot_keys(run: PhaseMetrics) -> str:
     return f"{len(hot)} keys get {together:.0%} of the requests, {first}" if hot[1:] else f"{first} of the requests"
 
 
-def format_stores(run: PhaseMetrics, stores: Sequence[int]) -> str:
+def format_stores(run: ClusterMetrics, stores: Sequence[int]) -> str:
     if len(stores) == 1:
         addresses = {**{store.id: store.address for store in run.stores}, **run.summary.stores}
         return f"store {stores[0]}" + (f" at {addresses[stores[0]]}" if stores[0] in addresses else "")

@@ -10,11 +10,8 @@ import math
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.breakdown import tikv_latency_by_stage
 from ycsbpy.diagnosis.client_waits import add_client_side_delays, with_latency_components
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
-from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
 from ycsbpy.measure.waits import WAIT_CATEGORY_BY_ACTIVITY
 from ycsbpy.runner.contention import conflict_fraction
@@ -25,7 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.store_info import Store
 
 
 def compute_server_latency_breakdowns(server: ServerMetrics) -> tuple[Breakdown, ...]:
@@ -47,8 +43,7 @@ def _break_down_call_latency(breakdown: Breakdown, server: ServerMetrics, unexpl
     for call in calls:
         for activity, ns in server.execution_and_wait_times[call].items():
             parts[WAIT_CATEGORY_BY_ACTIVITY[activity]] += ns / breakdown.count
-    if server.counters.is_tidb:
-        _split_tikv_time_into_stages(parts, server.phase_metrics.stores)
+    server.refine_server_time(parts)
     left_ns = max(0.0, breakdown.of("rest") - sum(parts.values()))
     parts["network"] = min(left_ns, _estimate_round_trips(calls, server) * server.round_trip_ns)
     parts[unexplained_part] = left_ns - parts["network"]
@@ -57,26 +52,6 @@ def _break_down_call_latency(breakdown: Breakdown, server: ServerMetrics, unexpl
     lost_ns = lost * (breakdown.of("rest") - parts["lock_waits"])
     kept = {part: ns if part == "lock_waits" else ns * (1 - lost) for part, ns in parts.items()}
     return with_latency_components(breakdown, {**kept, "locks": breakdown.of("locks") + lost_ns, "rest": 0})
-
-
-def _split_tikv_time_into_stages(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
-    """Split the time that TiDB waited for TiKV into stages such as queueing, fsync and apply, using the stores'
-    metrics.
-
-    ``parts`` maps each source of latency to nanoseconds, and is updated in place. Statement execution time is
-    attributed to TiDB, although it can include TiKV requests that TiDB does not time.
-    """
-    parts["tidb"] = parts.pop("running", 0.0)
-    for part, kinds in (("store_reads", READ_REQUEST_TYPES), ("store_writes", ("kv_prewrite", "kv_commit"))):
-        seen_s = {kind: sum(store.figures.get(f"tidb.{kind}.sum", 0.0) for store in stores) for kind in kinds}
-        whole_ns = parts[part]
-        for kind in filter(seen_s.__getitem__, kinds):
-            stages = tikv_latency_by_stage(kind, stores, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
-            seen_ns = seen_s[kind] * NS_PER_SECOND / sum(store.count(f"tidb.{kind}") for store in stores)
-            factor = whole_ns * seen_s[kind] / sum(seen_s.values()) / max(seen_ns, sum(stages.values()))
-            for stage, ns in stages.items():
-                parts[stage] += ns * factor
-                parts[part] -= ns * factor
 
 
 def _estimate_round_trips(calls: Sequence[StatementProfile], server: ServerMetrics) -> float:

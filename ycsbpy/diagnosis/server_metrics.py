@@ -9,21 +9,29 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.phase_metrics import estimate_network_rtt_ns
-from ycsbpy.diagnosis.store_metrics import SLOW_FSYNC_THRESHOLD_S
+from ycsbpy.measure.diagnosis import get_server_counters
+from ycsbpy.measure.server_info import DatabaseSetup
+from ycsbpy.measure.store_info import SLOW_FSYNC_THRESHOLD_S
 from ycsbpy.measure.waits import SessionActivity, SessionWaitStats
 from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.call_profiles import StatementProfile
+    from collections import defaultdict
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ycsbpy.diagnosis.call_profiles import BottleneckCause, StatementProfile
     from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
-    from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
+    from ycsbpy.measure.diagnosis import Breakdown, Diagnosis
+    from ycsbpy.measure.server_info import ServerCounters
 
     ActivityTimesByCall = dict[StatementProfile, dict[str, float]]
+    Rule = Callable[[Any, Breakdown], BottleneckCause | None]
+    """Its first argument is the ``ServerMetrics`` of the server, which may be of a subclass."""
+    RulesByLatencySource = Mapping[tuple[str, ...], tuple[Rule, ...]]
 
 MAX_SERVER_TO_CLIENT_TIME_RATIO = 1.25
 MIN_EVENTS_TO_DIAGNOSE = 10
@@ -60,6 +68,28 @@ class ServerMetrics:
     counters: ServerCounters
     database_setup: DatabaseSetup
     execution_and_wait_times: ActivityTimesByCall = field(default_factory=dict)
+
+    work_components: ClassVar[tuple[str, ...]] = ("running", "queues")
+    """The latency components in which the server works, or waits for its own threads."""
+    own_rules: ClassVar[RulesByLatencySource] = {}
+    """The rules for the latency components that only this kind of server has."""
+
+    @classmethod
+    def from_recorded(cls, run: PhaseMetrics, recorded: Diagnosis) -> Self:
+        counters = get_server_counters(recorded)
+        assert counters is not None
+        return cls(run, counters, recorded.setup or DatabaseSetup())
+
+    def refine_server_time(self, parts: defaultdict[str, float]) -> None:
+        """Split an operation's time in the server further. ``parts`` has the nanoseconds of each component."""
+
+    def describe_gap(self) -> str:
+        """Say which of the metrics that only this kind of server has are missing."""
+        return ""
+
+    def complete_diagnosis(self, diagnosis: Diagnosis, causes: Sequence[BottleneckCause]) -> Diagnosis:
+        """Add the results that only this kind of server has."""
+        return diagnosis
 
     @property
     def has_write_timings(self) -> bool:

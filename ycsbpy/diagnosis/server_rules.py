@@ -10,11 +10,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.diagnosis import call_rules, lock_rules, tidb_rules, wait_rules, work_rules
+from ycsbpy.diagnosis import call_rules, lock_rules, wait_rules, work_rules
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
+from ycsbpy.diagnosis.call_rules import detect_client_cpu_bottleneck, detect_too_few_clients
 from ycsbpy.diagnosis.client_waits import busiest_thread_load
 from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, other_traffic_finding
-from ycsbpy.diagnosis.rules import detect_client_cpu_bottleneck, detect_too_few_clients
 from ycsbpy.measure.diagnosis import (
     CLIENT_LATENCY_COMPONENTS,
     KEYS_EVICTED_RULE_ID,
@@ -30,25 +30,23 @@ from ycsbpy.runner.run_problems import has_missed_target
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Iterable, Sequence
 
-    from ycsbpy.diagnosis.server_metrics import ServerMetrics
+    from ycsbpy.diagnosis.server_metrics import Rule, RulesByLatencySource, ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_info import ServerCounters
-
-    Rule = Callable[[ServerMetrics, Breakdown], BottleneckCause | None]
 
 _MIN_TIME_FRACTION_TO_DIAGNOSE = 0.1
 """The fraction of the total service time that an operation type must account for to be diagnosed."""
 
 
-def _detect_large_results(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+def detect_large_results(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     return call_rules.detect_large_results(
         server.phase_metrics, server.statement_profiles_of(operation), server.counters.record_bytes
     )
 
 
-def _detect_many_round_trips(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+def detect_many_round_trips(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
     return call_rules.detect_many_round_trips(server.phase_metrics, server.statement_profiles_of(operation))
 
 
@@ -61,21 +59,21 @@ def _detect_client_cpu_bottleneck(server: ServerMetrics, _: Breakdown) -> Bottle
 
 
 _LOCK_LATENCY_COMPONENTS = ("lock_waits", "locks")
-_RESULT_SIZE_AND_ROUND_TRIP_RULES = (_detect_large_results, _detect_many_round_trips)
+_RESULT_SIZE_AND_ROUND_TRIP_RULES = (detect_large_results, detect_many_round_trips)
 _EXPENSIVE_STATEMENT_RULES = (
     work_rules.detect_slow_command,
     work_rules.detect_wasteful_scans,
     wait_rules.detect_frequent_cache_misses,
-    _detect_large_results,
+    detect_large_results,
 )
-_DETECTORS_BY_LATENCY_SOURCE: dict[tuple[str, ...], tuple[Rule, ...]] = {
+_DETECTORS_BY_LATENCY_SOURCE: RulesByLatencySource = {
     CLIENT_LATENCY_COMPONENTS: (
         work_rules.detect_slow_command,
         *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
         _detect_client_cpu_bottleneck,
     ),
-    ("network",): (_detect_many_round_trips, _detect_slow_network),
-    ("running",): (*_EXPENSIVE_STATEMENT_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
+    ("network",): (detect_many_round_trips, _detect_slow_network),
+    ("running",): (*_EXPENSIVE_STATEMENT_RULES, work_rules.detect_slow_statement, detect_many_round_trips),
     _LOCK_LATENCY_COMPONENTS: (lock_rules.detect_conflicts,),
     ("log",): (wait_rules.detect_slow_syncs, *_RESULT_SIZE_AND_ROUND_TRIP_RULES),
     ("replicas",): (wait_rules.detect_slow_replicas, *_RESULT_SIZE_AND_ROUND_TRIP_RULES),
@@ -86,21 +84,11 @@ _DETECTORS_BY_LATENCY_SOURCE: dict[tuple[str, ...], tuple[Rule, ...]] = {
         *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
     ),
     ("sleep",): (work_rules.diagnose_sleep_call_in_sql,),
-    ("other_waits",): (_detect_large_results, work_rules.detect_slow_statement),
-    tidb_rules.TIDB_AND_TIKV_LATENCY_SOURCES: (
-        work_rules.detect_wasteful_scans,
-        tidb_rules.detect_old_mvcc_versions,
-        _detect_large_results,
-        tidb_rules.detect_cluster_bottleneck,
-        _detect_many_round_trips,
-    ),
-    ("timestamps",): (tidb_rules.detect_slow_timestamps,),
-    ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.diagnose_retry_backoff),
-    ("quota",): (tidb_rules.diagnose_throttling,),
+    ("other_waits",): (detect_large_results, work_rules.detect_slow_statement),
     UNEXPLAINED_LATENCY_COMPONENTS: (
         wait_rules.detect_exhausted_pooler,
         *_EXPENSIVE_STATEMENT_RULES,
-        _detect_many_round_trips,
+        detect_many_round_trips,
     ),
     ("scenario",): (),
 }
@@ -169,7 +157,7 @@ def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
         if each.service_ns * each.count
         >= min(_MIN_TIME_FRACTION_TO_DIAGNOSE, 1 / len(run.latency_breakdowns)) * run.total_service_ns
     ]
-    components = [one for one in _latency_component_times(relevant) if one.is_worth_diagnosing]
+    components = [one for one in _latency_component_times(server, relevant) if one.is_worth_diagnosing]
     if not run.has_successful_operations:  # nothing can be tuned, but a lock may be the reason
         return _diagnose_latency_components(
             [
@@ -197,13 +185,17 @@ def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
     return causes
 
 
-def _latency_component_times(operations: Iterable[Breakdown]) -> list[_LatencyContribution]:
+def _rules_of(server: ServerMetrics) -> RulesByLatencySource:
+    return {**_DETECTORS_BY_LATENCY_SOURCE, **server.own_rules}
+
+
+def _latency_component_times(server: ServerMetrics, operations: Iterable[Breakdown]) -> list[_LatencyContribution]:
     """Return how much time each operation type spent on each source of latency, such as locks or the network, largest
     first."""
     components = (
         _LatencyContribution(each.of(*parts) * each.count, each, parts)
         for each in operations
-        for parts in _DETECTORS_BY_LATENCY_SOURCE
+        for parts in _rules_of(server)
     )
     return sorted(components, key=lambda component: -component.total_ns)
 
@@ -218,7 +210,7 @@ def _diagnose_latency_components(
     """
     causes: list[BottleneckCause] = []
     for component in components:
-        cause = _find_cause_of_latency(component, _DETECTORS_BY_LATENCY_SOURCE[component.component_names], server)
+        cause = _find_cause_of_latency(component, _rules_of(server)[component.component_names], server)
         if cause is not None and cause.finding.rule != "client_cpu":
             found = (
                 [*_explain_long_held_locks(component, server), cause]
@@ -254,7 +246,7 @@ def _explain_long_held_locks(locks: _LatencyContribution, server: ServerMetrics)
         return []
     components = [
         component
-        for component in _latency_component_times(server.phase_metrics.latency_breakdowns)
+        for component in _latency_component_times(server, server.phase_metrics.latency_breakdowns)
         if component.component_names != _LOCK_LATENCY_COMPONENTS
     ]
     if holder in WAIT_CATEGORY_BY_ACTIVITY:
@@ -272,7 +264,7 @@ def _explain_long_held_locks(locks: _LatencyContribution, server: ServerMetrics)
     else:
         cause = _find_cause_of_latency(
             largest._replace(total_ns=largest.total_ns + locks.total_ns),
-            _DETECTORS_BY_LATENCY_SOURCE[largest.component_names],
+            _rules_of(server)[largest.component_names],
             server,
         )
     return [] if cause is None else [cause]
@@ -281,9 +273,7 @@ def _explain_long_held_locks(locks: _LatencyContribution, server: ServerMetrics)
 def detect_non_benchmark_traffic(server: ServerMetrics) -> Finding | None:
     """Detect that the server receives many requests from other clients."""
     counters, run = server.counters, server.phase_metrics
-    in_server_ns = run.time_spent_on(
-        "running", "queues", *UNEXPLAINED_LATENCY_COMPONENTS, *tidb_rules.TIDB_AND_TIKV_LATENCY_SOURCES
-    ).mean_ns
+    in_server_ns = run.time_spent_on(*server.work_components, *UNEXPLAINED_LATENCY_COMPONENTS).mean_ns
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
         others, received = (
             server.request_count_of_other_programs(counter) / counters.seconds - run.probe_qps,
@@ -302,12 +292,7 @@ def detect_busy_machine(server: ServerMetrics) -> Finding | None:
         return None
     # A server thread that the client preempts is sampled as sending its result, which is among the other waits.
     needs_cores_ns = run.time_spent_on(
-        *CLIENT_LATENCY_COMPONENTS,
-        "running",
-        "queues",
-        "other_waits",
-        *UNEXPLAINED_LATENCY_COMPONENTS,
-        *tidb_rules.TIDB_AND_TIKV_LATENCY_SOURCES,
+        *CLIENT_LATENCY_COMPONENTS, *server.work_components, "other_waits", *UNEXPLAINED_LATENCY_COMPONENTS
     ).mean_ns
     if (
         not server.is_machine_saturated

@@ -15,7 +15,7 @@ from ycsbpy.measure.window_index import get_time_series_cache
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
+    from ycsbpy.diagnosis.cluster_metrics import ClusterMetrics
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
 
@@ -34,7 +34,7 @@ _MIN_SCRAPED_S_FOR_GROWTH = 50.0
 """TiKV measures the size of its data only every 10 s, so the last reading misses up to 10 s of growth."""
 
 
-def compute_store_cost(run: PhaseMetrics, received: float, of_others: float) -> dict[str, float]:
+def compute_store_cost(run: ClusterMetrics, received: float, of_others: float) -> dict[str, float]:
     """Return the figures of ``Summary.store_cost``. Of the ``received`` requests, ``of_others`` were not ours."""
     summary, stores = run.summary, run.stores
     if not _has_metrics_of_all_stores(summary, stores) or not run.has_successful_operations:

@@ -13,7 +13,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.store_info import Store, StoreMetricsSample
+from ycsbpy.measure.store_info import SLOW_FSYNC_THRESHOLD_S, Store, StoreMetricsSample
 from ycsbpy.observe.downsampled import DownsampledList
 
 if TYPE_CHECKING:
@@ -25,12 +25,6 @@ WRITE_REQUEST_TYPES = (
     *("kv_prewrite", "kv_commit", "kv_pessimistic_lock"),
 )
 """TiKV's gRPC request types that write, as they are named in the stores' latency metrics."""
-
-SLOW_FSYNC_THRESHOLD_S = 0.004
-"""The duration above which an fsync counts as slow. SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
-
-The number of faster fsyncs is recorded for each TiKV store as ``quick_syncs``.
-"""
 
 
 class TikvThreadPool(NamedTuple):

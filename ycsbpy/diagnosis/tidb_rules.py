@@ -1,4 +1,4 @@
-"""Rules that detect bottlenecks in a TiDB cluster: in TiDB itself, in PD or in the TiKV stores.
+"""Finds the bottlenecks of a TiDB cluster: in TiDB itself, in PD or in the TiKV stores.
 
 TiDB's statistics show how long a statement waited for TiKV, but not why. If the user gives PD's address, ycsbpy can
 discover the stores and read their metrics to find the reason.
@@ -10,32 +10,57 @@ from __future__ import annotations
 
 import math
 import re
+from dataclasses import dataclass, replace
 from statistics import median
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis import rules
+from ycsbpy.diagnosis.breakdown import compute_latency_breakdowns
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
+from ycsbpy.diagnosis.cluster_metrics import CPU_SATURATION_THRESHOLD, ClusterMetrics
 from ycsbpy.diagnosis.common_findings import (
     MIN_BOTTLENECK_TIME_FRACTION,
     format_percent_of_latency,
     format_possible_causes,
 )
-from ycsbpy.diagnosis.server_metrics import MIN_EVENTS_TO_DIAGNOSE
-from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
-from ycsbpy.diagnosis.work_rules import is_slow_statement, rows_per_call
+from ycsbpy.diagnosis.plan_cache import find_poorly_cached_statements
+from ycsbpy.diagnosis.rules import (
+    detect_cache_misses,
+    detect_compaction_debt,
+    detect_saturated_grpc_thread,
+    detect_saturated_host,
+    detect_saturated_pool,
+    detect_slow_syncs,
+    find_overloaded_store,
+    format_stores,
+    top_bottlenecks,
+)
+from ycsbpy.diagnosis.server_diagnosis import diagnose_from_server_metrics
+from ycsbpy.diagnosis.server_metrics import MIN_EVENTS_TO_DIAGNOSE, ServerMetrics
+from ycsbpy.diagnosis.server_rules import detect_large_results, detect_many_round_trips
+from ycsbpy.diagnosis.store_cost import compute_store_cost
+from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
+from ycsbpy.diagnosis.tikv_breakdown import tikv_latency_by_stage
+from ycsbpy.diagnosis.tikv_conclusion import (
+    describe_missing_metrics,
+    describe_store_cpu_headroom,
+    describe_unreachable_stores,
+)
+from ycsbpy.diagnosis.work_rules import detect_wasteful_scans, is_slow_statement, rows_per_call
 from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES_RULE_ID, TIDB_WAITING_FOR_TIKV_LABELS, Finding
 from ycsbpy.measure.store_info import host_of
 from ycsbpy.measure.waits import SessionActivity
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
+    from collections import defaultdict
     from collections.abc import Sequence
 
     from ycsbpy.diagnosis.phase_metrics import LatencyComponent
-    from ycsbpy.diagnosis.server_metrics import ServerMetrics
-    from ycsbpy.measure.diagnosis import Breakdown
+    from ycsbpy.diagnosis.server_metrics import RulesByLatencySource
+    from ycsbpy.measure.diagnosis import Breakdown, Diagnosis
     from ycsbpy.measure.store_info import Store
+    from ycsbpy.measure.summary import Summary
 
 TIDB_AND_TIKV_LATENCY_SOURCES = ("tidb", *TIDB_WAITING_FOR_TIKV_LABELS, *IN_STORES)
 """The names of the latency components that arise inside TiDB or TiKV.
@@ -63,15 +88,15 @@ TiDB reads from TiKV over the network, so its statements normally take longer th
 """
 
 
-def _operation_time_spent_on(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
+def _operation_time_spent_on(server: TidbMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
     return server.phase_metrics.summarize_latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _latency_threshold_multiplier(server: ServerMetrics) -> int:
+def _latency_threshold_multiplier(server: TidbMetrics) -> int:
     return _SLOWDOWN_TOLERATED_ON_BUSY_HOST if server.machine_cpu_fraction >= _BUSY_CPU_FRACTION else 1
 
 
-def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+def detect_slow_timestamps(server: TidbMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect that TiDB waits too long for transaction timestamps from PD.
 
     PD serves timestamps from memory, so a request should take about one network round trip. Much slower requests are
@@ -102,7 +127,7 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Bottl
     return BottleneckCause(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
 
 
-def diagnose_throttling(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
+def diagnose_throttling(server: TidbMetrics, operation: Breakdown) -> BottleneckCause:
     """Report that TiDB throttles statements because their resource group has used up its request units."""
     evidence = (
         f"{format_percent_of_latency(_operation_time_spent_on(server, operation, 'quota'))} "
@@ -112,7 +137,7 @@ def diagnose_throttling(server: ServerMetrics, operation: Breakdown) -> Bottlene
     return BottleneckCause(Finding("resource_group", "Resource group", evidence, advice))
 
 
-def diagnose_retry_backoff(server: ServerMetrics, operation: Breakdown) -> BottleneckCause:
+def diagnose_retry_backoff(server: TidbMetrics, operation: Breakdown) -> BottleneckCause:
     """Report the time that TiDB spends backing off before it retries store requests."""
     evidence = (
         f"{format_percent_of_latency(_operation_time_spent_on(server, operation, 'retries'))} "
@@ -126,7 +151,7 @@ def diagnose_retry_backoff(server: ServerMetrics, operation: Breakdown) -> Bottl
     )
 
 
-def detect_old_mvcc_versions(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+def detect_old_mvcc_versions(server: TidbMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
     call = max(
         server.statement_profiles_of(operation),
@@ -144,18 +169,18 @@ def detect_old_mvcc_versions(server: ServerMetrics, operation: Breakdown) -> Bot
     return BottleneckCause(Finding("old_versions", "Old versions", evidence, advice), call)
 
 
-def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+def detect_cluster_bottleneck(server: TidbMetrics, operation: Breakdown) -> BottleneckCause | None:
     """Return the most important bottleneck in the TiKV stores or the TiDB nodes."""
     if not server.counters.is_tidb:
         return None
     run, found = server.phase_metrics, [_detect_saturated_node(server)]
     if run.stores:
         tikv_rules = (
-            rules.detect_cache_misses,
-            rules.detect_compaction_debt,
-            rules.detect_saturated_host,
-            rules.detect_saturated_pool,
-            rules.detect_saturated_grpc_thread,
+            detect_cache_misses,
+            detect_compaction_debt,
+            detect_saturated_host,
+            detect_saturated_pool,
+            detect_saturated_grpc_thread,
         )
         found += [
             _detect_slow_fsyncs(server),
@@ -165,13 +190,13 @@ def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Bo
         ]
     if not any(found) and not any(store.seconds for store in run.stores):
         found.append(_detect_slow_commits(server, operation))
-    causes = rules.top_bottlenecks([BottleneckCause(one) for one in found if one], run)
+    causes = top_bottlenecks([BottleneckCause(one) for one in found if one], run)
     return (
         causes[0] if causes else detect_slow_timestamps(server, operation) or _detect_slow_statement(server, operation)
     )
 
 
-def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding | None:
+def _detect_slow_commits(server: TidbMetrics, operation: Breakdown) -> Finding | None:
     """Detect that TiKV commits transactions slowly although they write few keys (at most 30 on average)."""
     counters, time = server.counters, _operation_time_spent_on(server, operation, "store_writes")
     commits = counters.counter_delta("commits")
@@ -189,7 +214,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     return Finding(SLOW_STORES_RULE_ID, "Slow stores", evidence, advice, time.mean_ns)
 
 
-def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
+def _detect_slow_statement(server: TidbMetrics, operation: Breakdown) -> BottleneckCause | None:
     busy = (SessionActivity.RUNNING, SessionActivity.TIKV_READ_WAIT)
     call = max(server.statement_profiles_of(operation), key=lambda call: server.time_in_session_states_ns(call, *busy))
     ns = server.time_in_session_states_ns(call, *busy)
@@ -210,12 +235,12 @@ def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Bottl
     )
 
 
-def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
+def _detect_saturated_node(server: TidbMetrics) -> Finding | None:
     """Detect a TiDB node that saturates its CPU cores."""
     counters = server.counters
     used = {node: cpu_s / counters.seconds for node, cpu_s in counters.counter_increase_by_label("node_cpu_s").items()}
     cores = counters.counter_increase_by_label("node_cores")
-    full = [node for node in used if used[node] >= rules.CPU_SATURATION_THRESHOLD * cores.get(node, math.inf)]
+    full = [node for node in used if used[node] >= CPU_SATURATION_THRESHOLD * cores.get(node, math.inf)]
     if not full:
         return None
     evidence = f"the node {full[0]} uses {used[full[0]]:.1f} of its {cores[full[0]]:g} cores"
@@ -232,13 +257,13 @@ def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
     )
 
 
-def _detect_slow_fsyncs(server: ServerMetrics) -> Finding | None:
-    finding = rules.detect_slow_syncs(server.phase_metrics)
+def _detect_slow_fsyncs(server: TidbMetrics) -> Finding | None:
+    finding = detect_slow_syncs(server.phase_metrics)
     slowest_ns = max(store.mean_ns("sync") for store in server.phase_metrics.stores)
     return finding if slowest_ns >= server.slow_sync_threshold_ns else None
 
 
-def _detect_slow_store(server: ServerMetrics) -> Finding | None:
+def _detect_slow_store(server: TidbMetrics) -> Finding | None:
     """Detect a store for which TiDB waits much longer than for the others."""
     run, factor = server.phase_metrics, max(2, _latency_threshold_multiplier(server))
     all_ns = sum(
@@ -263,7 +288,7 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
         ):
             evidence = (
                 f"TiDB waits {format_latency(seen_ns / count)} for a request to "
-                f"{rules.format_stores(run, [store.id])}, and would "
+                f"{format_stores(run, [store.id])}, and would "
                 f"wait {format_latency(usual_ns / count)} for the others"
             )
             advice = "Check its machine for pauses, CPU limits, its disk and its network"
@@ -291,7 +316,7 @@ def _latency_on_other_stores_ns(store: Store, others: Sequence[Store], kind: str
     return store.mean_ns(kind) + median(network_ns) if network_ns and store.count(kind) else store.mean_ns(seen)
 
 
-def _detect_hot_store(server: ServerMetrics) -> Finding | None:
+def _detect_hot_store(server: TidbMetrics) -> Finding | None:
     """Detect a TiKV store that is a hotspot for TiDB's requests. There are two cases:
 
     - The store gets nearly all inserts. This is typical of ascending keys, which all go to the same Region.
@@ -310,11 +335,11 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     if not (
         only_inserts and len(writes) > 1 and share >= _HOTSPOT_THRESHOLD_FRACTION and run.mean_operations_in_flight >= 2
     ):
-        store, _ = rules.find_overloaded_store(run)
+        store, _ = find_overloaded_store(run)
         if not store or len({host_of(each.address) for each in run.stores}) == 1:
             return None
         share, what = run.fraction_of_requests_sent_to([store]), "requests"
-    evidence = f"{rules.format_stores(run, [store])} gets {share:.0%} of the {what}"
+    evidence = f"{format_stores(run, [store])} gets {share:.0%} of the {what}"
     advice = "Avoid ascending keys (insertorder=hashed, AUTO_RANDOM), also in indexes"
     leaders = counters.regions[-1].leaders if counters.regions else {}
     if leaders:
@@ -324,3 +349,65 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     if leaders.get(store, 0) >= _HOTSPOT_THRESHOLD_FRACTION * sum(leaders.values()):
         advice = "Split and scatter the table (load --pre-split, SPLIT TABLE), and avoid ascending keys"
     return Finding("hot_region", "Hot Region", evidence, advice, time.mean_ns * share * (1 - 1 / len(writes)), (store,))
+
+
+@dataclass(frozen=True)
+class TidbMetrics(ServerMetrics):
+    """The measurements of one phase on TiDB, with those of its TiKV stores if ``--pd`` was given."""
+
+    phase_metrics: ClusterMetrics
+
+    work_components = (*ServerMetrics.work_components, *TIDB_AND_TIKV_LATENCY_SOURCES)
+    own_rules: ClassVar[RulesByLatencySource] = {
+        TIDB_AND_TIKV_LATENCY_SOURCES: (
+            detect_wasteful_scans,
+            detect_old_mvcc_versions,
+            detect_large_results,
+            detect_cluster_bottleneck,
+            detect_many_round_trips,
+        ),
+        ("timestamps",): (detect_slow_timestamps,),
+        ("retries",): (detect_cluster_bottleneck, diagnose_retry_backoff),
+        ("quota",): (diagnose_throttling,),
+    }
+
+    def refine_server_time(self, parts: defaultdict[str, float]) -> None:
+        """Split the time that TiDB waited for TiKV into stages such as queueing, fsync and apply.
+
+        Statement execution time is attributed to TiDB, although it can include TiKV requests that TiDB does not time.
+        """
+        if not self.counters.is_tidb:  # only the stores could be read
+            return
+        stores = self.phase_metrics.stores
+        parts["tidb"] = parts.pop("running", 0.0)
+        for part, kinds in (("store_reads", READ_REQUEST_TYPES), ("store_writes", ("kv_prewrite", "kv_commit"))):
+            seen_s = {kind: sum(store.figures.get(f"tidb.{kind}.sum", 0.0) for store in stores) for kind in kinds}
+            whole_ns = parts[part]
+            for kind in filter(seen_s.__getitem__, kinds):
+                stages = tikv_latency_by_stage(kind, stores, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
+                seen_ns = seen_s[kind] * NS_PER_SECOND / sum(store.count(f"tidb.{kind}") for store in stores)
+                factor = whole_ns * seen_s[kind] / sum(seen_s.values()) / max(seen_ns, sum(stages.values()))
+                for stage, ns in stages.items():
+                    parts[stage] += ns * factor
+                    parts[part] -= ns * factor
+
+    def describe_gap(self) -> str:
+        return describe_unreachable_stores(self.phase_metrics.stores) or describe_missing_metrics(self.phase_metrics)
+
+    def complete_diagnosis(self, diagnosis: Diagnosis, causes: Sequence[BottleneckCause]) -> Diagnosis:
+        run, counters = self.phase_metrics, self.counters
+        poorly_cached = find_poorly_cached_statements(run.summary, counters) if run.covers_all_shards else ()
+        diagnosis = replace(diagnosis, _counters=replace(counters, low_plan_cache=poorly_cached))
+        if diagnosis.is_short or not run.stores:
+            return diagnosis
+        others = self.request_count_of_other_programs("requests")
+        return replace(
+            diagnosis,
+            ruled_out=describe_store_cpu_headroom(run, [cause.finding for cause in causes]),
+            _store_cost=compute_store_cost(run, counters.counter_delta("requests"), others),
+        )
+
+
+def diagnose_tidb(summary: Summary, recorded: Diagnosis, *, covers_all_shards: bool) -> Diagnosis:
+    run = ClusterMetrics(summary, compute_latency_breakdowns(summary), covers_all_shards, stores=recorded.stores)
+    return diagnose_from_server_metrics(TidbMetrics.from_recorded(run, recorded), recorded)

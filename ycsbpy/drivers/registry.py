@@ -40,12 +40,14 @@ from ycsbpy.drivers.server_names import (
 from ycsbpy.drivers.user_drivers import IsolatedPlugin, import_class, is_class_name
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
+from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from ycsbpy.config import Config
+    from ycsbpy.measure.diagnosis import Diagnosis
 
 ENTRY_POINT_GROUP = "ycsbpy.drivers"
 DATABASE_TIKV = "tikv"
@@ -59,6 +61,8 @@ _BUILT_IN_DRIVERS: Mapping[str, str] = {
 }
 _PRINTING_DRIVER = "ycsbpy.drivers.basic:PrintingDriver"
 _BINDING_CLASS_FACTORY = "ycsbpy.databases.go.driver:class_for_binding"
+_TIKV_DIAGNOSIS = "ycsbpy.diagnosis.tikv_conclusion:diagnose_tikv"
+_TIDB_DIAGNOSIS = "ycsbpy.diagnosis.tidb_rules:diagnose_tidb"
 _OTHER_DATABASES_HINT = "--go-ycsb DIR runs the bindings of a go-ycsb checkout, and MODULE:CLASS a driver in Python"
 _YCSB_DUMMY_DATABASE = "basic"
 """The name of the dummy database in YCSB and go-ycsb, which maps to the memory driver."""
@@ -323,3 +327,15 @@ def _checked_driver_class(label: str, loaded: object, error_type: type[Exception
     if not isinstance(declared, Iterable) or not all(isinstance(entry, Property) for entry in declared):
         raise error_type(f"{label} must declare its properties as a list of Property objects")
     return loaded
+
+
+def own_diagnosis_for(recorded: Diagnosis) -> Callable[..., Diagnosis] | None:
+    """Return the function that diagnoses a phase on TiKV or TiDB, or ``None`` if the general rules are enough.
+
+    The recorded metrics decide, because the driver that a saved report names may not be installed.
+    """
+    counters = get_server_counters(recorded)
+    if counters is not None and not (counters.is_tidb or recorded.stores):
+        return None
+    diagnose: Callable[..., Diagnosis] = pkgutil.resolve_name(_TIKV_DIAGNOSIS if counters is None else _TIDB_DIAGNOSIS)
+    return diagnose

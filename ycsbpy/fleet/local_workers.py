@@ -33,7 +33,7 @@ _EXIT_TIMEOUT_S = 5.0
 _BOOTSTRAP_CODE = """\
 import gc, json, sys; gc.disable(); sys.path[:], sys.argv[:], *start = json.load(sys.stdin); \
 from ycsbpy.fleet.worker_process import main; main(*start)"""
-_PRELOAD_MODULES = ("ycsbpy.runner.engine", "ycsbpy.diagnosis.phases")
+_PRELOAD_MODULES = ("ycsbpy.runner.engine",)
 """Lazily imported modules that the first worker imports before it forks, so that all workers share them."""
 _PRELOAD_PACKAGES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.", "ycsbpy.tables.")
 """The packages that worker processes preload. Only modules that the parent has already imported are preloaded."""

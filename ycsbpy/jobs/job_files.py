@@ -18,7 +18,6 @@ from ycsbpy.report.storage.overwrite_checks import PathWithDescription, attach_d
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.cluster.topology import Spec
     from ycsbpy.config import Config
     from ycsbpy.jobs.job import Job
 
@@ -66,19 +65,6 @@ def _is_path_property_in_use(config: Config, name: str) -> bool:
     if name == "fieldlengthhistogram" and not config.was_set(name):
         return config.text("fieldlengthdistribution") == "histogram"
     return bool(config.value(name))
-
-
-def playground_files(spec: Spec) -> list[PathWithDescription]:
-    """Return the files that a local TiKV test cluster uses: its executables, configuration files and state file."""
-    from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME
-
-    programs = attach_description_to_paths("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
-    if spec.bin_dir:
-        programs += attach_description_to_paths("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
-    state = attach_description_to_paths(
-        "the state of the playground", spec.data_dir and spec.data_dir / TOPOLOGY_FILE_NAME
-    )
-    return [*attach_description_to_paths("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 
 def measurement_output_files(job: Job) -> list[PathWithDescription]:

@@ -18,6 +18,12 @@ WRITE_AMPLIFICATION = "write_amplification"
 DATA_GROWTH = "data_growth_bytes"
 """The keys of ``Summary.store_cost``."""
 
+SLOW_FSYNC_THRESHOLD_S = 0.004
+"""The duration above which an fsync counts as slow. SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
+
+The number of faster fsyncs is recorded for each TiKV store as ``quick_syncs``.
+"""
+
 _HOST_SPECIFIC_SETTING_PATTERN = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
 """Matches the names of TiKV settings for addresses, paths and labels.
 
