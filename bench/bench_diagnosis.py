@@ -25,9 +25,9 @@ from recordings import files, recorded
 from status_ports import status_ports
 
 from ycsbpy.config import make_config
-from ycsbpy.diagnosis.key_heatmap import KeySamples
-from ycsbpy.diagnosis.phases import watch_stores
-from ycsbpy.diagnosis.scraper import Scraper, scrape_interval_s
+from ycsbpy.databases.tikv.diagnosis.key_heatmap import KeySamples
+from ycsbpy.databases.tikv.diagnosis.phases import watch_stores
+from ycsbpy.databases.tikv.diagnosis.scraper import Scraper, scrape_interval_s
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.store_info import StoreMetricsSample

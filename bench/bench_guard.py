@@ -17,7 +17,7 @@ from bench_scale import cluster
 from harness import machine
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.txn_detection import TxnDataSearchResult, detect_txn_data
+from ycsbpy.databases.tikv.safety.txn_detection import TxnDataSearchResult, detect_txn_data
 
 BAR_S = 1.0
 SIZES = ((3, 3), (1000, 10), (100_000, 50))

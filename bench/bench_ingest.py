@@ -36,11 +36,11 @@ from realcluster import RealCluster
 from rounds import ratios, with_range
 
 from ycsbpy.config import TikvSettings, make_config
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory, RegionPeers
 from ycsbpy.databases.tikv.ingest import loader
 from ycsbpy.databases.tikv.ingest.key_ranges import count_regions_by_size
-from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionPeers
-from ycsbpy.databases.tikv.pre_split import pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
+from ycsbpy.databases.tikv.tables.pre_split import pre_split
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.workload.core import CoreWorkload

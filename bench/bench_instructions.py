@@ -67,7 +67,7 @@ def run_phases(databases: Databases, build: Path) -> None:
     import ycsbpy
 
     # Imports are slow here. Releases up to 0.7 have the second name.
-    vars(import_module("ycsbpy.cluster.locate")).update(RESPONSE_TIMEOUT_S=120, ANSWERS_WITHIN_S=120)
+    vars(import_module("ycsbpy.databases.tikv.playground.locate")).update(RESPONSE_TIMEOUT_S=120, ANSWERS_WITHIN_S=120)
     if not Path(ycsbpy.__file__).is_relative_to(build):
         raise SystemExit(f"{ycsbpy.__file__} was imported instead of the build in {build}")
     count_only_phases()

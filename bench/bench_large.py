@@ -29,10 +29,10 @@ from bench_scale import STORES, cluster
 from harness import machine
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv import deletion
 from ycsbpy.databases.tikv.catalog import TikvCatalog
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.pre_split import split_and_scatter
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.tables import deletion
+from ycsbpy.databases.tikv.tables.pre_split import split_and_scatter
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.tables.actions.drop import TableDropper
 from ycsbpy.tables.metadata.manifest import Manifest

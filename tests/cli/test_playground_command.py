@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.cli.subcommands.playground import format_process_table
-from ycsbpy.cluster.topology import Display, Role, Row, Topology
+from ycsbpy.databases.tikv.playground.topology import Display, Role, Row, Topology
 
 
 def test_display() -> None:

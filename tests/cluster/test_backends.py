@@ -11,8 +11,8 @@ from typing import Any
 
 import pytest
 
-from ycsbpy.cluster.backends import choose_backend
-from ycsbpy.cluster.topology import Spec
+from ycsbpy.databases.tikv.playground.backends import choose_backend
+from ycsbpy.databases.tikv.playground.topology import Spec
 from ycsbpy.errors import ClusterError, UsageError
 
 TIUP = ("tiup",)

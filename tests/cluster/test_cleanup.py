@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from ycsbpy.cluster import statedir
-from ycsbpy.cluster.cleanup import stop_and_remove_cluster
-from ycsbpy.cluster.host import DATA_LOCK, Host, PipesToParentProcess, _lock_data_dir
-from ycsbpy.cluster.marker_file import TOPOLOGY_FILE_NAME, read_data_dir_topology
-from ycsbpy.cluster.topology import Instance, Phase, Role, Spec, Topology
+from ycsbpy.databases.tikv.playground import statedir
+from ycsbpy.databases.tikv.playground.cleanup import stop_and_remove_cluster
+from ycsbpy.databases.tikv.playground.host import DATA_LOCK, Host, PipesToParentProcess, _lock_data_dir
+from ycsbpy.databases.tikv.playground.marker_file import TOPOLOGY_FILE_NAME, read_data_dir_topology
+from ycsbpy.databases.tikv.playground.topology import Instance, Phase, Role, Spec, Topology
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.child import ProcessSupervisor
 
@@ -85,7 +85,7 @@ def test_data_of_another_playground_are_kept(state: Topology, data: Path) -> Non
 
 
 def test_data_that_another_playground_uses_are_kept(data: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ycsbpy.cluster.statedir.LOCK_TRIES", 1)
+    monkeypatch.setattr("ycsbpy.databases.tikv.playground.statedir.LOCK_TRIES", 1)
     said: list[str] = []
     with _lock_data_dir(data):
         stop_and_remove_cluster(stopped(data), said.append)
@@ -148,7 +148,7 @@ def test_data_are_locked_until_the_processes_have_ended(data: Path, monkeypatch:
 
 
 def test_two_playgrounds_cannot_share_a_data_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ycsbpy.cluster.statedir.LOCK_TRIES", 1)
+    monkeypatch.setattr("ycsbpy.databases.tikv.playground.statedir.LOCK_TRIES", 1)
     second = _lock_data_dir(tmp_path)
     with _lock_data_dir(tmp_path), pytest.raises(ClusterError, match="in use by another playground"):
         second.__enter__()

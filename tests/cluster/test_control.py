@@ -6,9 +6,9 @@ import os
 import socket
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.cluster import control
-from ycsbpy.cluster.host import PipesToParentProcess
-from ycsbpy.cluster.statedir import PlaygroundDir
+from ycsbpy.databases.tikv.playground import control
+from ycsbpy.databases.tikv.playground.host import PipesToParentProcess
+from ycsbpy.databases.tikv.playground.statedir import PlaygroundDir
 
 if TYPE_CHECKING:
     from pathlib import Path

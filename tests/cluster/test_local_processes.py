@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
-from ycsbpy.cluster.backends import local_processes
-from ycsbpy.cluster.backends.base import ClusterLaunchContext
-from ycsbpy.cluster.backends.local_processes import (
+from ycsbpy.databases.tikv.playground.backends import local_processes
+from ycsbpy.databases.tikv.playground.backends.base import ClusterLaunchContext
+from ycsbpy.databases.tikv.playground.backends.local_processes import (
     LaunchSpec,
     ProcessBackend,
     describe_exit_status,
     environment_without_proxies,
 )
-from ycsbpy.cluster.marker_file import read_data_dir_topology, write_data_dir_topology
-from ycsbpy.cluster.topology import Role, Spec, Topology
+from ycsbpy.databases.tikv.playground.marker_file import read_data_dir_topology, write_data_dir_topology
+from ycsbpy.databases.tikv.playground.topology import Role, Spec, Topology
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.pd_http import StoreView
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from ycsbpy.cluster.server_config import ServerFolderAndPorts
+    from ycsbpy.databases.tikv.playground.server_config import ServerFolderAndPorts
 
 
 class Pd:

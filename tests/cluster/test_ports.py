@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 from processes import reserved_port
 
-from ycsbpy.cluster.ports import PortRegistry, is_port_free
+from ycsbpy.databases.tikv.playground.ports import PortRegistry, is_port_free
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:

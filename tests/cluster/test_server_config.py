@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.cluster.server_config import (
+from ycsbpy.databases.tikv.playground.server_config import (
     ServerFolderAndPorts,
     format_size,
     merge_configs,

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from ycsbpy.cluster.backends.base import ClusterLaunchContext
-from ycsbpy.cluster.ports import PortRegistry
-from ycsbpy.cluster.topology import Instance, Role, Spec, Topology
+from ycsbpy.databases.tikv.playground.backends.base import ClusterLaunchContext
+from ycsbpy.databases.tikv.playground.ports import PortRegistry
+from ycsbpy.databases.tikv.playground.topology import Instance, Role, Spec, Topology
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.child import ProcessSupervisor
 

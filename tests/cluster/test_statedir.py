@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from ycsbpy.cluster import statedir
-from ycsbpy.cluster.topology import Spec, Topology
+from ycsbpy.databases.tikv.playground import statedir
+from ycsbpy.databases.tikv.playground.topology import Spec, Topology
 from ycsbpy.errors import ClusterError, UsageError
 
 

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any, cast
 import pytest
 from processes import until
 
-from ycsbpy.cluster import statedir
-from ycsbpy.cluster.backends import tiup
-from ycsbpy.cluster.backends.base import ClusterLaunchContext
-from ycsbpy.cluster.backends.tiup import (
+from ycsbpy.databases.tikv.playground import statedir
+from ycsbpy.databases.tikv.playground.backends import tiup
+from ycsbpy.databases.tikv.playground.backends.base import ClusterLaunchContext
+from ycsbpy.databases.tikv.playground.backends.tiup import (
     TiupBackend,
     _guess_store_addresses,
     _read_command_line_flags,
@@ -24,8 +24,8 @@ from ycsbpy.cluster.backends.tiup import (
     parse_endpoints,
     parse_process_table,
 )
-from ycsbpy.cluster.ports import PortRegistry
-from ycsbpy.cluster.topology import Instance, Role, Spec
+from ycsbpy.databases.tikv.playground.ports import PortRegistry
+from ycsbpy.databases.tikv.playground.topology import Instance, Role, Spec
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.observe.pd_http import StoreView
 from ycsbpy.processes import reaper

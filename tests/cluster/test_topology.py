@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from ycsbpy.cluster.topology import Display, Instance, Phase, Role, Row, Spec, Topology
+from ycsbpy.databases.tikv.playground.topology import Display, Instance, Phase, Role, Row, Spec, Topology
 from ycsbpy.measure.dataclass_json import InvalidFieldError
 
 STORE = Instance("tikv-0", Role.TIKV, 7, "x", 1.5, "h:1", "h:2", "h:1", "log", 3, "signal 9")

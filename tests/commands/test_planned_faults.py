@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.commands import chaos
 from ycsbpy.commands.chaos import Fault, FaultInjector, generate_fault_schedule
-from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, Snapshot

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from click.testing import CliRunner
 
-import ycsbpy.cluster.locate as locating
+import ycsbpy.databases.tikv.playground.locate as locating
 import ycsbpy.jobs.execute
 import ycsbpy.minicluster
 from ycsbpy.cli.app import app
-from ycsbpy.cluster.locate import ClusterSource, LocatedCluster
 from ycsbpy.commands.verify_batches import plan_fast_reads
 from ycsbpy.config import load_config
+from ycsbpy.databases.tikv.playground.locate import ClusterSource, LocatedCluster
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.runner.plan import AUTOMATIC_READS_PER_BATCH
 

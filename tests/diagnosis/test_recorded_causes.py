@@ -8,9 +8,9 @@ from comparekit import compared
 from recordings import recorded
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.diagnosis.key_heatmap import KeySamples
-from ycsbpy.diagnosis.tikv_breakdown import tikv_latency_by_stage
-from ycsbpy.diagnosis.tikv_conclusion import diagnose
+from ycsbpy.databases.tikv.diagnosis.breakdown import tikv_latency_by_stage
+from ycsbpy.databases.tikv.diagnosis.conclusion import diagnose
+from ycsbpy.databases.tikv.diagnosis.key_heatmap import KeySamples
 from ycsbpy.measure.count_types import Series
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, IN_STORES
 from ycsbpy.measure.server_info import DatabaseSetup, WriteCheck
@@ -64,7 +64,9 @@ def test_our_probes_are_not_other_traffic(monkeypatch):
     summary = phase("cpu-bound")
     for check, others, is_found in ((None, 42, True), (WriteCheck(200), 42, False), (WriteCheck(200), 420, True)):
         rates = (others + 10, others)
-        monkeypatch.setattr("ycsbpy.diagnosis.cluster_metrics.ClusterMetrics.total_and_non_benchmark_qps", rates)
+        monkeypatch.setattr(
+            "ycsbpy.databases.tikv.diagnosis.cluster_metrics.ClusterMetrics.total_and_non_benchmark_qps", rates
+        )
         findings = diagnose(replace(summary, write_check=check), summary.diagnosis.stores).findings
         assert ("other_traffic" in [finding.rule for finding in findings]) == is_found
 

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.diagnosis.cluster_metrics import ClusterMetrics
-from ycsbpy.diagnosis.rules import find_tikv_bottlenecks
-from ycsbpy.diagnosis.store_metrics import THREAD_POOLS
+from ycsbpy.databases.tikv.diagnosis.cluster_metrics import ClusterMetrics
+from ycsbpy.databases.tikv.diagnosis.rules import find_tikv_bottlenecks
+from ycsbpy.databases.tikv.diagnosis.store_metrics import THREAD_POOLS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, Series
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap

@@ -13,8 +13,8 @@ from comparekit import compared, run_of
 
 import ycsbpy
 from ycsbpy._native.recording import LatencyCounts
+from ycsbpy.databases.tikv.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, metrics_of_merged_shards
-from ycsbpy.diagnosis.tikv_conclusion import diagnose
 from ycsbpy.measure.count_types import Accounting, Attempts, Series
 from ycsbpy.measure.store_info import Store, StoreMetricsSample
 from ycsbpy.measure.summary import Summary

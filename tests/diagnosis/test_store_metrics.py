@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from ycsbpy.diagnosis.key_heatmap import KeySamples
-from ycsbpy.diagnosis.scraper import scrape_interval_s, status_address
-from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
+from ycsbpy.databases.tikv.diagnosis.key_heatmap import KeySamples
+from ycsbpy.databases.tikv.diagnosis.scraper import scrape_interval_s, status_address
+from ycsbpy.databases.tikv.diagnosis.store_metrics import MetricDeltas, parse_metrics
 from ycsbpy.measure.store_info import Store, diff_stores, summarize_stores
 
 TEXT = b"""process_cpu_seconds_total 27

@@ -7,7 +7,7 @@ import reportkit
 
 from ycsbpy.conclusion.report import conclude
 from ycsbpy.config.shard import Shard
-from ycsbpy.diagnosis.tikv_conclusion import diagnose
+from ycsbpy.databases.tikv.diagnosis.conclusion import diagnose
 from ycsbpy.fleet.merge import merge_shard_reports
 from ycsbpy.measure.collector import LatencyCollector
 from ycsbpy.measure.count_types import ClientLoad, LoadGenerator

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Self
 from pdhelp import pd_get, transfer_leader
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.pre_split import split_and_scatter
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.tables.pre_split import split_and_scatter
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:

@@ -1,6 +1,6 @@
 """Checks that the native engine and the Python drivers interpret errors in the same way.
 
-The test compares ``ext/tikv/regions/retry_verdict.hpp`` with ``ycsbpy/databases/tikv/errors.py`` for every kind of
+The test compares ``ext/tikv/regions/retry_verdict.hpp`` with ``ycsbpy/databases/tikv/client/errors.py`` for every kind of
 region error, alone and with others, and for the messages of stores.
 """
 
@@ -16,7 +16,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from native.http2_harness import build
 
-from ycsbpy.databases.tikv.errors import (
+from ycsbpy.databases.tikv.client.errors import (
     WRITE_OUTCOME_BY_REGION_ERROR,
     Failure,
     WriteOutcome,

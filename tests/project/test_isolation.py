@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
-from ycsbpy.cluster.locate import ClusterSource, find_tikv_cluster
-from ycsbpy.cluster.ports import with_port_offset
 from ycsbpy.config.user_folders import config_folder, state_folder
+from ycsbpy.databases.tikv.playground.locate import ClusterSource, find_tikv_cluster
+from ycsbpy.databases.tikv.playground.ports import with_port_offset
 from ycsbpy.errors import UsageError
 
 

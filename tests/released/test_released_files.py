@@ -11,8 +11,8 @@ from releases import RELEASED, RELEASES, unpacked
 
 from ycsbpy import make_config, read_document, write_document
 from ycsbpy.cli.app import app
-from ycsbpy.cluster import statedir
-from ycsbpy.cluster.marker_file import read_data_dir_topology
+from ycsbpy.databases.tikv.playground import statedir
+from ycsbpy.databases.tikv.playground.marker_file import read_data_dir_topology
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.jobs.strict_checks import build_data_verification_workload

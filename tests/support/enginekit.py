@@ -10,13 +10,13 @@ from ycsbpy._native.engine import TikvLoadGenerator
 from ycsbpy._native.recording import LatencyRecorder
 from ycsbpy._native.workload import PHASE_LOAD, OperationSource
 from ycsbpy.config import TikvSettings, WorkloadSettings, make_config
-from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.lock_dispatcher import LockRequestDispatcher
-from ycsbpy.databases.tikv.lookups import PdLookupThread
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.native.lock_dispatcher import LockRequestDispatcher
+from ycsbpy.databases.tikv.native.lookups import PdLookupThread
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.tikv.lock_resolver import LockResolver
+    from ycsbpy.databases.tikv.client.lock_resolver import LockResolver
 
 KINDS = 9
 SEED = 7

@@ -12,8 +12,8 @@ from itertools import count, pairwise
 
 import grpc
 
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory, RegionPeers
 from ycsbpy.databases.tikv.ingest import loader
-from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionPeers
 from ycsbpy.proto import errorpb_pb2 as errorpb
 from ycsbpy.proto import import_sstpb_pb2 as import_sstpb
 from ycsbpy.proto import metapb_pb2 as metapb

@@ -17,10 +17,10 @@ from pdhelp import pd_get, pd_post
 from processes import until
 from standins import free_port
 
-from ycsbpy.cluster import server_config
-from ycsbpy.cluster.backends.local_processes import SHUTDOWN_SIGNAL, environment_without_proxies
-from ycsbpy.cluster.server_config import ServerFolderAndPorts
 from ycsbpy.config.tls import TlsFiles
+from ycsbpy.databases.tikv.playground import server_config
+from ycsbpy.databases.tikv.playground.backends.local_processes import SHUTDOWN_SIGNAL, environment_without_proxies
+from ycsbpy.databases.tikv.playground.server_config import ServerFolderAndPorts
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.cluster import RunningStore
 from ycsbpy.observe.pd_http import PdHttp, StoreView

@@ -10,9 +10,9 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-from ycsbpy.diagnosis.scraper import flatten_settings, parse_store
-from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
-from ycsbpy.diagnosis.tikv_conclusion import diagnose
+from ycsbpy.databases.tikv.diagnosis.conclusion import diagnose
+from ycsbpy.databases.tikv.diagnosis.scraper import flatten_settings, parse_store
+from ycsbpy.databases.tikv.diagnosis.store_metrics import MetricDeltas, parse_metrics
 from ycsbpy.report.document import from_json
 
 

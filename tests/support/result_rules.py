@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from ycsbpy.diagnosis.tikv_conclusion import diagnose
+from ycsbpy.databases.tikv.diagnosis.conclusion import diagnose
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.report.formatting.impacts import build_period_table, describe_cost
 

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Self
 import grpc
 from processes import reserved_port
 
-from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
 from ycsbpy.proto import errorpb_pb2 as errorpb
 from ycsbpy.proto import keyspacepb_pb2 as keyspacepb
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb

@@ -15,8 +15,8 @@ import grpc
 from scripted_cluster import CLUSTER_ID, ScriptedCluster
 
 from ycsbpy._native.workload import encode_row
-from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.lock_resolver import LockResolution, LockState
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import pdpb_pb2 as pdpb

@@ -9,7 +9,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.ports import is_port_free, with_port_offset
+from ycsbpy.databases.tikv.playground.ports import is_port_free, with_port_offset
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from realcluster import PD_SERVER, TIKV_SERVER, RealCluster
 
-from ycsbpy.cluster.server_config import merge_configs
-from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.playground.server_config import merge_configs
 from ycsbpy.minicluster import MiniCluster
 
 if TYPE_CHECKING:

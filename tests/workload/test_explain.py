@@ -165,7 +165,7 @@ def test_a_dry_run_prints_what_explain_prints_of_it_and_touches_nothing(
     def forbidden(*_arguments: object) -> None:
         raise AssertionError("a dry run looked for a cluster")
 
-    monkeypatch.setattr("ycsbpy.cluster.locate.find_tikv_cluster", forbidden)
+    monkeypatch.setattr("ycsbpy.databases.tikv.playground.locate.find_tikv_cluster", forbidden)
     monkeypatch.setattr("ycsbpy.jobs.execute.run_job_async", forbidden)
     flags = ["-P", "workloadb", "-p", "recordcount=5000", "-p", "tikv.pd=10.0.1.5:2379", "--threads", "8"]
     whole = CliRunner().invoke(app, ["explain", *flags]).stdout.splitlines()

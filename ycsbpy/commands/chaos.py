@@ -34,9 +34,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
     from contextlib import AbstractContextManager
 
-    from ycsbpy.cluster.playground import Playground
-    from ycsbpy.cluster.topology import Instance
-    from ycsbpy.databases.tikv.keyspace import KeyCodec
+    from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+    from ycsbpy.databases.tikv.playground.playground import Playground
+    from ycsbpy.databases.tikv.playground.topology import Instance
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.observe.snapshot import RegionFacts
     from ycsbpy.report.document import Document

@@ -10,7 +10,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.cluster.playground import Playground
 from ycsbpy.commands.chaos import (
     generate_fault_schedule,
     inject_faults,
@@ -21,7 +20,8 @@ from ycsbpy.commands.chaos_scenario import run_checks_after_recovery, validate_c
 from ycsbpy.commands.verify_economy import verify_total_balance
 from ycsbpy.commands.verify_history import check_linearizability
 from ycsbpy.config import load_config
-from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.playground.playground import Playground
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.execute import most_severe_error, run_job
 from ycsbpy.jobs.job import Job
@@ -32,8 +32,8 @@ from ycsbpy.ops import Phase
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ycsbpy.cluster.topology import Spec
     from ycsbpy.config import Config
+    from ycsbpy.databases.tikv.playground.topology import Spec
     from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.report.document import Document
 

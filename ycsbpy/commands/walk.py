@@ -27,12 +27,12 @@ from statistics import median
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.cluster.logs import save_logs
-from ycsbpy.cluster.playground import Playground
-from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.verify_data import FULL_TABLE_READ_PROPERTIES, check_all_records_read
 from ycsbpy.config import load_config
 from ycsbpy.config.user_folders import state_folder
+from ycsbpy.databases.tikv.playground.logs import save_logs
+from ycsbpy.databases.tikv.playground.playground import Playground
+from ycsbpy.databases.tikv.playground.topology import Spec
 from ycsbpy.errors import ClusterError, Interrupted, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.jobs.build import build_job

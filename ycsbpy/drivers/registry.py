@@ -61,8 +61,8 @@ _BUILT_IN_DRIVERS: Mapping[str, str] = {
 }
 _PRINTING_DRIVER = "ycsbpy.drivers.basic:PrintingDriver"
 _BINDING_CLASS_FACTORY = "ycsbpy.databases.go.driver:class_for_binding"
-_TIKV_DIAGNOSIS = "ycsbpy.diagnosis.tikv_conclusion:diagnose_tikv"
-_TIDB_DIAGNOSIS = "ycsbpy.diagnosis.tidb_rules:diagnose_tidb"
+_TIKV_DIAGNOSIS = "ycsbpy.databases.tikv.diagnosis.conclusion:diagnose_tikv"
+_TIDB_DIAGNOSIS = "ycsbpy.databases.tidb.diagnosis:diagnose_tidb"
 _OTHER_DATABASES_HINT = "--go-ycsb DIR runs the bindings of a go-ycsb checkout, and MODULE:CLASS a driver in Python"
 _YCSB_DUMMY_DATABASE = "basic"
 """The name of the dummy database in YCSB and go-ycsb, which maps to the memory driver."""

@@ -55,7 +55,7 @@ class Store:
     - ``config``: the settings by dotted name, without secrets.
     - ``begin_s``, ``seconds``: the start and length of the measured period.
     - ``figures``: the increase of each metric in that period, including the work of other clients.
-      ``diagnosis/store_metrics.py`` defines the names.
+      ``databases/tikv/diagnosis/store_metrics.py`` defines the names.
     - ``points``: a time series of CPU use, Raft log sync time and pending compaction.
     - ``problem``: the reason why the store could not be queried, if any.
     """

@@ -1,5 +1,5 @@
 // A queue of requests to the Python control plane to resolve locks and transactions. See
-// ycsbpy/databases/tikv/lock_resolver.py.
+// ycsbpy/databases/tikv/client/lock_resolver.py.
 #pragma once
 
 #include <chrono>

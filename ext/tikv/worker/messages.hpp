@@ -42,7 +42,7 @@ struct LockResolveRequest {
     std::int64_t deadline_ns = 0;  ///< when the client stops waiting
 };
 
-/// The result of resolving a lock. The first four values match `ycsbpy.databases.tikv.lock_resolver.LockState`.
+/// The result of resolving a lock. The first four values match `ycsbpy.databases.tikv.client.lock_resolver.LockState`.
 enum class LockState : std::uint8_t { removed = 0, ignored = 1, committed = 2, alive = 3, unresolved = 4 };
 
 struct LockResolution {

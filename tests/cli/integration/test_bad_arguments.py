@@ -228,7 +228,7 @@ def test_bad_arguments(name: str, places: dict[str, str], tmp_path: Path, monkey
     if "tikv.driver=tikv-client" in arguments:
         pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
     if name == "silent PD":
-        monkeypatch.setattr("ycsbpy.cluster.locate.RESPONSE_TIMEOUT_S", 1.0)
+        monkeypatch.setattr("ycsbpy.databases.tikv.playground.locate.RESPONSE_TIMEOUT_S", 1.0)
     folders = [one.removeprefix("TMPDIR=") for one in arguments if one.startswith("TMPDIR=")]
     monkeypatch.setattr("tempfile.tempdir", folders[0] if folders else str(tmp_path))
     given = [filled(one, places) for one in arguments if not one.startswith("TMPDIR=")]

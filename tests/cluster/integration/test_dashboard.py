@@ -71,7 +71,7 @@ def test_the_timeline_has_pds_counts(playground: Playground) -> None:
 
 def test_the_page_shows_benchmarks(playground: Playground, monkeypatch: pytest.MonkeyPatch) -> None:
     """The playground has a minute to answer a report. After a late answer, it would get no more reports."""
-    monkeypatch.setattr("ycsbpy.cluster.benchmark_feed.RESPONSE_TIMEOUT_S", 60.0)
+    monkeypatch.setattr("ycsbpy.databases.tikv.playground.benchmark_feed.RESPONSE_TIMEOUT_S", 60.0)
     pd = {"tikv.pd": playground.endpoints[0]}
     ycsbpy.load("workloada", properties=pd, recordcount=400, target=200)  # a report each second
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 
-from ycsbpy.cluster.locate import ClusterSource, LocatedCluster, PdInfo, find_tikv_cluster, probe_pd
 from ycsbpy.config.tls import TlsFiles
+from ycsbpy.databases.tikv.playground.locate import ClusterSource, LocatedCluster, PdInfo, find_tikv_cluster, probe_pd
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
@@ -94,7 +94,7 @@ def test_else_none_is_there() -> None:
 
 
 def test_a_server_that_is_not_pd_is_not_used(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ycsbpy.cluster.locate.RESPONSE_TIMEOUT_S", 0.3)
+    monkeypatch.setattr("ycsbpy.databases.tikv.playground.locate.RESPONSE_TIMEOUT_S", 0.3)
     with listener() as silent, grpc_server(None) as etcd:
         for address in (silent, etcd):
             found = asyncio.run(find_tikv_cluster([], default=address))

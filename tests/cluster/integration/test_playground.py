@@ -20,11 +20,12 @@ from processes import port_is_open, until
 from standins import free_port, make_binaries, make_tiup
 
 from ycsbpy.cli.app import app
-from ycsbpy.cluster import Playground, control, statedir
-from ycsbpy.cluster.backends.tiup import tiup_home
-from ycsbpy.cluster.cleanup import stop_and_remove_cluster
-from ycsbpy.cluster.locate import ClusterSource, running_playground
-from ycsbpy.cluster.topology import Topology
+from ycsbpy.cluster import Playground
+from ycsbpy.databases.tikv.playground import control, statedir
+from ycsbpy.databases.tikv.playground.backends.tiup import tiup_home
+from ycsbpy.databases.tikv.playground.cleanup import stop_and_remove_cluster
+from ycsbpy.databases.tikv.playground.locate import ClusterSource, running_playground
+from ycsbpy.databases.tikv.playground.topology import Topology
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import python_environment

@@ -9,7 +9,7 @@ from processes import until
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
 from ycsbpy.errors import UsageError
 
 GIB = 1 << 30

@@ -8,8 +8,8 @@ from click.testing import CliRunner, _NamedTextIOWrapper
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv import deletion
-from ycsbpy.databases.tikv.region_client import StoreRpc
+from ycsbpy.databases.tikv.client.region_client import StoreRpc
+from ycsbpy.databases.tikv.tables import deletion
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.errors import PropertyError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb

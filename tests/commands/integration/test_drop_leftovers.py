@@ -10,10 +10,10 @@ from processes import until
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv import compaction, deletion
-from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.region_client import StoreRpc
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.region_client import StoreRpc
+from ycsbpy.databases.tikv.tables import compaction, deletion
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 pytestmark = pytest.mark.real

@@ -11,17 +11,17 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv import disk_space
-from ycsbpy.databases.tikv import txn_detection as signs
-from ycsbpy.databases.tikv.disk_reserve import ReservedDiskSpace, compute_reserved_disk_space
-from ycsbpy.databases.tikv.errors import PD_UNREACHABLE_FAILURE
+from ycsbpy.databases.tikv.client.errors import PD_UNREACHABLE_FAILURE
+from ycsbpy.databases.tikv.client.keyspace import is_tidb_key
+from ycsbpy.databases.tikv.client.pd_client import InFlightPdCalls, PdClient
+from ycsbpy.databases.tikv.client.pd_directory import Disk, PdDirectory
+from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.databases.tikv.find_cluster import Cluster
-from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
-from ycsbpy.databases.tikv.keyspace import is_tidb_key
-from ycsbpy.databases.tikv.pd_client import InFlightPdCalls, PdClient
-from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
-from ycsbpy.databases.tikv.region_client import CallFailed
+from ycsbpy.databases.tikv.safety import disk_space
+from ycsbpy.databases.tikv.safety import txn_detection as signs
+from ycsbpy.databases.tikv.safety.disk_reserve import ReservedDiskSpace, compute_reserved_disk_space
+from ycsbpy.databases.tikv.safety.guard import ClusterSafetyChecker
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.table_queries import is_table_empty, query_table
 from ycsbpy.measure.progress import PhaseProgress

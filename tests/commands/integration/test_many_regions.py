@@ -7,8 +7,9 @@ import pytest
 
 import ycsbpy
 from ycsbpy.cluster import verify_replication
-from ycsbpy.databases.tikv import deletion, pd_directory
-from ycsbpy.databases.tikv.pd_client import PdClient
+from ycsbpy.databases.tikv.client import pd_directory
+from ycsbpy.databases.tikv.client.pd_client import PdClient
+from ycsbpy.databases.tikv.tables import deletion
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe import leader_reads, snapshot
 from ycsbpy.observe.pd_http import PdHttp

@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.cluster import locate
+from ycsbpy.databases.tikv.playground import locate
 from ycsbpy.errors import NoClusterError
 
 SMALL = "-P workloadc -p recordcount=5 -p operationcount=5"

@@ -18,9 +18,10 @@ from pdhelp import pd_post
 from processes import until
 from replicas import replica_digests
 
-from ycsbpy.cluster import Playground, Spec, statedir
+from ycsbpy.cluster import Playground, Spec
 from ycsbpy.commands import walk as walk_module
 from ycsbpy.commands.walk import Plan, Step, walk
+from ycsbpy.databases.tikv.playground import statedir
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe import verification, waiting
 from ycsbpy.observe.health import replication

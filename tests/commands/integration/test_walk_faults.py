@@ -14,9 +14,10 @@ import pytest
 from processes import until
 from standins import free_port, make_binaries
 
-from ycsbpy.cluster import Playground, Spec, statedir
+from ycsbpy.cluster import Playground, Spec
 from ycsbpy.commands import walk as walk_module
 from ycsbpy.commands.walk import Plan, Step, walk
+from ycsbpy.databases.tikv.playground import statedir
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.observe.health import replication
 from ycsbpy.observe.pd_http import PdHttp

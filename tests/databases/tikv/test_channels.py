@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv.pd_client import PdClient
-from ycsbpy.databases.tikv.region_client import connect
+from ycsbpy.databases.tikv.client.pd_client import PdClient
+from ycsbpy.databases.tikv.client.region_client import connect
 from ycsbpy.processes.open_files import raise_file_limit
 
 NO_LIMIT = resource.RLIM_INFINITY

@@ -10,8 +10,8 @@ from ycsbpy import make_config
 from ycsbpy.comparison.caveats import unequal_clients_warning
 from ycsbpy.comparison.run import ClientSize
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv.client_size import StoreSize, choose_connections, choose_threads
-from ycsbpy.databases.tikv.store_size import fetch_store_size
+from ycsbpy.databases.tikv.native.client_size import StoreSize, choose_connections, choose_threads
+from ycsbpy.databases.tikv.native.store_size import fetch_store_size
 
 GRPC_THREADS_BY_CORES = {2: 5, 8: 5, 32: 14}
 """TiKV's defaults since 8.5.4."""

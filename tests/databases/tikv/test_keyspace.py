@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.databases.tikv.keyspace import MAX_KEYSPACE_ID, KeyCodec
+from ycsbpy.databases.tikv.client.keyspace import MAX_KEYSPACE_ID, KeyCodec
 from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 
 keys = st.binary(max_size=40) | st.lists(st.sampled_from([b"\0", b"\xff", b"a"]), max_size=24).map(b"".join)

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.pre_split import split_and_scatter
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.tables.pre_split import split_and_scatter
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.proto import pdpb_pb2 as pdpb
 

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.pd_directory import Peer, RegionRoute
-from ycsbpy.databases.tikv.raw_client import RawKvClient
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.pd_directory import Peer, RegionRoute
+from ycsbpy.databases.tikv.client.raw_client import RawKvClient
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import errorpb_pb2 as errorpb
 from ycsbpy.proto import metapb_pb2 as metapb

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, ClassVar
 import pytest
 
 from ycsbpy.config import TikvSettings, load_config, make_config
+from ycsbpy.databases.tikv.client.errors import LOST_RESPONSE_FAILURE, Failure, WriteOutcome
+from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.databases.tikv.driver import OPEN_SECONDS, TikvDriver
-from ycsbpy.databases.tikv.errors import LOST_RESPONSE_FAILURE, Failure, WriteOutcome
 from ycsbpy.databases.tikv.library_access import RawKeyValueApi
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
-from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.errors import ClusterError, NotSupportedError, PropertyError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.testing import VirtualClock

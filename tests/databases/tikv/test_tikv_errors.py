@@ -6,7 +6,7 @@ import itertools
 
 import pytest
 
-from ycsbpy.databases.tikv.errors import (
+from ycsbpy.databases.tikv.client.errors import (
     LOST_RESPONSE_FAILURE,
     WRITE_OUTCOME_BY_REGION_ERROR,
     Failure,

@@ -12,8 +12,8 @@ from slow_proxy import Proxy
 
 import ycsbpy
 from ycsbpy.config import make_config
-from ycsbpy.diagnosis.phases import StoreWatcher
-from ycsbpy.diagnosis.store_ping import round_trip_s
+from ycsbpy.databases.tikv.diagnosis.phases import StoreWatcher
+from ycsbpy.databases.tikv.diagnosis.store_ping import round_trip_s
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.diagnosis import IN_STORES

@@ -11,7 +11,7 @@ from recordings import files, recorded
 from status_ports import status_ports
 
 from ycsbpy.config.tls import TlsFiles
-from ycsbpy.diagnosis.phases import watch_stores
+from ycsbpy.databases.tikv.diagnosis.phases import watch_stores
 from ycsbpy.measure.progress import PhaseProgress
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import RunPhaseArguments
@@ -20,7 +20,7 @@ from ycsbpy.runner.plan import PhasePlan
 
 @pytest.fixture(autouse=True, params=[True, False], ids=["subprocess", "threads"])
 def needs_gil(request, monkeypatch):
-    monkeypatch.setattr("ycsbpy.diagnosis.phases._needs_gil", lambda _: request.param)
+    monkeypatch.setattr("ycsbpy.databases.tikv.diagnosis.phases._needs_gil", lambda _: request.param)
 
 
 def diagnosis_of(name, answers, config=b"{}", context=None, tls=None):

@@ -9,8 +9,8 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv import driver as tikv_driver
 from ycsbpy.databases.tikv import python_driver as tikv_python
-from ycsbpy.databases.tikv.errors import classify_store_error
-from ycsbpy.databases.tikv.storage_api import check_api_version
+from ycsbpy.databases.tikv.client.errors import classify_store_error
+from ycsbpy.databases.tikv.client.storage_api import check_api_version
 from ycsbpy.errors import ClusterError, PropertyError, UsageError
 from ycsbpy.jobs.connection import connect_driver
 

@@ -16,7 +16,7 @@ from pdkit import asked
 from processes import until
 from rawclient import RawClient
 
-from ycsbpy.cluster.locate import probe_pd
+from ycsbpy.databases.tikv.playground.locate import probe_pd
 from ycsbpy.minicluster.pd.multiplexer import PortMultiplexer
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 import pytest
 from processes import Script, Traces, port_is_open, reserved_port, until
 
-from ycsbpy.cluster.locate import probe_pd
+from ycsbpy.databases.tikv.playground.locate import probe_pd
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.processes import reaper

@@ -15,8 +15,8 @@ import ycsbpy
 from ycsbpy._native.workload import encode_row
 from ycsbpy.config import make_config
 from ycsbpy.config.settings import TikvSettings
-from ycsbpy.databases.tikv.pd_client import PdClient
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.client.pd_client import PdClient
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
 from ycsbpy.jobs import execute
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.tikv.pd_directory import RegionRoute
+    from ycsbpy.databases.tikv.client.pd_directory import RegionRoute
 
 ROW = encode_row({"field0": b"nnnn", "field1": b"nnnn"}, {"field0": 0, "field1": 1})
 

@@ -91,14 +91,14 @@ def complete_tables(ctx: click.Context, _parameter: click.Parameter, prefix: str
 
 def complete_backends(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--backend`` with the backend names."""
-    from ycsbpy.cluster.backends import AUTO_BACKEND, BACKEND_NAMES
+    from ycsbpy.databases.tikv.playground.backends import AUTO_BACKEND, BACKEND_NAMES
 
     return _matching_completions((AUTO_BACKEND, *BACKEND_NAMES), prefix)
 
 
 def complete_tags(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--tag`` and the arguments of ``clean`` with the names of the user's playgrounds."""
-    from ycsbpy.cluster import statedir
+    from ycsbpy.databases.tikv.playground import statedir
 
     return _matching_completions([home.tag for home in statedir.list_playgrounds()], prefix)
 
@@ -155,7 +155,7 @@ def _known_tables(ctx: click.Context) -> list[str]:
 
 
 def _known_pd_addresses() -> list[str]:
-    from ycsbpy.cluster import statedir
+    from ycsbpy.databases.tikv.playground import statedir
 
     alive = [home.read_topology() for home in statedir.list_playgrounds() if home.is_running()]
     endpoints = [endpoint for topology in alive if topology is not None for endpoint in topology.endpoints]

@@ -559,7 +559,7 @@ junit_option = output_file_option("JUnit XML", "--junit", "junit_file", text="Wr
 
 
 def _parse_split_size(_ctx: click.Context, _parameter: click.Parameter, value: str | None) -> int:
-    from ycsbpy.cluster.server_config import parse_region_size
+    from ycsbpy.databases.tikv.playground.server_config import parse_region_size
 
     return parse_region_size(value) if value is not None else 0
 
@@ -623,7 +623,7 @@ def connect_to_pd(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
     """
     import asyncio
 
-    from ycsbpy.cluster.locate import ClusterSource, find_tikv_cluster
+    from ycsbpy.databases.tikv.playground.locate import ClusterSource, find_tikv_cluster
     from ycsbpy.observe.pd_http import PdHttp
 
     if tls is None:

@@ -19,9 +19,9 @@ from ycsbpy.cli.flags.options import (
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.subcommands.verify import verify_logged_writes
 from ycsbpy.cli.terminal import echo
-from ycsbpy.cluster.playground import playground_files
-from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.chaos_plan import ChaosPlan
+from ycsbpy.databases.tikv.playground.playground import playground_files
+from ycsbpy.databases.tikv.playground.topology import Spec
 from ycsbpy.errors import UsageError
 from ycsbpy.report.storage.overwrite_checks import (
     attach_description_to_paths,

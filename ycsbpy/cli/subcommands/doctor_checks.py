@@ -288,8 +288,8 @@ def check_writable_folders(state_dir: Path) -> list[DoctorCheck]:
 def check_tikv_programs() -> list[DoctorCheck]:
     """Check whether tiup, pd-server and tikv-server are on PATH, and report how a local TiKV cluster would be
     started."""
-    from ycsbpy.cluster.backends import choose_backend
-    from ycsbpy.cluster.topology import Spec
+    from ycsbpy.databases.tikv.playground.backends import choose_backend
+    from ycsbpy.databases.tikv.playground.topology import Spec
 
     checks = [_check_program(name, flag) for name, flag in VERSION_FLAG_BY_PROGRAM.items()]
     backend, why = choose_backend(Spec())
@@ -315,7 +315,7 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
 
     A missing cluster is a failure only if the user specified a PD. ``tls`` overrides the configured TLS settings.
     """
-    from ycsbpy.cluster.locate import ClusterSource, find_tikv_cluster
+    from ycsbpy.databases.tikv.playground.locate import ClusterSource, find_tikv_cluster
     from ycsbpy.observe.clock_check import clock_skew_warnings
 
     tikv = TikvSettings.from_config(config)
@@ -341,7 +341,7 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
 
 async def _check_reach_of_stores(tikv: TikvSettings) -> list[DoctorCheck]:
     """Check that this machine reaches the stores. PD calls them Up if they reach PD."""
-    from ycsbpy.databases.tikv.store_probes import survey_stores
+    from ycsbpy.databases.tikv.client.store_probes import survey_stores
 
     stores = await survey_stores(tikv)
     if stores.are_all_silent:

@@ -16,9 +16,9 @@ from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.options import playground_options
 from ycsbpy.cli.terminal.columns import format_columns
 from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
-from ycsbpy.cluster import statedir
-from ycsbpy.cluster.playground import Playground
-from ycsbpy.cluster.topology import Display, Phase, Row, Spec
+from ycsbpy.databases.tikv.playground import statedir
+from ycsbpy.databases.tikv.playground.playground import Playground
+from ycsbpy.databases.tikv.playground.topology import Display, Phase, Row, Spec
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.wording import format_command, format_go_duration
 
@@ -81,7 +81,7 @@ def playground(ctx: click.Context, /, background: bool, without_monitor: bool, *
 
 
 def _run_in_foreground(spec: Spec) -> None:
-    from ycsbpy.cluster import host
+    from ycsbpy.databases.tikv.playground import host
 
     host.run(spec, _print_message)
 
@@ -190,7 +190,7 @@ def ps(as_json: bool) -> None:
 @click.option("--all", "everything", is_flag=True, help="Remove all your playgrounds, also running ones.")
 def clean(tags: Sequence[str], everything: bool) -> None:
     """Stop playgrounds and remove all their files, including the data."""
-    from ycsbpy.cluster.cleanup import stop_and_remove_cluster as clean_one
+    from ycsbpy.databases.tikv.playground.cleanup import stop_and_remove_cluster as clean_one
 
     if bool(tags) == everything:
         raise UsageError("give the tags of the playgrounds to clean, or --all")

@@ -18,11 +18,11 @@ from ycsbpy.cli.terminal.cluster_view import live_cluster_view
 from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.cli.terminal.progress import ProgressLine, progress_observer
 from ycsbpy.cli.terminal.signals import sigterm_as_interrupt
-from ycsbpy.cluster.playground import playground_files
-from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.walk import Plan
 from ycsbpy.commands.walk import walk as go
 from ycsbpy.commands.walk_page import render_tutorial_report_html
+from ycsbpy.databases.tikv.playground.playground import playground_files
+from ycsbpy.databases.tikv.playground.topology import Spec
 from ycsbpy.errors import Interrupted, of_exit_code
 from ycsbpy.report.files import write_files
 from ycsbpy.report.storage.file_messages import files_written_message

@@ -11,7 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.databases.tidb.nodes import node_metric_deltas, read_node_metrics, registered_nodes, with_tidb_request_times
 from ycsbpy.databases.tidb.regions import RegionWatcher
-from ycsbpy.diagnosis.phases import ScrapeResult, StoreWatcher
+from ycsbpy.databases.tikv.diagnosis.phases import ScrapeResult, StoreWatcher
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import NullObserver

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.diagnosis.scraper import fetch_status_page
+from ycsbpy.databases.tikv.diagnosis.scraper import fetch_status_page
 from ycsbpy.measure.store_info import host_of
 
 if TYPE_CHECKING:

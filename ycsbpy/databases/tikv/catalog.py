@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import printable
-from ycsbpy.databases.tikv.data_kind import raw_txn_mismatch_error
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
-from ycsbpy.databases.tikv.region_client import CallFailed
-from ycsbpy.databases.tikv.storage_api import check_api_version
+from ycsbpy.databases.tikv.client.data_kind import raw_txn_mismatch_error
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome
+from ycsbpy.databases.tikv.client.region_client import CallFailed
+from ycsbpy.databases.tikv.client.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.catalog import Catalog
@@ -116,7 +116,7 @@ class TikvCatalog(Catalog):
     async def forget(self, table: str) -> None:
         """Delete all metadata of a table. Uses range deletes, because transactional deletes leave old versions
         behind."""
-        from ycsbpy.databases.tikv.deletion import open_key_deleter
+        from ycsbpy.databases.tikv.tables.deletion import open_key_deleter
 
         skip, manifest = len(METADATA_TABLE) + 1, _full_metadata_key(table)
 
@@ -136,8 +136,8 @@ class TikvCatalog(Catalog):
         return not self._raise_on_failure(found).rows
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        from ycsbpy.databases.tikv.compaction import reclaim_space
-        from ycsbpy.databases.tikv.deletion import open_key_deleter
+        from ycsbpy.databases.tikv.tables.compaction import reclaim_space
+        from ycsbpy.databases.tikv.tables.deletion import open_key_deleter
 
         settings, prefix, sizes = self._settings(), _encode_utf8(f"{table}:"), list[int]()
         with _reraise_as_cluster_error():
@@ -188,7 +188,7 @@ async def _reject_mixing_raw_and_txn(table: str, tikv: TikvSettings, prefix: byt
     The check scans the table through the TiKV API that is not configured. A failed scan is ignored, because not every
     cluster allows both APIs.
     """
-    from ycsbpy.databases.tikv.deletion import open_key_deleter
+    from ycsbpy.databases.tikv.tables.deletion import open_key_deleter
 
     other, is_there = "raw" if tikv.type == "txn" else "txn", False
     with suppress(CallFailed, ClusterError, PropertyError):

@@ -8,15 +8,15 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.benchmark_feed import DashboardMetricsSender, find_playground_by_pd
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import format_value, printable
-from ycsbpy.databases.tikv.disk_space import check_free_space, watch_disks
+from ycsbpy.databases.tikv.client.store_probes import find_unavailable_stores
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
-from ycsbpy.databases.tikv.guard import ClusterSafetyChecker
+from ycsbpy.databases.tikv.playground.benchmark_feed import DashboardMetricsSender, find_playground_by_pd
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
-from ycsbpy.databases.tikv.store_probes import find_unavailable_stores
+from ycsbpy.databases.tikv.safety.disk_space import check_free_space, watch_disks
+from ycsbpy.databases.tikv.safety.guard import ClusterSafetyChecker
 from ycsbpy.drivers.registry import SelectedDriver
 from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
@@ -93,7 +93,7 @@ class TikvDatabase(DatabaseUnderTest):
 
     def check_job_is_supported(self, job: Job, warn: Notify) -> None:
         if job.should_pre_split_table:
-            from ycsbpy.databases.tikv.pre_split import check_pre_split_supported
+            from ycsbpy.databases.tikv.tables.pre_split import check_pre_split_supported
 
             check_pre_split_supported(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_RAFT_ENTRY_BYTES:
@@ -217,7 +217,7 @@ class TikvDatabase(DatabaseUnderTest):
 
     async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.pre_splits_table and self._ingest_plan is None:
-            from ycsbpy.databases.tikv.pre_split import pre_split
+            from ycsbpy.databases.tikv.tables.pre_split import pre_split
 
             assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job_is_supported`
             running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
@@ -244,7 +244,7 @@ class TikvDatabase(DatabaseUnderTest):
     def list_store_watchers(self, job: Job) -> list[PhaseWatcher]:
         if not job.config.boolean("diagnosis"):
             return []
-        from ycsbpy.diagnosis.phases import watch_stores
+        from ycsbpy.databases.tikv.diagnosis.phases import watch_stores
 
         return [partial(watch_stores, self.tikv.pd, self.tikv.tls_files)]
 

@@ -27,11 +27,11 @@ from ycsbpy._native.workload import ReadResultDecoder
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.tls import explain_connection_error
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, snake_case
-from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.storage_api import check_api_version
-from ycsbpy.databases.tikv.store_probes import StoreSurvey, can_elect_new_leader, survey_stores
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome, snake_case
+from ycsbpy.databases.tikv.client.keyspace import DEFAULT_KEYSPACE, KeyCodec
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.client.storage_api import check_api_version
+from ycsbpy.databases.tikv.client.store_probes import StoreSurvey, can_elect_new_leader, survey_stores
 from ycsbpy.drivers.access import AccessError, KeyValueApi, KeyValueReadWriteApi
 from ycsbpy.drivers.base import Driver, modified
 from ycsbpy.drivers.capabilities import Capabilities

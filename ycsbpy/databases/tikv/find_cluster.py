@@ -43,7 +43,7 @@ async def find_or_start_cluster(
 
     No cluster is started if its results could pass for those of the database that the user meant.
     """
-    from ycsbpy.cluster.locate import ClusterSource, find_tikv_cluster
+    from ycsbpy.databases.tikv.playground.locate import ClusterSource, find_tikv_cluster
 
     located = await find_tikv_cluster(tikv.pd, tls=tikv.tls_files)
     info = {"kind": located.kind.value, "why": located.selection_reason, "pd": ",".join(located.endpoints)}

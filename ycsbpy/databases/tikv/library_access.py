@@ -10,8 +10,8 @@ import asyncio
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, result_from_failures
-from ycsbpy.databases.tikv.region_client import CallFailed
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome, result_from_failures
+from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.drivers.access import (
     CONFLICT_ERRORS,
     AccessError,

@@ -14,9 +14,14 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.tikv.client_size import CLIENTS_PER_CONNECTION, StoreSize, choose_connections, choose_threads
-from ycsbpy.databases.tikv.engine import BackgroundNativeEngine, TikvEngine
-from ycsbpy.databases.tikv.pd_client import read_pem
+from ycsbpy.databases.tikv.client.pd_client import read_pem
+from ycsbpy.databases.tikv.native.client_size import (
+    CLIENTS_PER_CONNECTION,
+    StoreSize,
+    choose_connections,
+    choose_threads,
+)
+from ycsbpy.databases.tikv.native.engine import BackgroundNativeEngine, TikvEngine
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract
 from ycsbpy.drivers.engine_adapter import (
@@ -124,7 +129,7 @@ class TikvNativeDriver(TikvPythonDriver):
         is_fixed = self.settings.native_threads and not self.settings.chooses_connections
         if self._has_asked_stores or is_fixed or requests <= CLIENTS_PER_CONNECTION:
             return
-        from ycsbpy.databases.tikv.store_size import fetch_store_size
+        from ycsbpy.databases.tikv.native.store_size import fetch_store_size
 
         self.store_size = await asyncio.to_thread(fetch_store_size, self.settings)
         self._has_asked_stores = True

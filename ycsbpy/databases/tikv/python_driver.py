@@ -10,14 +10,14 @@ import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy.databases.tikv.data_kind import reject_mixing_raw_and_txn
+from ycsbpy.databases.tikv.client.data_kind import reject_mixing_raw_and_txn
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome, snake_case
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.pd_client import PdClient, credentials
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.client.raw_client import RawKvClient
+from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.databases.tikv.driver import TikvDriver
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, snake_case
-from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.pd_client import PdClient, credentials
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.raw_client import RawKvClient
-from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.databases.tikv.txn.client import TxnClient
 from ycsbpy.databases.tikv.txn.commit import CommitOptions
 from ycsbpy.databases.tikv.txn.lock_thread import LockResolverThread
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.config import TikvSettings
-    from ycsbpy.databases.tikv.lock_resolver import LockResolver
+    from ycsbpy.databases.tikv.client.lock_resolver import LockResolver
     from ycsbpy.drivers.access import KeyValueApi
 
 _API_VERSIONS = {"V1": 0, "V1TTL": 0, "V2": 2}

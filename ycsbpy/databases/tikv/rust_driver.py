@@ -45,8 +45,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from tikv_client.asynchronous import RawClient, TransactionClient
 
-from ycsbpy.databases.tikv.driver import TikvDriver
-from ycsbpy.databases.tikv.errors import (
+from ycsbpy.databases.tikv.client.errors import (
     LOCK_LOST_FAILURE,
     LOST_RESPONSE_FAILURE,
     PD_UNREACHABLE_FAILURE,
@@ -58,10 +57,11 @@ from ycsbpy.databases.tikv.errors import (
     result_from_failures,
     snake_case,
 )
-from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.region_client import MAX_SCAN_ROWS, CallFailed
+from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
-from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS, CallFailed
 from ycsbpy.drivers.access import CONFLICT_ERRORS, WRITE_CONFLICT, KeyValueApi, Pair
 from ycsbpy.drivers.write_overlay import UncommittedWrites
 from ycsbpy.errors import DriverError, NotSupportedError
@@ -73,7 +73,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.config import TikvSettings
-    from ycsbpy.databases.tikv.raw_client import RawKvClient
+    from ycsbpy.databases.tikv.client.raw_client import RawKvClient
 
 _FIRST_BACKOFF_NS = 2_000_000
 _MAX_CONCURRENT_CONNECTS = 8

@@ -26,7 +26,7 @@ from servers import SERVERS, ProgramError
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import PROPERTY_TABLE
-from ycsbpy.databases.tikv.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.report.document import read_document
 

@@ -18,7 +18,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.comparison.work import find_work_difference
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.redis import catalog as redis_catalog
-from ycsbpy.databases.tikv.deletion import open_key_deleter
+from ycsbpy.databases.tikv.tables.deletion import open_key_deleter
 from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
 from ycsbpy.report.storage.report_sources import NamedReport

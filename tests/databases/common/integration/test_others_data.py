@@ -11,7 +11,7 @@ from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
 
 import ycsbpy
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv.deletion import open_key_deleter
+from ycsbpy.databases.tikv.tables.deletion import open_key_deleter
 from ycsbpy.experiment.tables import SweepTableManager
 
 RECORDS = {

@@ -231,7 +231,7 @@ def test_each_put_has_its_own_time_to_live(table, clusters):
 def test_a_long_scan_asks_for_pages(table, name, kind, monkeypatch):
     if name == "tikv-client":
         pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
-    for module in ("raw_client", "txn.snapshot") if name == "python" else ("rust_driver",):
+    for module in ("client.raw_client", "txn.snapshot") if name == "python" else ("rust_driver",):
         monkeypatch.setattr(f"ycsbpy.databases.tikv.{module}.MAX_SCAN_ROWS", 2)
 
     async def test():

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 from driverkit import made
 
-from ycsbpy.databases.tikv.data_kind import is_mvcc_key
+from ycsbpy.databases.tikv.client.data_kind import is_mvcc_key
 from ycsbpy.errors import PropertyError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.ops import Outcome

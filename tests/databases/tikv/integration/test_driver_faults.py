@@ -17,7 +17,7 @@ from scripted_cluster import ScriptedCluster
 
 from ycsbpy.config import make_config
 from ycsbpy.databases.tikv import driver as tikv_driver
-from ycsbpy.databases.tikv import region_client
+from ycsbpy.databases.tikv.client import region_client
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.errors import ClusterError

@@ -16,9 +16,9 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import Property, TikvSettings, make_config
 from ycsbpy.config.values import Kind
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.find_cluster import Cluster
 from ycsbpy.databases.tikv.ingest import checks, loader
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.driver_context import open_driver

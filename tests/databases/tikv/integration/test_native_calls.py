@@ -10,7 +10,7 @@ import pytest
 from scripted_cluster import ScriptedCluster
 
 from ycsbpy.config import make_config
-from ycsbpy.databases.tikv import region_client
+from ycsbpy.databases.tikv.client import region_client
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
 from ycsbpy.ops import Outcome
 

@@ -13,8 +13,8 @@ from scripted_cluster import Relay, ScriptedCluster, run
 
 from ycsbpy._native.workload import PHASE_LOAD, PHASE_RUN
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.pd_client import InFlightPdCalls, PdClient
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.client.pd_client import InFlightPdCalls, PdClient
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import OpKind, Outcome
 

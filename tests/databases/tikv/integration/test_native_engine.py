@@ -20,7 +20,7 @@ from ycsbpy.clock import SystemClock
 from ycsbpy.config import WorkloadSettings, make_config
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.stages import parse_stages
-from ycsbpy.databases.tikv import pd_client
+from ycsbpy.databases.tikv.client import pd_client
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.measure.count_types import Accounting, Attempts

@@ -11,8 +11,8 @@ from scripted_cluster import ScriptedCluster, run
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
+from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
-from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.ops import Outcome, Phase

@@ -11,7 +11,7 @@ from scripted_cluster import run
 from scripted_transactions import ScriptedTransactions, Settled, locked
 
 from ycsbpy._native.workload import PHASE_RUN
-from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
+from ycsbpy.databases.tikv.client.lock_resolver import LockResolution, LockState
 from ycsbpy.ops import OpKind, Outcome
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 

@@ -24,10 +24,10 @@ from realcluster import RealCluster, needs_real_programs
 
 import ycsbpy
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.ingest import loader, other_data, sst_client
-from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb

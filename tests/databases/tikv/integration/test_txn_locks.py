@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
-from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.lock_resolver import LockState
-from ycsbpy.databases.tikv.pd_client import PdClient
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.region_client import CallFailed, RegionClient, StoreRpc
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.lock_resolver import LockState
+from ycsbpy.databases.tikv.client.pd_client import PdClient
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.client.region_client import CallFailed, RegionClient, StoreRpc
 from ycsbpy.databases.tikv.txn.client import TxnClient
 from ycsbpy.databases.tikv.txn.commit import CommitOptions
 from ycsbpy.databases.tikv.txn.lock_thread import LockResolverThread

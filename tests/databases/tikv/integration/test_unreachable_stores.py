@@ -10,7 +10,8 @@ from scripted_cluster import ScriptedCluster, _unary, run
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.databases.tikv import driver as tikv_driver
-from ycsbpy.databases.tikv import python_driver, store_probes
+from ycsbpy.databases.tikv import python_driver
+from ycsbpy.databases.tikv.client import store_probes
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster import MiniCluster

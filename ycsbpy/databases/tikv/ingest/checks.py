@@ -7,16 +7,16 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.cluster.server_config import size_in_bytes
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import Origin, is_setting_from_resumed_load
 from ycsbpy.config.settings import format_setting
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.diagnosis.scraper import fetch_store_settings
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.ingest.key_ranges import count_regions_by_size
 from ycsbpy.databases.tikv.ingest.other_data import describe_danger_to_other_data
 from ycsbpy.databases.tikv.ingest.sst_client import why_store_is_too_old
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.diagnosis.scraper import fetch_store_settings
+from ycsbpy.databases.tikv.playground.server_config import size_in_bytes
 from ycsbpy.drivers.force import is_forced
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.wording import format_count

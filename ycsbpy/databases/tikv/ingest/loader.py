@@ -12,7 +12,11 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.errors import PD_UNREACHABLE_FAILURE, Failure, WriteOutcome
+from ycsbpy.databases.tikv.client.errors import PD_UNREACHABLE_FAILURE, Failure, WriteOutcome
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.pd_client import credentials
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.databases.tikv.ingest.key_ranges import find_records, first_key_of
 from ycsbpy.databases.tikv.ingest.sst_client import (
     IngestError,
@@ -21,11 +25,7 @@ from ycsbpy.databases.tikv.ingest.sst_client import (
     SstFile,
     pause_before_retry,
 )
-from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.pd_client import credentials
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.pre_split import split_at_keys
-from ycsbpy.databases.tikv.region_client import CallFailed
+from ycsbpy.databases.tikv.tables.pre_split import split_at_keys
 from ycsbpy.databases.tikv.txn.timestamps import TsoClient
 from ycsbpy.errors import ClusterError
 from ycsbpy.runner.blocking import run_in_thread_until_done

@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.tikv.catalog import METADATA_TABLE
-from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.pd_client import credentials
-from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.raw_client import RawKvClient
-from ycsbpy.databases.tikv.region_client import CallFailed
+from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.client.pd_client import credentials
+from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
+from ycsbpy.databases.tikv.client.raw_client import RawKvClient
+from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.drivers.rowcodec import table_range
 
 if TYPE_CHECKING:

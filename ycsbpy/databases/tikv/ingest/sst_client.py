@@ -23,16 +23,16 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import grpc
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, classify_grpc_status, classify_region_error
-from ycsbpy.databases.tikv.pd_directory import is_tiflash
-from ycsbpy.databases.tikv.region_client import connect
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome, classify_grpc_status, classify_region_error
+from ycsbpy.databases.tikv.client.pd_directory import is_tiflash
+from ycsbpy.databases.tikv.client.region_client import connect
 from ycsbpy.proto import import_sstpb_pb2 as import_sstpb
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 
-    from ycsbpy.databases.tikv.pd_directory import RegionPeers
+    from ycsbpy.databases.tikv.client.pd_directory import RegionPeers
     from ycsbpy.proto import metapb_pb2 as metapb
 
 RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8)

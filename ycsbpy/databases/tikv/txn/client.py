@@ -10,8 +10,8 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.errors import WriteOutcome
-from ycsbpy.databases.tikv.region_client import CallFailed, RegionClient
+from ycsbpy.databases.tikv.client.errors import WriteOutcome
+from ycsbpy.databases.tikv.client.region_client import CallFailed, RegionClient
 from ycsbpy.databases.tikv.txn.commit import CommitOptions, Committer
 from ycsbpy.databases.tikv.txn.locks import LockManager
 from ycsbpy.databases.tikv.txn.pessimistic import PessimisticLocks
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from ycsbpy.databases.tikv.keyspace import KeyCodec
-    from ycsbpy.databases.tikv.pd_client import PdClient
-    from ycsbpy.databases.tikv.pd_directory import PdDirectory
+    from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+    from ycsbpy.databases.tikv.client.pd_client import PdClient
+    from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
 
 
 class TxnClient:

@@ -17,9 +17,9 @@ import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.tikv.errors import LOST_RESPONSE_FAILURE, Failure, WriteOutcome, classify_key_error
-from ycsbpy.databases.tikv.lock_resolver import LockState
-from ycsbpy.databases.tikv.region_client import CallFailed, KeysSpanRegionsError, StoreRpc
+from ycsbpy.databases.tikv.client.errors import LOST_RESPONSE_FAILURE, Failure, WriteOutcome, classify_key_error
+from ycsbpy.databases.tikv.client.lock_resolver import LockState
+from ycsbpy.databases.tikv.client.region_client import CallFailed, KeysSpanRegionsError, StoreRpc
 from ycsbpy.databases.tikv.txn.locks import LockBackoff, lock_cleanup_deadline
 from ycsbpy.databases.tikv.txn.timestamps import add_ms
 from ycsbpy.drivers.access import WRITE_CONFLICT

@@ -10,14 +10,14 @@ import threading
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ycsbpy.databases.tikv.region_client import CallFailed
+from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Sequence
 
-    from ycsbpy.databases.tikv.lock_resolver import LockResolution
+    from ycsbpy.databases.tikv.client.lock_resolver import LockResolution
     from ycsbpy.databases.tikv.txn.client import TxnClient
 
 ResultT = TypeVar("ResultT")

@@ -17,16 +17,16 @@ from collections import OrderedDict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome, classify_key_error
-from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
-from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome, classify_key_error
+from ycsbpy.databases.tikv.client.lock_resolver import LockResolution, LockState
+from ycsbpy.databases.tikv.client.region_client import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, ms_between
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine, Iterable, Sequence
 
-    from ycsbpy.databases.tikv.region_client import RegionClient
+    from ycsbpy.databases.tikv.client.region_client import RegionClient
     from ycsbpy.databases.tikv.txn.timestamps import TsoClient
 
 _TXN_STATUS_CACHE_SIZE = 2048

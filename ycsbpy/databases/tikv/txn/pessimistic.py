@@ -13,8 +13,8 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
-from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome
+from ycsbpy.databases.tikv.client.region_client import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.commit import wait_for_locks
 from ycsbpy.databases.tikv.txn.locks import LockBackoff
 from ycsbpy.drivers import access

@@ -5,9 +5,9 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.tikv.errors import classify_key_error
-from ycsbpy.databases.tikv.lock_resolver import LockState
-from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS, CallFailed, StoreRpc
+from ycsbpy.databases.tikv.client.errors import classify_key_error
+from ycsbpy.databases.tikv.client.lock_resolver import LockState
+from ycsbpy.databases.tikv.client.region_client import MAX_SCAN_ROWS, CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.locks import LockBackoff
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 

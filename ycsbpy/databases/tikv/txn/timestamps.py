@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.databases.tikv.errors import Failure, WriteOutcome
-from ycsbpy.databases.tikv.pd_client import InFlightPdCalls
-from ycsbpy.databases.tikv.region_client import CallFailed, connect
+from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome
+from ycsbpy.databases.tikv.client.pd_client import InFlightPdCalls
+from ycsbpy.databases.tikv.client.region_client import CallFailed, connect
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.tikv.pd_client import PdClient
+    from ycsbpy.databases.tikv.client.pd_client import PdClient
 
 MAX_TS = 2**64 - 1
 """A timestamp later than any that PD can issue."""

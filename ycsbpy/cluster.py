@@ -1,0 +1,50 @@
+"""The public names for TiKV clusters: playgrounds, and the checks of replication and balance."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.tikv.playground.playground import Playground
+    from ycsbpy.databases.tikv.playground.topology import Display, Instance, Spec, Topology
+    from ycsbpy.observe.health import Verdict
+    from ycsbpy.observe.snapshot import Snapshot, StoreFacts
+    from ycsbpy.observe.verification import verify_balance, verify_replication
+    from ycsbpy.observe.waiting import VerificationResult
+
+__all__ = [
+    "Display",
+    "Instance",
+    "Playground",
+    "Snapshot",
+    "Spec",
+    "StoreFacts",
+    "Topology",
+    "Verdict",
+    "VerificationResult",
+    "verify_balance",
+    "verify_replication",
+]
+
+LAZY_EXPORTS = {
+    "Display": "ycsbpy.databases.tikv.playground.topology",
+    "Instance": "ycsbpy.databases.tikv.playground.topology",
+    "Playground": "ycsbpy.databases.tikv.playground.playground",
+    "Snapshot": "ycsbpy.observe.snapshot",
+    "Spec": "ycsbpy.databases.tikv.playground.topology",
+    "StoreFacts": "ycsbpy.observe.snapshot",
+    "Topology": "ycsbpy.databases.tikv.playground.topology",
+    "Verdict": "ycsbpy.observe.health",
+    "VerificationResult": "ycsbpy.observe.waiting",
+    "verify_balance": "ycsbpy.observe.verification",
+    "verify_replication": "ycsbpy.observe.verification",
+}
+
+
+def __getattr__(name: str) -> Any:
+    """Import a public name when it is first used. This keeps the start of the command line fast."""
+    if name not in LAZY_EXPORTS:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from importlib import import_module
+
+    return getattr(import_module(LAZY_EXPORTS[name]), name)

@@ -1,0 +1,1 @@
+"""What the native engine needs from Python: its size, lookups of Regions, and the resolution of locks."""

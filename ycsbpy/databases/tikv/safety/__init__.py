@@ -1,0 +1,1 @@
+"""Refuses or stops work that would harm a TiKV cluster or its other users."""
