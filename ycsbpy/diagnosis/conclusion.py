@@ -25,10 +25,11 @@ def diagnose_from_recorded_metrics(
 
     ``summary`` has the client's measurements. ``recorded`` has the server metrics that were collected during the phase.
     """
-    diagnose = own_diagnosis_for(recorded)
-    if diagnose is None:
-        from ycsbpy.diagnosis.server_diagnosis import diagnose_server as diagnose
-    return diagnose(summary, recorded, covers_all_shards=covers_all_shards)
+    if (diagnose := own_diagnosis_for(recorded)) is not None:
+        return diagnose(summary, recorded, covers_all_shards=covers_all_shards)
+    from ycsbpy.diagnosis.server_diagnosis import diagnose_server
+
+    return diagnose_server(summary, recorded, covers_all_shards=covers_all_shards)
 
 
 def metrics_of_merged_shards(merged: Summary, shards: Collection[Summary], *, is_expected: bool) -> Diagnosis | None:
