@@ -1,7 +1,7 @@
 """Checks that the native engine and the Python drivers interpret errors in the same way.
 
-The test compares ``ext/tikv/regions/retry_verdict.hpp`` with ``ycsbpy/databases/tikv/client/errors.py`` for every kind of
-region error, alone and with others, and for the messages of stores.
+The test compares ``ext/tikv/regions/retry_verdict.hpp`` with ``ycsbpy/databases/tikv/client/errors.py`` for every
+kind of region error, alone and with others, and for the messages of stores.
 """
 
 from __future__ import annotations
