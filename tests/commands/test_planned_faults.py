@@ -6,8 +6,8 @@ from itertools import pairwise
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
-from ycsbpy.commands import chaos
-from ycsbpy.commands.chaos import Fault, FaultInjector, generate_fault_schedule
+from ycsbpy.databases.tikv import chaos
+from ycsbpy.databases.tikv.chaos import Fault, FaultInjector, generate_fault_schedule
 from ycsbpy.databases.tikv.client.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.observe.pd_http import PdHttp

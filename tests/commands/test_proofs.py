@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import reportkit
 
-from ycsbpy.commands.chaos import run_consistency_checks
 from ycsbpy.conclusion.report import conclude
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.databases.tikv.chaos import run_consistency_checks
 from ycsbpy.errors import ClusterError, DataIntegrityError, UsageError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.facts import Limits, with_facts

@@ -10,16 +10,16 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.commands.chaos import (
+from ycsbpy.commands.chaos_scenario import run_checks_after_recovery, validate_chaos_scenario
+from ycsbpy.commands.verify_economy import verify_total_balance
+from ycsbpy.commands.verify_history import check_linearizability
+from ycsbpy.config import load_config
+from ycsbpy.databases.tikv.chaos import (
     generate_fault_schedule,
     inject_faults,
     run_consistency_checks,
     run_jobs_under_faults,
 )
-from ycsbpy.commands.chaos_scenario import run_checks_after_recovery, validate_chaos_scenario
-from ycsbpy.commands.verify_economy import verify_total_balance
-from ycsbpy.commands.verify_history import check_linearizability
-from ycsbpy.config import load_config
 from ycsbpy.databases.tikv.client.keyspace import KeyCodec
 from ycsbpy.databases.tikv.playground.playground import Playground
 from ycsbpy.errors import ClusterError

@@ -6,9 +6,9 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.chaos import run_consistency_checks
 from ycsbpy.commands.verify_data import verify_workload_invariants
 from ycsbpy.config import Rank
+from ycsbpy.databases.tikv.chaos import run_consistency_checks
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import is_error_from_python_exception

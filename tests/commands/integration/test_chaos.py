@@ -48,8 +48,8 @@ def test_raw_calls_are_checked_too(tmp_path: Path) -> None:
 
 @pytest.mark.long
 def test_a_run_without_a_fault_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ycsbpy.commands.chaos._FAULT_KINDS", ("cut connections",))
-    monkeypatch.setattr("ycsbpy.commands.chaos.cut_connections", lambda _: 0)
+    monkeypatch.setattr("ycsbpy.databases.tikv.chaos._FAULT_KINDS", ("cut connections",))
+    monkeypatch.setattr("ycsbpy.databases.tikv.chaos.cut_connections", lambda _: 0)
     flags = ["--backend", "minicluster", "--seconds", "5", "--records", "20", "--threads", "2"]
     result = CliRunner().invoke(app, ["chaos", *flags, "--json", str(tmp_path / "report.json")])
     assert result.exit_code == 1, result.output
