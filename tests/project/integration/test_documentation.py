@@ -117,7 +117,7 @@ NOT_RUN = {
     "ycsbpy walk --more-records 100000 --region-split-size 4MB --report walk.html":
         "a minute by itself; tests/commands/integration/test_walk.py walks with fewer records",
     "ycsbpy playground                                     # three stores, until Ctrl-C":
-        "it does not end; tests/cluster/integration/test_playground.py ends it by Ctrl-C",
+        "it does not end; tests/databases/tikv/playground/integration/test_playground.py ends it by Ctrl-C",
     "ycsbpy chaos --backend minicluster                # one minute on the embedded cluster":
         "tests/commands/integration/test_chaos.py runs it for a shorter time",
     "ycsbpy chaos --transactions                       # the same with transactions":

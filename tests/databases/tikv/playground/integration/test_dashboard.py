@@ -28,7 +28,7 @@ from ycsbpy.processes.child import python_environment
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-GRAFANA = Path(__file__).parents[3] / "docs" / "grafana" / "playground-overview.json"
+GRAFANA = Path(__file__).parents[5] / "docs" / "grafana" / "playground-overview.json"
 
 
 @pytest.fixture(scope="module")
