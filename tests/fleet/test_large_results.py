@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 import reportkit
 
+from ycsbpy.conclusion.phase import with_recovery_stats
 from ycsbpy.conclusion.report import conclude
 from ycsbpy.config.shard import Shard
 from ycsbpy.databases.tikv.diagnosis.conclusion import diagnose
@@ -14,7 +15,6 @@ from ycsbpy.measure.count_types import ClientLoad, LoadGenerator
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.measure.windows import Window, WindowLog
-from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.terminal.result_view import ResultView, as_text
 

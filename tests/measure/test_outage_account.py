@@ -8,6 +8,7 @@ from concluding import concluded, with_commands
 from simulated_timelines import ORIGIN_S, SECOND, TimeLine, command, counts_of, queue, record
 
 import ycsbpy
+from ycsbpy.conclusion.phase import with_recovery_stats
 from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.events import ClusterEvent
@@ -18,7 +19,6 @@ from ycsbpy.measure.outages.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.server_info import ServerCounters
 from ycsbpy.measure.windows import StoreWindow
-from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import TOTAL, OpKind, Outcome
 from ycsbpy.report.formatting.impacts import build_period_table, describe_cost
 

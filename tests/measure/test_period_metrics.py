@@ -10,11 +10,11 @@ from concluding import concluded
 from simulated_timelines import ORIGIN_S, SECOND, command, noisy_sleep, queue, shows_a_cost
 
 import ycsbpy
+from ycsbpy.conclusion.phase import with_recovery_stats
 from ycsbpy.measure.diagnosis import Diagnosis, Finding
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective, PeriodObjective, resolve_slo_operations
 from ycsbpy.measure.outages.period_metrics import judge_period, measure_impacts
-from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.report.formatting.impacts import build_period_table
 from ycsbpy.report.page.impact_section import render_impacts
 from ycsbpy.report.summary_json import summary_from_json, summary_to_json

@@ -9,13 +9,13 @@ import pytest
 import reportkit
 
 from ycsbpy._native.recording import LatencyCounts
+from ycsbpy.conclusion.phase import with_recovery_stats
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.outages.recovery import measure_recovery
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.windows import Window, WindowSeries
-from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.report.legacy import mark_recoveries_in_legacy_report
 
 if TYPE_CHECKING:

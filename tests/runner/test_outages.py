@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 from concluding import run_phase
 
+from ycsbpy.conclusion.phase import with_recovery_stats
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
@@ -14,7 +15,6 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.measure.count_types import Accounting, Attempts, ErrorCount
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.observe.events import with_recovery_stats
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import PhaseMonitor

@@ -6,17 +6,22 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.conclusion.lost_writes import probe_problems
+from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.measure.diagnosis import FEW_CLIENTS
 from ycsbpy.measure.facts import facts_of
+from ycsbpy.measure.impacts import MIN_DELAY_NS
 from ycsbpy.measure.outages.stalls import total_stall_ns
 from ycsbpy.measure.problems import worst_first
-from ycsbpy.observe.events import with_recovery_stats
+from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.report.document import job_facts_of
 from ycsbpy.runner.run_problems import find_problems, find_script_errors
 from ycsbpy.runner.stop import KILLED
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ycsbpy.measure.diagnosis import Diagnosis
+    from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
@@ -68,3 +73,35 @@ def _diagnose(summary: Summary) -> Diagnosis | None:
     except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
         return replace(recorded, gap=f"the diagnosis failed: {type(error).__name__}: {error}")
     return replace(diagnosis, _store_cost={}) if facts.do_metrics_include_warmup else diagnosis
+
+
+def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
+    """Add to a phase's summary what its outages and changes of stores have cost, and its first recovery.
+
+    Transaction conflicts and exceptions in a scenario's code do not count as failures here.
+    """
+    harmless = sum(
+        count.count
+        for count in summary.errors
+        if count.outcome == Outcome.FAILED.name
+        and (
+            count.error in CONFLICT_ERRORS
+            or (count.kind in summary.calls and is_error_from_python_exception(count.error))
+        )
+    )
+    bad = summary.accounting.failed + summary.accounting.unknown - harmless
+    has_fault = bad or any(event.kind == "lost" for event in events)
+    has_delay = any(part.service.max_ns > MIN_DELAY_NS for part in summary.series.values())
+    if not (has_fault or has_delay or summary.impacts):
+        return summary  # without reading all windows
+    from ycsbpy.measure.outages.detection import with_impacts
+    from ycsbpy.measure.outages.period_metrics import has_one_rate
+    from ycsbpy.measure.outages.recovery import measure_recovery
+
+    summary, is_steady = with_impacts(summary, events, has_conflicts=harmless > 0), has_one_rate(summary)
+    if not has_fault:
+        return summary
+    recovery = measure_recovery(
+        summary.windows, summary.started_wall_ns, events, harmless, is_steady=is_steady, impacts=summary.impacts
+    )
+    return replace(summary, recovery=recovery)

@@ -16,14 +16,11 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.impacts import MIN_DELAY_NS
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT
-from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -44,38 +41,6 @@ _REGIONS_READ_PER_QUIET_POLL = 100
 """While nothing seems to change, the Regions are read after one poll of the stores for each this many Regions. This
 finds changes that cancel out in the stores' counts."""
 _RECENT_EVENT_COUNT = 3
-
-
-def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
-    """Add to a phase's summary what its outages and changes of stores have cost, and its first recovery.
-
-    Transaction conflicts and exceptions in a scenario's code do not count as failures here.
-    """
-    harmless = sum(
-        count.count
-        for count in summary.errors
-        if count.outcome == Outcome.FAILED.name
-        and (
-            count.error in CONFLICT_ERRORS
-            or (count.kind in summary.calls and is_error_from_python_exception(count.error))
-        )
-    )
-    bad = summary.accounting.failed + summary.accounting.unknown - harmless
-    has_fault = bad or any(event.kind == "lost" for event in events)
-    has_delay = any(part.service.max_ns > MIN_DELAY_NS for part in summary.series.values())
-    if not (has_fault or has_delay or summary.impacts):
-        return summary  # without reading all windows
-    from ycsbpy.measure.outages.detection import with_impacts
-    from ycsbpy.measure.outages.period_metrics import has_one_rate
-    from ycsbpy.measure.outages.recovery import measure_recovery
-
-    summary, is_steady = with_impacts(summary, events, has_conflicts=harmless > 0), has_one_rate(summary)
-    if not has_fault:
-        return summary
-    recovery = measure_recovery(
-        summary.windows, summary.started_wall_ns, events, harmless, is_steady=is_steady, impacts=summary.impacts
-    )
-    return replace(summary, recovery=recovery)
 
 
 def with_ddl_job_events(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> list[ClusterEvent]:
