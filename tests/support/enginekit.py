@@ -12,8 +12,7 @@ from ycsbpy._native.workload import PHASE_LOAD, OperationSource
 from ycsbpy.config import TikvSettings, WorkloadSettings, make_config
 from ycsbpy.databases.tikv.client.keyspace import KeyCodec
 from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.native.lock_dispatcher import LockRequestDispatcher
-from ycsbpy.databases.tikv.native.lookups import PdLookupThread
+from ycsbpy.databases.tikv.native.engine import LockRequestDispatcher, PdLookupThread
 
 if TYPE_CHECKING:
     from ycsbpy.databases.tikv.client.lock_resolver import LockResolver

@@ -20,7 +20,7 @@ from ycsbpy.databases.tikv.find_cluster import Cluster
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.safety import disk_space
 from ycsbpy.databases.tikv.safety import txn_detection as signs
-from ycsbpy.databases.tikv.safety.disk_reserve import ReservedDiskSpace, compute_reserved_disk_space
+from ycsbpy.databases.tikv.safety.disk_space import ReservedDiskSpace, compute_reserved_disk_space
 from ycsbpy.databases.tikv.safety.guard import ClusterSafetyChecker
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.table_queries import is_table_empty, query_table

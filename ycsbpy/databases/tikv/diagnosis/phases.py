@@ -16,10 +16,10 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import MASK, masked
 from ycsbpy.databases.tikv.diagnosis import scraper
 from ycsbpy.databases.tikv.diagnosis.key_heatmap import KeySamples
-from ycsbpy.databases.tikv.diagnosis.store_setup import summarize_store_settings
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.store_info import stores_from_json
+from ycsbpy.measure.server_info import DatabaseSetup
+from ycsbpy.measure.store_info import stores_from_json, summarize_stores
 from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
 
 if TYPE_CHECKING:
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.measure.progress import PhaseProgress
-    from ycsbpy.measure.server_info import DatabaseSetup
     from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
@@ -35,6 +34,15 @@ if TYPE_CHECKING:
 _SCRAPER_START_DELAY_S = 0.5
 """How long a phase must run before the scraper is started. If the phase ends sooner, the stores are read only once."""
 _SCRAPER_TIMEOUT_S = 5.0
+_SYNC_LOG_SETTING = "raftstore.sync-log"
+"""The setting that can disable Raft log syncs. Only embedded stores and TiKV before 5.0 have it; later ones always
+sync."""
+_REPORTED_SETTINGS = (
+    "stores",
+    "storage.block-cache.capacity",
+    "raftstore.store-pool-size",
+    "raftstore.apply-pool-size",
+)
 
 
 async def watch_stores(
@@ -160,3 +168,16 @@ def _without_secrets(stores: Sequence[Store]) -> list[Store]:
         return {name: redact(name, value) for name, value in values.items()}
 
     return [replace(store, config=redact_all(store.config), labels=redact_all(store.labels)) for store in stores]
+
+
+def summarize_store_settings(stores: Sequence[Store], wanted_replicas: int) -> DatabaseSetup | None:
+    """Summarise the stores' durability and main settings. ``wanted_replicas`` is PD's configured voters per Region."""
+    if not stores:
+        return None
+    info, replicas = summarize_stores(stores), min(wanted_replicas, len(stores))
+    syncs = None
+    if any(store.config for store in stores):
+        syncs = all(store.config.get(_SYNC_LOG_SETTING) != "false" for store in stores)
+    write_settings = {name: info[name] for name in (_SYNC_LOG_SETTING,) if name in info}
+    settings = {name: info[name] for name in _REPORTED_SETTINGS if name in info}
+    return DatabaseSetup(syncs, replicas // 2 + 1 if replicas else 0, replicas, write_settings, settings)

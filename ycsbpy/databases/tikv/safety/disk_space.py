@@ -1,18 +1,18 @@
-"""Stops a load before it fills the stores' disks, and rejects a job that writes if the stores are already full."""
+"""Stops a load before it fills the stores' disks, and rejects a job that writes if the stores are already full.
+
+Each store reserves some space. With less free space than that, it rejects transactions, and with less than half of it,
+all writes.
+"""
 
 from __future__ import annotations
 
 import asyncio
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.tikv.safety.disk_reserve import (
-    MIN_RESERVE_FRACTION,
-    NO_RESERVED_SPACE,
-    ReservedDiskSpace,
-    compute_reserved_disk_space,
-    fetch_reserved_disk_space,
-)
+from ycsbpy.databases.tikv.diagnosis.scraper import fetch_store_settings
+from ycsbpy.databases.tikv.playground.server_config import GIB, size_in_bytes
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Mapping, Sequence
 
     from ycsbpy.config import TikvSettings
+    from ycsbpy.config.tls import TlsFiles
     from ycsbpy.databases.tikv.client.pd_directory import Disk, PdDirectory
     from ycsbpy.databases.tikv.safety.guard import ClusterSafetyChecker
     from ycsbpy.jobs.running_job import RunningJob
@@ -46,6 +47,11 @@ _WRITE_AMPLIFICATION = 2
 _MAX_STORES_POLLED_PER_SECOND = 20
 _DEFAULT_REPLICAS = 3
 _DISK_FULL_ADVICE = "add space, or restart the stores with a smaller storage.reserve-space"
+MIN_RESERVE_FRACTION = 0.05
+"""The minimum fraction of its disk that a TiKV store keeps free, unless ``storage.reserve-space`` is 0."""
+_DEFAULT_RESERVE_BYTES = 5 * GIB
+_HTTP_TIMEOUT_S = 2.0
+_MAX_CONCURRENT_REQUESTS = 32
 
 
 class DiskSpaceMonitor(NullObserver):
@@ -233,3 +239,41 @@ async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskSp
 
 def _format_free_space(disk: Disk) -> str:
     return f"store {disk.store} has {format_bytes(disk.available)} of {format_bytes(disk.capacity)} free"
+
+
+class ReservedDiskSpace(NamedTuple):
+    """The number of bytes that a TiKV store keeps free on its disk, and the setting or rule that determines this
+    number."""
+
+    reserved_bytes: int
+    source_description: str = "storage.reserve-space"
+
+    def min_free_bytes_for_writes(self, *, is_txn: bool) -> int:
+        """Return the free space at or below which the store rejects transactional or raw writes."""
+        return self.reserved_bytes if is_txn else self.reserved_bytes // 2
+
+
+NO_RESERVED_SPACE = ReservedDiskSpace(0)
+
+
+def compute_reserved_disk_space(disk: Disk, setting: str = "") -> ReservedDiskSpace:
+    """Compute how much disk space a TiKV store keeps free. ``setting`` is the store's ``storage.reserve-space``; if it
+    is empty, TiKV's default is assumed."""
+    size, minimum = size_in_bytes(setting), int(disk.capacity * MIN_RESERVE_FRACTION)
+    if size is None:
+        return ReservedDiskSpace(max(_DEFAULT_RESERVE_BYTES, minimum), "assuming the default of storage.reserve-space")
+    if 0 < size < minimum:
+        return ReservedDiskSpace(minimum, "5 % of its capacity")
+    return ReservedDiskSpace(size)
+
+
+def fetch_reserved_disk_space(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, ReservedDiskSpace]:
+    """Return how much disk space each TiKV store keeps free (``storage.reserve-space``), by store ID. The setting is
+    read from each store's HTTP status port."""
+
+    def fetch(disk: Disk) -> ReservedDiskSpace:
+        settings = fetch_store_settings(disk.address, disk.status_address, tls, _HTTP_TIMEOUT_S)
+        return compute_reserved_disk_space(disk, settings.get("storage.reserve-space", ""))
+
+    with ThreadPoolExecutor(_MAX_CONCURRENT_REQUESTS) as pool:
+        return dict(zip((disk.store for disk in disks), pool.map(fetch, disks), strict=True))
