@@ -1,4 +1,8 @@
-"""Manages a sweep's output folder. For ``--resume``, a run is done once its report exists."""
+"""Manages a sweep's output folder. For ``--resume``, a run is done once its report exists.
+
+If changed settings prevent that, their old values are read from a saved report, because the sweep's state file has
+only their checksum.
+"""
 
 from __future__ import annotations
 
@@ -7,29 +11,39 @@ import os
 import secrets
 import time
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.changed_settings import describe_changed_settings
 from ycsbpy.experiment.legacy import legacy_settings_checksums
 from ycsbpy.experiment.plan import SweepRun
 from ycsbpy.jobs.job_files import input_files, measurement_output_files
+from ycsbpy.report.document import read_document
 from ycsbpy.report.files import check_writable
+from ycsbpy.report.run_extract import TURNS_ENTRY
 from ycsbpy.report.storage.overwrite_checks import (
     SWEEP_STATE_FILE_LABEL,
     attach_description_to_paths,
     check_no_overwrites,
 )
 from ycsbpy.report.sweep.state import CSV_FILE, FUNCTIONS_FILE, HTML_REPORT_FILE, STATE_FILE, PlannedVariant, SweepState
+from ycsbpy.report.sweep.turn_totals import TurnTotals
+from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
+from ycsbpy.scenario.config import upgrade_legacy_settings
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.tables.metadata.manifest import Manifest, is_set_by_user
 from ycsbpy.wording import format_command, format_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ycsbpy.experiment.plan import SweepCase, SweepPlan
+    from ycsbpy.report.document import Document
+
+_MAX_VALUES_SHOWN = 3
+_MAX_VALUE_CHARS = 40
 
 
 class SweepFolder:
@@ -80,7 +94,7 @@ class SweepFolder:
             ):
                 raise _settings_changed_error(
                     path / run.report_file_name,
-                    describe_changed_settings(path / run.report_file_name, stored, run.case, plan),
+                    _describe_changed_settings(path / run.report_file_name, stored, run.case, plan),
                     advice,
                 )
         if STATE_FILE not in files and (found := sorted(files & {CSV_FILE, HTML_REPORT_FILE})):
@@ -188,3 +202,88 @@ def _translate_os_errors(path: Path) -> Iterator[None]:
         yield
     except OSError as error:
         raise UsageError(f"{printable(str(path))}: cannot be the folder of a sweep: {error.strerror}") from error
+
+
+def _describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan: SweepPlan) -> str:
+    """Describe how the current settings differ from those in a saved report: ``fieldlength was 100 and is 10 now``.
+
+    ``checksum`` is the checksum of the earlier settings, from ``sweep.json``. Return an empty string if the report is
+    unreadable or shows no difference.
+    """
+    try:
+        document = read_document(str(report))
+    except UsageError:
+        return ""
+    before, now = upgrade_legacy_settings(document.everything), case.config.everything()
+    if document.database != case.database:
+        return _format_setting_change("the database", document.database, case.database)
+    if change := _describe_changed_mode(document, plan):
+        return change
+    if before.get("workload") != now["workload"]:
+        return _format_setting_change("workload", before.get("workload", ""), now["workload"])
+    if before.get(CHECKSUM_PROPERTY) != now.get(CHECKSUM_PROPERTY):
+        return "the scenario's file has changed"
+    return _describe_changed_properties(document, checksum, case, plan)
+
+
+def _describe_changed_mode(document: Document, plan: SweepPlan) -> str:
+    totals = None
+    with suppress(ValueError):
+        totals = TurnTotals.read(document)
+    modes = {
+        "--interleave": (TURNS_ENTRY in document.environment, plan.options.interleave),
+        "--functions": (bool(totals and totals.samples), plan.options.functions),
+        "--capacity": (document.command == "capacity", plan.options.capacity),
+    }
+    for flag, (was_set, is_set) in modes.items():
+        if was_set != is_set:
+            return f"it was made {'with' if was_set else 'without'} {flag}"
+    if totals and totals.has_cut_turns:
+        return "version 0.12.0 made it, whose turns did not wait for their responses"
+    return ""
+
+
+def _describe_changed_properties(document: Document, checksum: str, case: SweepCase, plan: SweepPlan) -> str:
+    before, now = upgrade_legacy_settings(document.everything), case.config.everything()
+    names = dict.fromkeys([*case.non_default_settings, *document.config, "operationcount"])
+    differing = [name for name in names if before.get(name, "") != now.get(name, "")]
+    if before.get("label") == case.name and not now["label"]:
+        differing = [name for name in differing if name != "label"]
+    doubtful = [name for name in differing if _may_be_set_by_sweep(name, document, case)]
+    certain = [name for name in differing if name not in doubtful]
+    for name in doubtful:
+        with suppress(UsageError):
+            earlier = replace(case, config=case.config.with_value(name, before.get(name, ""), "its report"))
+            if plan.hash_case_settings(earlier) == checksum:
+                certain = [name]
+    if certain:
+        texts = [
+            _format_setting_change(name, before.get(name, ""), now.get(name, ""))
+            for name in certain[:_MAX_VALUES_SHOWN]
+        ]
+        if rest := certain[_MAX_VALUES_SHOWN:]:
+            texts.append(f"also {printable(', '.join(rest))}")
+        return "; ".join(texts)
+    if case.hashes_of_secret_settings:  # reports do not record secrets or these flags
+        doubtful.append("a varied secret")
+    if plan.options.server:
+        doubtful.append("--server")
+    if plan.options.capacity:
+        doubtful += ["--minutes", "--max-rate"]
+    return f"{' or '.join(doubtful)} has changed" if doubtful else ""
+
+
+def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool:
+    """Return whether ycsbpy may have filled in this setting automatically. If so, a changed value need not come from
+    the user."""
+    if name == "table":
+        return document.everything.get(name, "").startswith("sweep_")
+    if name in ("tikv.pd", "native.threads", "seed"):
+        return not case.config.value(name)
+    manifest = Manifest.from_config(case.config)
+    return name in {*manifest.properties, *manifest.properties_for_load_phase} and not is_set_by_user(case.config, name)
+
+
+def _format_setting_change(name: str, before: str, now: str) -> str:
+    before, now = (printable(text, _MAX_VALUE_CHARS) or "unset" for text in (before, now))
+    return f"{printable(name)} was {before} and is {now} now"

@@ -13,12 +13,14 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, suppress
 from functools import partial
 from typing import IO, TYPE_CHECKING, cast
 
+from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError
-from ycsbpy.fleet.error_output import ErrorOutput
 from ycsbpy.fleet.worker_process import FRAME_HEADER
 from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.processes.open_files import raise_file_limit
@@ -37,6 +39,12 @@ _PRELOAD_MODULES = ("ycsbpy.runner.engine",)
 """Lazily imported modules that the first worker imports before it forks, so that all workers share them."""
 _PRELOAD_PACKAGES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.", "ycsbpy.tables.")
 """The packages that worker processes preload. Only modules that the parent has already imported are preloaded."""
+
+_MAX_LINE_BYTES = 1 << 16
+_MAX_CAUSE_CHARS = 300
+_LAST_OUTPUT_TIMEOUT_S = 1.0
+_CRASH_HEADINGS = ("panic: ", "fatal error: ", "SIGSEGV: ", "SIGBUS: ", "SIGABRT: ")
+"""How Go begins the line that names the cause of a crash. The stacks follow it."""
 
 
 @asynccontextmanager
@@ -57,7 +65,7 @@ async def start_local_workers(
                     (stack.enter_context(parent_end), worker_ends.enter_context(worker_end))
                     for parent_end, worker_end in (socket.socketpair() for _ in range(count))
                 ]
-                output = ErrorOutput() if isolated_name else None
+                output = _ErrorOutput() if isolated_name else None
                 sockets = [worker_end.fileno() for _, worker_end in pairs]
                 stderr = None if output is None else worker_ends.enter_context(output.pipe)
                 first = _start_worker_that_forks_others(sockets, stderr, plugin)
@@ -164,3 +172,36 @@ class _SocketLink(WorkerLink, asyncio.Protocol):
                 self.on_message(message)
             else:
                 return
+
+
+class _ErrorOutput:
+    """Copies a worker's standard error with secrets masked, and keeps the line that may explain its end."""
+
+    def __init__(self) -> None:
+        reading, writing = os.pipe()
+        self.pipe = os.fdopen(writing, "wb")
+        """The worker's end, which the caller closes once the worker has it."""
+        self._last_line = self._crash = ""
+        self._thread = threading.Thread(target=self._copy, args=(reading,), name="worker's output", daemon=True)
+        self._thread.start()
+
+    def _copy(self, fd: int) -> None:
+        with os.fdopen(fd, "rb") as pipe:
+            while data := pipe.readline(_MAX_LINE_BYTES):
+                line = sanitize_for_output(data.decode(errors="replace").rstrip("\r\n"))
+                self._last_line = line.strip() or self._last_line
+                if line.startswith(_CRASH_HEADINGS):
+                    self._crash = line
+                with suppress(OSError, ValueError, AttributeError):  # our standard error is closed
+                    sys.stderr.write(f"{line}\n")
+
+    def describe_end(self, process: subprocess.Popen[bytes]) -> str:
+        """Wait for the last output of a worker that has ended, and say why it has."""
+        self._thread.join(_LAST_OUTPUT_TIMEOUT_S)
+        how = "its process has ended"
+        with suppress(subprocess.TimeoutExpired):
+            exit_code = process.wait(_LAST_OUTPUT_TIMEOUT_S)
+            how += f" with exit code {exit_code}" if exit_code >= 0 else f" ({signal.strsignal(-exit_code)})"
+        if self._crash:
+            return f"{how}: {printable(self._crash, _MAX_CAUSE_CHARS)}"
+        return f"{how}; its last output: {printable(self._last_line, _MAX_CAUSE_CHARS)}" if self._last_line else how

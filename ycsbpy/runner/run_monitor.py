@@ -3,6 +3,7 @@ error."""
 
 from __future__ import annotations
 
+import math
 import threading
 from collections import Counter
 from typing import TYPE_CHECKING
@@ -12,6 +13,7 @@ from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.measure.script_errors import SCRIPT_ERROR_RATE_TO_ABORT_RUN
 from ycsbpy.measure.summary import LostStore
 from ycsbpy.ops import Phase
 from ycsbpy.runner.run_problems import (
@@ -23,7 +25,6 @@ from ycsbpy.runner.run_problems import (
     stall_timeout_s,
     suspected_script_errors,
 )
-from ycsbpy.runner.script_error_watch import UserScriptBugDetector
 from ycsbpy.runner.stop import INTERRUPT, LOW_DISK, MISSING_RECORDS, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count
 
@@ -33,10 +34,11 @@ if TYPE_CHECKING:
     from ycsbpy.measure.count_types import Attempts, ErrorCount
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.script_error_watch import InFlightOperationsGetter
     from ycsbpy.runner.stop import StopSignal
 
     UnreachableStoresFinder = Callable[[], Sequence[tuple[int, str]]]
+
+    InFlightOperationsGetter = Callable[[], Mapping[object, str]]
 
 MIN_OPS_TO_DETECT_MISSING_DATA = 100
 """The number of operations after which the fraction of missing records is checked."""
@@ -79,7 +81,7 @@ class PhaseMonitor:
         self._stop = stop
         self._observer = observer
         self._reported_kinds: set[str] = set()
-        self._script_errors = UserScriptBugDetector(in_flight, is_load=plan.phase == Phase.LOAD)
+        self._script_errors = _UserScriptBugDetector(in_flight, is_load=plan.phase == Phase.LOAD)
         self._stores = _StoreOutages(observer)
         self._probe = None if unreachable is None else _ReachabilityProbe(unreachable)
         self._began_ns = self._last_success_ns = self._last_poll_ns = now_ns
@@ -286,3 +288,40 @@ def _unreachable_store_problem(store: LostStore, now_ns: int, was_or_has_been: s
     operations = f"{format_count(store.operations, 'operation')} affected"
     text = f"store {store.store_id} at {store.address} {was_or_has_been} unreachable for {seconds:.0f} s; {operations}"
     return make_problem(ProblemKind.STORE_UNREACHABLE, text, subject=store.address)
+
+
+class _UserScriptBugDetector:
+    """Decides whether to abort a phase because a bug in the user's script makes operations fail. The callback
+    ``in_flight`` returns the running operations and their names.
+
+    To avoid false alarms, operations that are still running are assumed to succeed. Failures tend to finish first, so
+    counting only finished operations would overstate the failure rate.
+    """
+
+    def __init__(self, in_flight: InFlightOperationsGetter, *, is_load: bool) -> None:
+        self._in_flight = in_flight
+        self._is_load = is_load
+        self._calls_to_wait_for: dict[str, set[object]] = {}
+        """For each always-failing operation, the calls that were in flight when its failures were first seen. These
+        calls could still succeed, so they must finish before the phase is stopped."""
+
+    def should_stop(self, failures: Mapping[str, int], begun: int, min_failures: int) -> bool:
+        """Whether to abort the phase because of bugs in the user's script.
+
+        Aborting takes at least ``min_failures`` failures. Except during data loading, the failures must also be a
+        significant fraction of all operations.
+
+        - ``failures``: the failure count of each script function that has never succeeded.
+        - ``begun``: the number of operations started.
+        """
+        in_flight, failed = self._in_flight(), 0
+        for name, count in failures.items():
+            running = {operation for operation, its_name in in_flight.items() if its_name == name}
+            if running.isdisjoint(self._calls_to_wait_for.setdefault(name, running)):
+                failed += count
+        if self._is_load:
+            return failed >= min_failures
+        # In a small sample, a rare operation can exceed the threshold by chance. The margin is over 4 standard
+        # deviations.
+        beyond_chance = SCRIPT_ERROR_RATE_TO_ABORT_RUN / 2 * begun + math.sqrt(begun)
+        return failed >= max(min_failures, SCRIPT_ERROR_RATE_TO_ABORT_RUN * begun, beyond_chance)

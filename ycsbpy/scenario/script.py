@@ -1,29 +1,39 @@
-"""Loads a scenario or a ``Workload`` class from its Python file."""
+"""Loads a scenario or a ``Workload`` class from its Python file.
+
+It reads that file like any other text file, although Python refuses UTF-16.
+"""
 
 from __future__ import annotations
 
 import inspect
+import io
+import linecache
 import threading
+import tokenize
+from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from hashlib import blake2b
+from importlib.util import decode_source
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, NamedTuple, cast
 
 from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, builtin_scenario_paths
+from ycsbpy.config.input_files import MIB, is_utf8, read_text
 from ycsbpy.config.user_code import format_error_with_location, hint_if_not_utf8
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.module_isolation import ScenarioModules
-from ycsbpy.scenario.python_source import read_python_source, register_source_lines
 from ycsbpy.wording import format_command
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import AsyncUserFunction
+
+_MAX_FILE_SIZE = 16 * MIB
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,12 +59,12 @@ class ScenarioSourceFile:
         except (OSError, RuntimeError, ValueError) as error:
             hint = f"; for the built-in scenario, write {Path(name).stem}" if Path(name).stem in builtin_paths else ""
             raise UsageError(f"{printable(name)}: {getattr(error, 'strerror', None) or error}{hint}") from None
-        source = read_python_source(path, printable(name))
+        source = _read_python_source(path, printable(name))
         with _script_cache_lock:
             loaded = _loaded_scripts.get((str(path), source))
             if loaded is None or loaded.modules.have_files_changed():
                 loaded = _loaded_scripts[str(path), source] = _execute_script(str(path), source)
-            register_source_lines(str(path), source)  # another version may have run since
+            _register_source_lines(str(path), source)  # another version may have run since
         return cls(str(path), source, loaded.modules.checksum)
 
     @property
@@ -122,7 +132,7 @@ def _execute_script(file: str, source: bytes) -> _LoadedScript:
     loading = _is_executing_script.set(True)
     try:
         code = compile(source, file, "exec", dont_inherit=True, optimize=0)  # checks need assert
-        register_source_lines(file, source)
+        _register_source_lines(file, source)
         with modules.isolate_imports(module):
             exec(code, vars(module))  # noqa: S102  the user has named this file
     except SyntaxError as error:
@@ -165,3 +175,30 @@ def source_location_of(function: AsyncUserFunction) -> str:
     """Return where a function is defined, such as ``files.py:12``."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return f"{Path(code.co_filename).name}:{code.co_firstlineno}" if code else repr(function)
+
+
+def _read_python_source(path: Path, display_name: str) -> bytes:
+    """Return the source code in a form that ``compile`` accepts. Raises ``UsageError``.
+
+    Bytes that are not UTF-8 are replaced in comments. Elsewhere they stay, and Python refuses them unless the file
+    declares its encoding.
+    """
+    text = read_text(path, _MAX_FILE_SIZE, display_name, decompress=False)
+    return (text if is_utf8(text) else _with_valid_comments(text)).encode(errors="surrogateescape")
+
+
+def _register_source_lines(file: str, source: bytes) -> None:
+    """Give a file's source code to ``inspect`` and to tracebacks, which may be unable to decode the file itself."""
+    lines = io.StringIO(decode_source(source)).readlines()
+    linecache.cache[file] = len(source), None, lines, file
+
+
+def _with_valid_comments(text: str) -> str:
+    lines = text.split("\n")
+    valid = text.encode(errors="replace").decode()  # each character keeps its position
+    with suppress(SyntaxError, tokenize.TokenError):  # the compiler has the better message
+        for token in tokenize.generate_tokens(io.StringIO(valid).readline):
+            if token.type == tokenize.COMMENT:
+                number, column = token.start
+                lines[number - 1] = lines[number - 1][:column] + token.string
+    return "\n".join(lines)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ycsbpy.databases.mysql.passwords import scramble_native_password, scramble_sha2_password
+from ycsbpy.databases.mysql.login import scramble_native_password, scramble_sha2_password
 
 auth = pytest.importorskip("asyncmy.auth")
 

@@ -1,14 +1,17 @@
-"""Reads a JDBC URL, with the options of MySQL's, MariaDB's and PostgreSQL's JDBC drivers."""
+"""Reads a JDBC URL, with the options of MySQL's, MariaDB's and PostgreSQL's JDBC drivers.
+
+A value for TLS that is not understood turns TLS on.
+"""
 
 from __future__ import annotations
 
 import re
 from typing import TYPE_CHECKING
+from urllib.parse import unquote_plus
 
-from ycsbpy.cli.java.jdbc_options import JdbcOptions
-from ycsbpy.cli.java.jdbc_tls import mariadb_sslmode, mysql_sslmode, postgresql_sslmode
 from ycsbpy.config.database_url import DatabaseUrl, check_ports
 from ycsbpy.config.no_effect_warnings import no_effect_warning
+from ycsbpy.config.values import printable
 from ycsbpy.databases.postgres.libpq import merge_ports_into_hosts
 from ycsbpy.databases.sql.urls import url_to_properties
 
@@ -36,7 +39,6 @@ _PG_SETTING_BY_OPTION = {
     "targetservertype=secondary": ("target_session_attrs", "standby"),
     "targetservertype=prefersecondary": ("target_session_attrs", "prefer-standby"),
 }
-_SSLMODE_BY_DRIVER = {"mysql": mysql_sslmode, "mariadb": mariadb_sslmode, "postgresql": postgresql_sslmode}
 _CONNECTION_OPTION_PATTERN = re.compile(
     r"\w*(keystore|keystoreurl|truststore|socketfactory|sslfactory|proxyhost|localsocket)=.+"
     r"|readonly=(?!(false|no|0)$).*|(initsql|targetservertype)=.+"
@@ -45,6 +47,18 @@ _CONNECTION_OPTION_PATTERN = re.compile(
 _WORK_OPTION_PATTERN = re.compile(r"usecompression=(?!(false|no|0)$).*|transactionisolation=.+")
 """Matches those that would only change what is measured."""
 _SESSION_VARIABLE_PATTERN = re.compile(r"(\w+)=('[^']*'|[^,]*)")
+
+_MODE_BY_MARIADB_NAME = {
+    "trust": "require",
+    "0": "disable",
+    "false": "disable",
+    "1": "verify-full",
+    "true": "verify-full",
+}
+_MODES_WITH_PLAINTEXT = ("", "disable", "allow", "prefer")
+
+_BOOLEANS = {**dict.fromkeys(("true", "yes", "1", ""), True), **dict.fromkeys(("false", "no", "0"), False)}
+"""The spellings of all three drivers. An option without a value is true."""
 
 
 def jdbc_driver_of(url: str) -> str:
@@ -60,7 +74,7 @@ def read_jdbc_url(translation: Translation, database: str, text: str) -> dict[st
     check_ports(text, "db.url")
     driver = jdbc_driver_of(text)
     address, _, query = text.removeprefix("jdbc:").partition("?")
-    url, options = DatabaseUrl(address), JdbcOptions(translation, query, is_encoded=driver != "mariadb")
+    url, options = DatabaseUrl(address), _JdbcOptions(translation, query, is_encoded=driver != "mariadb")
     url.options = {"sslmode": options.pop("sslmode")}
     settings = url_to_properties(url, url.address.split(","))  # it knows the names of MySQL's TLS modes
     if sslmode := _SSLMODE_BY_DRIVER[driver](settings.pop("sslmode"), options):
@@ -91,7 +105,7 @@ def read_jdbc_url(translation: Translation, database: str, text: str) -> dict[st
     return settings
 
 
-def _with_postgresql_options(settings: dict[str, str], options: JdbcOptions, user: str) -> dict[str, str]:
+def _with_postgresql_options(settings: dict[str, str], options: _JdbcOptions, user: str) -> dict[str, str]:
     """Add the options of pgJDBC to ``settings``, and remove them from ``options``."""
     for option in options.remaining():
         if setting := _PG_SETTING_BY_OPTION.get(f"{option}={options.get(option)}".lower()):
@@ -104,7 +118,7 @@ def _with_postgresql_options(settings: dict[str, str], options: JdbcOptions, use
     return merge_ports_into_hosts(settings, "db.url")
 
 
-def _report_other_options(translation: Translation, options: JdbcOptions) -> None:
+def _report_other_options(translation: Translation, options: _JdbcOptions) -> None:
     """Refuse the options that would change this command, and name the others, which only tune a JDBC driver."""
     unused = []
     for name in options.remaining():
@@ -127,3 +141,103 @@ def _advice_for(option: str) -> str:
     if "store" in option.lower() or option.lower() == "sslfactory":
         return "leave it out, and name PEM files in the properties for sslrootcert, sslcert and sslkey"
     return "leave it out"
+
+
+def _mysql_sslmode(written: str, options: _JdbcOptions) -> str:
+    """Return the mode of MySQL's Connector/J. ``written`` is the option ``sslMode``, which overrides the older ones."""
+    is_unclear = options.is_unclear("useSSL")
+    uses, requires, verifies = map(options.pop_tls_switch, ("useSSL", "requireSSL", "verifyServerCertificate"))
+    if written:
+        return _MODE_BY_MARIADB_NAME.get(written.lower(), written)
+    if uses is False:
+        return "disable"
+    if verifies:
+        return "verify-ca"
+    return "require" if requires or is_unclear else ""
+
+
+def _mariadb_sslmode(written: str, options: _JdbcOptions) -> str:
+    """Return the mode of MariaDB's Connector/J. It has the options of MySQL's, if its own ask for no TLS."""
+    if not options.boolean("useSSL") and not options.is_unclear("useSSL"):
+        return _mysql_sslmode(written, options)
+    mode = _mysql_sslmode(written, options)
+    if written and mode not in _MODES_WITH_PLAINTEXT:
+        return mode
+    if options.pop_boolean("trustServerCertificate"):
+        return "require"
+    return "verify-ca" if options.pop_boolean("disableSslHostnameVerification") else "verify-full"
+
+
+def _postgresql_sslmode(written: str, options: _JdbcOptions) -> str:
+    """Return the mode of pgJDBC. ``written`` is the option ``sslmode``, which overrides ``ssl``."""
+    uses = options.pop_tls_switch("ssl")
+    mode = written.lower() or ("verify-full" if uses else "")
+    if options.get("gssEncMode").lower() == "require" and mode in _MODES_WITH_PLAINTEXT:
+        mode = "require"  # only TLS can encrypt here; the option itself is named as having no effect
+    if options.get("sslfactory").endswith(".NonValidatingFactory"):
+        options.pop("sslfactory")
+        return "require" if uses or mode.startswith("verify") else mode
+    return mode
+
+
+_SSLMODE_BY_DRIVER = {"mysql": _mysql_sslmode, "mariadb": _mariadb_sslmode, "postgresql": _postgresql_sslmode}
+
+
+class _JdbcOptions:
+    """The options that have not been translated yet. Their names ignore case.
+
+    ``is_encoded`` says whether ``+`` and ``%`` in a value are escapes. Raises ``PropertyError``.
+    """
+
+    def __init__(self, translation: Translation, query: str, *, is_encoded: bool) -> None:
+        self._translation = translation
+        self._values: dict[str, str] = {}
+        self._spellings: dict[str, str] = {}
+        self.after_password: set[str] = set()
+        """The options without a value that follow a password, and so may be a part of it."""
+        follows_password = False
+        for option in filter(None, query.split("&")):
+            name, equals, value = option.partition("=")
+            follows_password = name.lower().endswith("password") if equals else follows_password
+            if follows_password and not equals:
+                self.after_password.add(printable(name))
+            try:
+                self._values[name.lower()] = unquote_plus(value, errors="strict") if is_encoded else value
+            except UnicodeDecodeError:
+                raise translation.error("db.url", "its escapes are not UTF-8; write % as %25") from None
+            self._spellings[name.lower()] = printable(name)
+
+    def __contains__(self, name: str) -> bool:
+        return name.lower() in self._values
+
+    def remaining(self) -> list[str]:
+        """Return the names as they are written."""
+        return [self._spellings[name] for name in self._values]
+
+    def get(self, name: str) -> str:
+        return self._values.get(name.lower(), "")
+
+    def pop(self, name: str) -> str:
+        return self._values.pop(name.lower(), "")
+
+    def boolean(self, name: str) -> bool | None:
+        """Return ``None`` if the option is missing or unclear."""
+        return _BOOLEANS.get(self.get(name).strip().lower()) if name in self else None
+
+    def is_unclear(self, name: str) -> bool:
+        """Return whether the option is there, but is neither true nor false."""
+        return name in self and self.boolean(name) is None
+
+    def pop_boolean(self, name: str) -> bool | None:
+        """Like ``boolean``, but remove the option unless it is unclear."""
+        if (value := self.boolean(name)) is not None:
+            self.pop(name)
+        return value
+
+    def pop_tls_switch(self, name: str) -> bool | None:
+        """Remove an option that turns on TLS or its checks. An unclear value counts as true, with a warning."""
+        if not self.is_unclear(name):
+            return self.pop_boolean(name)
+        written = f"{self._spellings[name.lower()]}={printable(self.pop(name))}"
+        self._translation.warnings.append(f"db.url: {written} is neither true nor false, so TLS is required")
+        return True

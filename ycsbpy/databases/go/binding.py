@@ -1,20 +1,32 @@
-"""Takes a binding through go-ycsb's steps, from ``Create`` to ``Close``, and limits how long each may take."""
+"""Takes a binding through go-ycsb's steps, from ``Create`` to ``Close``, and limits how long each may take.
+
+Its library was built from a checkout, and takes requests in ``bridge.go``. A Go library cannot be unloaded, a process
+can have only one, and its bindings may end the process. So only a worker loads it, for one job.
+"""
 
 from __future__ import annotations
 
 import asyncio
+import ctypes
+import json
+import os
 import re
 import secrets
+import signal
+import socket
+import sys
 import tempfile
+import threading
+from base64 import b64encode
 from contextlib import suppress
 from functools import partial
+from itertools import count
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.values import printable
 from ycsbpy.databases.go.checkout import unknown_binding_message
-from ycsbpy.databases.go.library import GoLibrary
 from ycsbpy.drivers.go_bindings import LETTER_OF_BYTE
 from ycsbpy.errors import ClusterError, DriverError, UsageError
 from ycsbpy.measure.statement_progress import report_elapsed_time
@@ -36,6 +48,8 @@ _STACKS_TIMEOUT_S = 1.0
 _MAX_NAME_CHARS = 60
 _MAX_MESSAGE_CHARS = 500
 
+_FATAL_ID = -1
+
 
 class Binding:
     """One opening of a binding.
@@ -43,7 +57,7 @@ class Binding:
     ``failure`` is the cause of the first fatal error. ``on_failure`` gets it too, on the event loop.
     """
 
-    library: GoLibrary
+    library: _GoLibrary
 
     def __init__(self, name: BindingName, settings: BindingSettings, notify: Callable[[str], None]) -> None:
         self.name = name
@@ -83,7 +97,7 @@ class Binding:
         assert name.build is not None
         try:
             with report_elapsed_time(self._notify, f"{name}: init:", _SHOW_PROGRESS_AFTER_S):
-                self.library = await asyncio.wait_for(GoLibrary.load(name.build.library), timeout_s)
+                self.library = await asyncio.wait_for(_GoLibrary.load(name.build.library), timeout_s)
         except TimeoutError:
             raise ClusterError(
                 f"{name}: an init function has not returned within {timeout_s:g} s (--give-up-after); "
@@ -211,3 +225,74 @@ class Binding:
 
 def _one_safe_line(message: str) -> str:
     return printable(" ".join(sanitize_for_output(message).split()), _MAX_MESSAGE_CHARS)
+
+
+class _GoLibrary:
+    """The connection to a loaded library. The native engine wakes its goroutines through ``wakeup_fd``.
+
+    ``on_fatal`` gets the message of each ``log.Fatal``.
+    """
+
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, wakeup_fd: int) -> None:
+        self.wakeup_fd = wakeup_fd
+        self.on_fatal: Callable[[str], None] = lambda _: None
+        self._writer = writer
+        self._ids = count()
+        self._waiting: dict[int, asyncio.Future[dict[str, Any]]] = {}
+        self._reading = asyncio.create_task(self._read_responses(reader))
+
+    @classmethod
+    async def load(cls, path: Path) -> Self:
+        """Load the library, and wait for the ``init`` functions of all its packages. Raises ``OSError``."""
+        _redirect_foreign_output()
+        _let_children_get_signals()
+        library = ctypes.CDLL(str(path))
+        ours, theirs = socket.socketpair()
+        theirs.setblocking(False)
+        wakeups, wakeup_fd = os.pipe()
+        os.set_blocking(wakeups, False)
+        loop, has_started = asyncio.get_running_loop(), asyncio.Event()
+
+        def start() -> None:
+            library.ycsbpyStart(theirs.detach(), wakeups)
+            with suppress(RuntimeError):  # the event loop is closed, so nobody waits any more
+                loop.call_soon_threadsafe(has_started.set)
+
+        threading.Thread(target=start, name="starting Go", daemon=True).start()  # it may never return
+        await has_started.wait()
+        return cls(*await asyncio.open_unix_connection(sock=ours, limit=sys.maxsize), wakeup_fd)
+
+    def request(self, method: str, **arguments: object) -> asyncio.Future[dict[str, Any]]:
+        """Send a ``ycsbpyRequest``, and return its ``ycsbpyResponse``. Cancelling does not end the work in Go."""
+        number = next(self._ids)
+        line = json.dumps({"ID": number, "Method": method, **arguments}, default=lambda data: b64encode(data).decode())
+        self._waiting[number] = asyncio.get_running_loop().create_future()
+        self._writer.write(line.encode())
+        return self._waiting[number]
+
+    async def _read_responses(self, reader: asyncio.StreamReader) -> None:
+        async for line in reader:
+            response = json.loads(line)
+            if response["ID"] == _FATAL_ID:
+                self.on_fatal(response["Message"])
+            elif not (waiting := self._waiting.pop(response["ID"])).done():
+                waiting.set_result(response)
+
+    def disconnect(self) -> None:
+        self._reading.cancel()
+        self._writer.close()
+
+
+def _let_children_get_signals() -> None:
+    """Discard the signals that a worker ignores in a handler instead, which a binding's child does not inherit."""
+    for number in (signal.SIGINT, signal.SIGHUP, signal.SIGXFSZ):
+        signal.signal(number, lambda *_: None)
+        signal.siginterrupt(number, False)
+
+
+def _redirect_foreign_output() -> None:
+    """Send what Go and C print to standard error. Python keeps the standard output, for results."""
+    if sys.stdout is not None:
+        sys.stdout.flush()
+        sys.stdout = os.fdopen(os.dup(1), "w", encoding=sys.stdout.encoding, closefd=False)
+    os.dup2(2, 1)

@@ -1,10 +1,10 @@
 // ycsbpy adds this file to the package cmd/go-ycsb of a checkout, and builds that package as a library.
 //
 // Each client is a goroutine, which gets calls in two ways: it fetches them from the native engine
-// (ext/go/goroutine_loop.hpp), or Python sends them as lines of JSON (library.py). Both interfaces are private.
+// (ext/go/goroutine_loop.hpp), or Python sends them as lines of JSON (binding.py). Both interfaces are private.
 //
 // Forks declare versions of Go as old as 1.13, so this file uses no later feature of the language. Its names begin
-// with "ycsbpy", because they share a package with the checkout's; overlay.py renames its imports likewise.
+// with "ycsbpy", because they share a package with the checkout's; checkout.py renames its imports likewise.
 
 package main
 
@@ -76,7 +76,7 @@ type (
 	}
 )
 
-// A binding may record latencies of its own with go-ycsb's package measurement. overlay.py connects it, if it exists.
+// A binding may record latencies of its own with go-ycsb's package measurement. checkout.py connects it, if it exists.
 var (
 	ycsbpyInitMeasure       = func(*properties.Properties) {}
 	ycsbpyPrintMeasurements = func() {}

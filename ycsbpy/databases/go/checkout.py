@@ -1,6 +1,8 @@
 """Builds a checkout of go-ycsb as a shared library, without changing the checkout, and names the build.
 
 The cache has a folder for each checkout, and in it one for each build that is the latest or still in use.
+
+An overlay gives Go the files that it sees in the checkout's main package, although they are not there.
 """
 
 from __future__ import annotations
@@ -21,14 +23,13 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.user_folders import cache_folder
-from ycsbpy.databases.go.overlay import added_files, write_overlay
 from ycsbpy.databases.go.sources import PACKAGE_FORMAT, Package, Sources
 from ycsbpy.drivers.go_bindings import MAIN_PACKAGE, Build
 from ycsbpy.errors import DriverError, did_you_mean
 from ycsbpy.measure.statement_progress import report_elapsed_time
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable, Iterable, Mapping
+    from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
     from typing import IO
 
 _BUILD_TIMEOUT_S = 3600
@@ -41,6 +42,15 @@ _LINE_WITHOUT_CAUSE = re.compile(
     r"|running \S+ failed| -o |(warning|note): |[Ii]n .*function .*:$"
 )
 """Matches the headings, commands, excerpts and warnings that compilers and linkers print before an error."""
+
+_BRIDGE = Path(__file__).with_name("bridge.go")
+_UPSTREAM_MODULE = "github.com/pingcap/go-ycsb"
+_IMPORT = re.compile(r'^\t(?:ycsb )?("(?:\S+/)?(\w+)")$', re.MULTILINE)
+_MEASUREMENT_HOOKS = {
+    r"^func InitMeasure\(\w+ \*properties\.Properties\) \{": "ycsbpyInitMeasure = ycsbpyMeasurement.InitMeasure",
+    r"^func Summary\(\) \{": "ycsbpyPrintMeasurements = ycsbpyMeasurement.Summary",
+}
+"""The declarations that a fork may have changed, and the statements that connect them to the bridge."""
 
 
 def find_go() -> str:
@@ -106,7 +116,7 @@ class _Builder:
         await self._read_settings()
         for _ in range(_BUILD_ATTEMPTS):
             sources = await self._read_sources()
-            added = added_files(sources.packages)
+            added = _added_files(sources.packages)
             bridge_checksum = hashlib.sha256(ascii(added).encode()).hexdigest()[:8]
             library = self._folder / f"{sources.fingerprint}-{bridge_checksum}" / "library.so"
             commit = await asyncio.to_thread(_describe_commit, self._checkout, sources.changed_at_ns)
@@ -212,3 +222,38 @@ def unknown_binding_message(checkout: Path, name: str) -> str:
         return f"the build of {checkout} lacks {name}; import it in {MAIN_PACKAGE}, or set its tag: GOFLAGS=-tags=NAME"
     hint = did_you_mean(name, names) or f"; it has {', '.join(names)}" * bool(names)
     return f'{checkout} has no binding "{name}"{hint}'
+
+
+def _added_files(packages: Sequence[Package]) -> dict[str, str]:
+    """Return the texts of the added files by name. The main package is the last of ``packages``."""
+    imported = re.search(r'^\s*(?:import\s+)?\w*\s*"(\S+)/pkg/ycsb"', _source_of(packages[-1]), re.MULTILINE)
+    module = imported[1] if imported else _UPSTREAM_MODULE  # forks rename it
+    files = {"ycsbpy_bridge.go": _with_private_imports(_BRIDGE.read_text().replace(_UPSTREAM_MODULE, module))}
+    path = f"{module}/pkg/measurement"
+    source = "".join(_source_of(package) for package in packages if package.import_path == path)
+    if hooks := [hook for declared, hook in _MEASUREMENT_HOOKS.items() if re.search(declared, source, re.MULTILINE)]:
+        files["ycsbpy_hooks.go"] = (
+            f'package main\nimport ycsbpyMeasurement "{path}"\nfunc init() {{{"; ".join(hooks)}}}\n'
+        )
+    return files
+
+
+def write_overlay(files: dict[str, str], main_package: Path, folder: Path) -> Path:
+    """Write the files into ``folder``, and return the value of Go's flag ``-overlay``."""
+    for name, text in files.items():
+        (folder / name).write_text(text)
+    overlay = folder / "overlay.json"
+    overlay.write_text(json.dumps({"Replace": {str(main_package / name): str(folder / name) for name in files}}))
+    return overlay
+
+
+def _source_of(package: Package) -> str:
+    return "".join(file.read_text(errors="replace") for file in package.paths if file.suffix == ".go")
+
+
+def _with_private_imports(source: str) -> str:
+    """Rename the imports, because Go refuses one whose name the package declares, such as a variable ``debug``."""
+    names = "|".join(name for _, name in _IMPORT.findall(source))
+    string_or_use = re.compile(rf'"[^"\n]*"|(?<![\w.])({names})\.')
+    source = string_or_use.sub(lambda found: f"ycsbpy_{found[0]}" if found[1] else found[0], source)
+    return _IMPORT.sub(r"\tycsbpy_\2 \1", source)

@@ -1,4 +1,4 @@
-"""Tracks the collections and views that a scenario creates on MongoDB.
+"""Tracks the collections and views that a scenario creates on MongoDB, and which commands ``--resume`` may repeat.
 
 A collection's UUID distinguishes it from an earlier collection with the same name.
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+from collections.abc import Collection, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -15,14 +16,14 @@ from pymongo.errors import InvalidName
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, first_cursor_batch
-from ycsbpy.databases.mongodb.idempotence import is_command_idempotent
+from ycsbpy.databases.mongodb.scenario_commands import ReadWriteKind, parse_command
 from ycsbpy.databases.mongodb.write_concern import is_mongos
 from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.scenario_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Sequence
 
     from pymongo.asynchronous.collection import AsyncCollection
 
@@ -33,6 +34,8 @@ if TYPE_CHECKING:
 
 _ID_PREFIX_FOR_VIEWS = "view "
 _TIME_SERIES_BUCKETS_PREFIX = "system.buckets."
+
+_IDEMPOTENT_OPERATORS = frozenset({"$set", "$setOnInsert", "$unset", "$addToSet", "$min", "$max"})
 
 
 class MongoTableManager(ScenarioTableManager):
@@ -144,7 +147,7 @@ class MongoTableManager(ScenarioTableManager):
             "authorizedCollections": True,
         }
         time_series = first_cursor_batch(await self._catalog.run_in_session(partial(self._database.command, listing)))
-        return partial(is_command_idempotent, [found["name"] for found in time_series])
+        return partial(_is_command_idempotent, [found["name"] for found in time_series])
 
     def _collection(self, name: str) -> AsyncCollection[Document]:
         if name == METADATA_COLLECTION or name.startswith("system."):
@@ -162,3 +165,25 @@ def _collection_uuid_or_hash(collection_info: Document, time_series_buckets_info
 
 def _uuid_of(collection_info: Document) -> str:
     return bytes(collection_info.get("info", {}).get("uuid", b"")).hex()
+
+
+def _is_command_idempotent(time_series: Collection[str], arguments: Any) -> bool:
+    """Return whether a resumed load can safely repeat the ``db.command`` call with these arguments.
+
+    An insert is safe if every document has an ``_id``, because duplicates can then be skipped. Writes to the
+    collections in ``time_series`` are never safe, because MongoDB does not enforce a unique ``_id`` there.
+    """
+    command = parse_command(arguments)
+    document = command.document
+    if command.read_write_kind is ReadWriteKind.READS or command.name == "createIndexes":
+        return True
+    if document[command.name] in time_series:
+        return False
+    if command.name == "insert":
+        return all("_id" in one for one in document.get("documents", ()))
+    return command.name == "update" and all(_is_idempotent_update(one.get("u")) for one in document.get("updates", ()))
+
+
+def _is_idempotent_update(update: object) -> bool:
+    """Return whether an update replaces its document or uses only idempotent operators, such as ``$set``."""
+    return isinstance(update, Mapping) and all(name in _IDEMPOTENT_OPERATORS for name in update if name.startswith("$"))

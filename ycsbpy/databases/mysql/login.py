@@ -1,15 +1,19 @@
-"""The MySQL login handshake for the native engine's connections, and advice for failed logins."""
+"""The MySQL login handshake for the native engine's connections, and advice for failed logins.
+
+It computes the responses to password challenges itself, because asyncmy has no public functions for this.
+"""
 
 from __future__ import annotations
 
 import struct
 from functools import partial
+from hashlib import sha1, sha256
+from itertools import cycle
 from typing import TYPE_CHECKING
 
 from asyncmy.constants import CLIENT, COMMAND, ER
 
 from ycsbpy.databases.mysql.cancel import SessionIdentity, parse_session_identity
-from ycsbpy.databases.mysql.passwords import encrypted_password, scramble_native_password, scramble_sha2_password
 from ycsbpy.databases.mysql.session_setup import set_up_session
 from ycsbpy.databases.sql.tls_policy import explain_cleartext_refusal
 from ycsbpy.drivers.connection_log import LoginRejectedError
@@ -35,10 +39,9 @@ _PUBLIC_KEY_NOT_ALLOWED = 2061
 """The client's error for a login that would encrypt the password with a key that anybody could have sent."""
 _TWO_BYTE_LENGTH_PREFIX = b"\xfc"
 _NATIVE_PASSWORD_PLUGIN, _SHA2_PASSWORD_PLUGIN = b"mysql_native_password", b"caching_sha2_password"
-_SCRAMBLER_BY_PLUGIN = {
-    _NATIVE_PASSWORD_PLUGIN: scramble_native_password,
-    _SHA2_PASSWORD_PLUGIN: scramble_sha2_password,
-}
+
+_SALT_BYTES = 20
+"""The length of the salt, excluding the zero byte that a server may append."""
 
 
 class _ServerError(LoginRejectedError):
@@ -162,7 +165,7 @@ async def _send_password(packets: _PacketStream, password: bytes, salt: bytes, *
     if is_secure:
         return await packets.exchange(password + b"\0")
     key = (await packets.exchange(_REQUEST_PUBLIC_KEY)).removeprefix(_AUTH_MORE_DATA)
-    return await packets.exchange(encrypted_password(password, salt, key))
+    return await packets.exchange(_encrypted_password(password, salt, key))
 
 
 def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:
@@ -180,3 +183,42 @@ def _parse_ok_status(packet: bytes) -> int:
     if not packet.startswith(_OK_PACKET_HEADER) or len(packet) < 5:
         raise ConnectionError("its response to the login is not understood")
     return int.from_bytes(packet[3:5], "little")
+
+
+def scramble_native_password(password: bytes, salt: bytes) -> bytes:
+    """Compute the authentication response for ``mysql_native_password``."""
+    if not password:
+        return b""
+    hashed = sha1(password).digest()  # noqa: S324  the protocol prescribes SHA-1
+    return _xor(hashed, sha1(salt[:_SALT_BYTES] + sha1(hashed).digest()).digest())  # noqa: S324
+
+
+def scramble_sha2_password(password: bytes, salt: bytes) -> bytes:
+    """Compute the first authentication response for ``caching_sha2_password``."""
+    if not password:
+        return b""
+    hashed = sha256(password).digest()
+    return _xor(hashed, sha256(sha256(hashed).digest() + salt[:_SALT_BYTES]).digest())
+
+
+_SCRAMBLER_BY_PLUGIN = {
+    _NATIVE_PASSWORD_PLUGIN: scramble_native_password,
+    _SHA2_PASSWORD_PLUGIN: scramble_sha2_password,
+}
+
+
+def _encrypted_password(password: bytes, salt: bytes, public_key: bytes) -> bytes:
+    """Encrypt the password with the server's RSA key. This is needed without TLS if the server has not cached the
+    password."""
+    from cryptography.hazmat.primitives import hashes, serialization
+    from cryptography.hazmat.primitives.asymmetric import padding, rsa
+
+    key = serialization.load_pem_public_key(public_key)
+    if not salt or not isinstance(key, rsa.RSAPublicKey) or key.key_size < 1024:
+        raise ConnectionError("its salt or its RSA key is too weak to protect the password")
+    digest = hashes.SHA1()  # noqa: S303  the protocol prescribes SHA-1
+    return key.encrypt(_xor(password + b"\0", salt[:_SALT_BYTES]), padding.OAEP(padding.MGF1(digest), digest, None))
+
+
+def _xor(data: bytes, mask: bytes) -> bytes:
+    return bytes(one ^ other for one, other in zip(data, cycle(mask)))

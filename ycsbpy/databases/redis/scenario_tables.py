@@ -1,4 +1,7 @@
-"""Manages a scenario's ``tables`` on Redis. A table is a key prefix, and exists while any key has that prefix."""
+"""Manages a scenario's ``tables`` on Redis, and decides which commands ``--resume`` may send again.
+
+A table is a key prefix, and exists while any key has that prefix.
+"""
 
 from __future__ import annotations
 
@@ -9,10 +12,11 @@ from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy._native.channels import encode_argument
 from ycsbpy.config.values import printable
 from ycsbpy.databases.redis.catalog import PROGRESS_INTERVAL_S
-from ycsbpy.databases.redis.idempotence import is_idempotent
 from ycsbpy.databases.redis.layouts import metadata_key
+from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandTable, check_command_args
 from ycsbpy.drivers.scenario_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import format_count
@@ -26,6 +30,11 @@ if TYPE_CHECKING:
 _METADATA_PREFIX = metadata_key("")
 _DELETE_MATCHING_KEYS_LUA = (
     "for _, p in ipairs(ARGV) do for _, k in ipairs(redis.call('KEYS', p)) do redis.call('UNLINK', k) end end"
+)
+
+_IDEMPOTENT_WRITES = frozenset(
+    """SET SETEX PSETEX SETNX MSET MSETNX SETBIT SETRANGE HSET HMSET HSETNX SADD ZADD GEOADD PFADD JSON.SET BF.ADD
+    DEL UNLINK HDEL SREM ZREM EXPIRE PEXPIRE EXPIREAT PEXPIREAT HEXPIRE PERSIST MULTI EXEC""".split()  # noqa: SIM905  shorter
 )
 
 
@@ -90,3 +99,17 @@ class RedisTableManager(ScenarioTableManager):
         async with aclosing(self._catalog.scan_key_pages(prefix)) as pages:
             async for keys in pages:
                 yield [key for key in keys if not key.startswith(_METADATA_PREFIX)]
+
+
+def is_idempotent(commands: CommandTable, arguments: Any) -> bool:
+    """Return whether the command or pipeline in the arguments of ``db.command`` is idempotent."""
+    pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
+    return all(_is_idempotent_command(commands, args) for args in pipeline)
+
+
+def _is_idempotent_command(commands: CommandTable, args: CommandArgs) -> bool:
+    check_command_args(args)
+    info = commands.find(args)
+    if info.name == "ZADD":
+        return all(encode_argument(arg).upper() != b"INCR" for arg in args[2:-2])
+    return info.only_reads or info.name in _IDEMPOTENT_WRITES

@@ -3,26 +3,30 @@
 It compares the operations that had a response when the schedule ended with those that were due, apart from the ones
 that are normally under way. By Little's law, these are the rate times the mean latency. A later moment counts instead
 if that gives more, as when a phase goes on until it has sent a number of operations.
+
+That mean is of the latencies before any backlog. The time line files a response under the second in which it came, so
+its first seconds lack the slow ones. Here, each is filed under the second in which its request was sent instead.
 """
 
 from __future__ import annotations
 
 import math
+from bisect import bisect_right
+from itertools import pairwise
 from statistics import fmean
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.target_rate.normal_latency import find_calm_cohorts, find_final_queue_ns, slice_latencies
 from ycsbpy.measure.target_rate.stage_metrics import mean_target_rate
 from ycsbpy.measure.window_index import FAILED_SERIES_SUFFIXES
 from ycsbpy.ops import TOTAL
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ycsbpy.measure.objectives import OperationLatencies
     from ycsbpy.measure.phase_counts import PhaseCounts
-    from ycsbpy.measure.target_rate.normal_latency import Cohort
     from ycsbpy.measure.windows import Window, WindowSeries
 
 _MISSED_SHARE = 0.98
@@ -30,6 +34,15 @@ _MIN_MISSED_NS = 100_000_000
 _CHANCE_DEVIATIONS = 3
 _MAX_LAST_WINDOWS = 600
 """Limits the reading after a phase that was hours late. No operation waits longer for its response."""
+
+_FIRST_WINDOWS = 60
+_MAX_COHORTS = 10
+_MIN_SHARE_OF_LARGEST_COHORT = 0.25
+"""The mean of a few says little. But the burst after a stall must not push out the calm seconds before it."""
+_STANDARD_ERRORS = 4
+_SLICE_RATIO = 1.25
+_QUEUED_RATIO = 1.5
+"""A second had a backlog if even its fastest responses took this many times the first second's median."""
 
 
 class TargetLag(NamedTuple):
@@ -130,7 +143,7 @@ def _count_after(end_ns: float, part: WindowSeries, window: Window) -> float:
     if not window.start_ns:  # in so short a phase, only the fastest are sure not to belong to a backlog
         return min(part.count, latencies.total - latencies.at_or_below(2 * latencies.value_at_percentile(1)))
     later = 0.0
-    for ns, count in slice_latencies(latencies):
+    for ns, count in _slice_latencies(latencies):
         # It was due within the schedule, so its response came between these times.
         earliest_ns = max(window.start_ns, ns)
         latest_ns = min(window.end_ns, end_ns + ns)
@@ -150,11 +163,11 @@ def _normally_under_way(phase: PhaseCounts, end_ns: float, fastest_ns: int, wait
         rate = mean_rate if stage_rate is None else stage_rate / phase.batch
         return rate * ns / NS_PER_SECOND
 
-    def under_way(cohort: Cohort) -> float:
+    def under_way(cohort: _Cohort) -> float:
         return sum(due_in_last(ns) * count for ns, count in cohort.latencies) / cohort.size
 
     least = due_in_last(fastest_ns)
-    cohorts = find_calm_cohorts(phase.windows, end_ns)
+    cohorts = _find_calm_cohorts(phase.windows, end_ns)
     usual = fmean(map(under_way, cohorts)) if cohorts else least
     has_random_arrivals = bool(phase.scheduled_ns)
     variance = usual if has_random_arrivals else max(0, usual - least)  # even arrivals and latencies have none
@@ -162,7 +175,111 @@ def _normally_under_way(phase: PhaseCounts, end_ns: float, fastest_ns: int, wait
     if cohorts:  # a backlog that has grown from the start had lengthened their latencies too
         sent_ns = fmean(cohort.sent_ns for cohort in cohorts)
         usual -= max(0, waiting - usual) * sent_ns / (end_ns - sent_ns)
-    queue_ns = find_final_queue_ns(phase.windows, end_ns)
+    queue_ns = _find_final_queue_ns(phase.windows, end_ns)
     if queue_ns:  # a stall in the first seconds must not excuse it
         most = min(most, waiting + least - due_in_last(queue_ns))
     return max(least, min(usual, most)), most
+
+
+class _Cohort(NamedTuple):
+    """The operations that were sent in one ``second``. ``latencies`` has pairs of nanoseconds and a count."""
+
+    second: int
+    latencies: list[tuple[float, float]]
+
+    @property
+    def sent_ns(self) -> float:
+        return (self.second + 1 / 2) * NS_PER_SECOND
+
+    @property
+    def size(self) -> float:
+        return sum(count for _, count in self.latencies)
+
+    @property
+    def mean_ns(self) -> float:
+        return sum(ns * count for ns, count in self.latencies) / self.size
+
+    @property
+    def standard_error_ns(self) -> float:
+        mean_ns = self.mean_ns
+        return math.sqrt(sum((ns - mean_ns) ** 2 * count for ns, count in self.latencies)) / self.size
+
+
+def _find_calm_cohorts(windows: Sequence[Window], end_ns: float) -> list[_Cohort]:
+    """Return those first seconds of a schedule whose operations were fastest on average, apart from chance."""
+    if end_ns <= NS_PER_SECOND:  # nothing tells its beginning from its end
+        return []
+    seconds_in_first_half = max(1, int(end_ns / 2 / NS_PER_SECOND))
+    cohorts = _sort_into_cohorts(windows, end_ns, min(_MAX_COHORTS, seconds_in_first_half))
+    too_few = _MIN_SHARE_OF_LARGEST_COHORT * max(cohort.size for cohort in cohorts)
+    cohorts = [cohort for cohort in cohorts if cohort.size > too_few]
+    lowest_ns = min((cohort.mean_ns for cohort in cohorts), default=0)
+    return [one for one in cohorts if one.mean_ns <= lowest_ns + _STANDARD_ERRORS * one.standard_error_ns]
+
+
+def _sort_into_cohorts(windows: Sequence[Window], end_ns: float, count: int) -> list[_Cohort]:
+    """Spread each response over the seconds in which its request can have been sent."""
+    cohorts = [_Cohort(second, []) for second in range(count)]
+    for window, ns, responses in _responses_without_queue(windows, end_ns):
+        earliest_ns = max(0, window.start_ns - ns)
+        latest_ns = max(1, window.end_ns - ns)
+        for cohort in cohorts:
+            start_ns = cohort.second * NS_PER_SECOND
+            overlap_ns = min(latest_ns, start_ns + NS_PER_SECOND) - max(earliest_ns, start_ns)
+            if overlap_ns > 0:
+                cohort.latencies.append((ns, responses * overlap_ns / (latest_ns - earliest_ns)))
+    return cohorts
+
+
+def _responses_without_queue(windows: Sequence[Window], end_ns: float) -> Iterator[tuple[Window, float, float]]:
+    """Yield each of the first windows with each latency in it and its count, unless it queued or hung."""
+    median_ns = _first_median_ns(windows)
+    for window in windows[:_FIRST_WINDOWS]:
+        latencies = _service_times([window])
+        if not latencies.total or window.start_ns - latencies.max_ns >= _MAX_COHORTS * NS_PER_SECOND:
+            continue
+        queue_ns = _queue_ns(latencies, median_ns) if window.start_ns < end_ns else 0
+        for ns, count in _slice_latencies(latencies):
+            has_hung_throughout = ns > end_ns - NS_PER_SECOND / 2
+            if ns >= 2 * queue_ns and not has_hung_throughout:
+                yield window, ns, count
+
+
+def _find_final_queue_ns(windows: Sequence[Window], end_ns: float) -> int:
+    """Return how long even the fastest responses took in the last second before ``end_ns``, if they queued; else 0."""
+    first = bisect_right(windows, end_ns - NS_PER_SECOND, key=lambda window: window.end_ns)
+    last_second = (window for window in windows[first : first + 2] if window.start_ns < end_ns)
+    return _queue_ns(_service_times(last_second), _first_median_ns(windows))
+
+
+def _service_times(windows: Iterable[Window]) -> CoarseCounts:
+    """Return the service times of the successful operations."""
+    parts = (part for one in windows for name, part in one.series.items() if not name.endswith(FAILED_SERIES_SUFFIXES))
+    return sum((part.service for part in parts), CoarseCounts())
+
+
+def _first_median_ns(windows: Sequence[Window]) -> int:
+    seconds = (_service_times([window]) for window in windows[:_FIRST_WINDOWS])
+    return next((latencies.value_at_percentile(50) for latencies in seconds if latencies.total), 0)
+
+
+def _queue_ns(latencies: CoarseCounts, first_median_ns: int) -> int:
+    """Return how long the fastest responses took, if that shows a backlog; else 0."""
+    fastest_ns = latencies.value_at_percentile(1) if latencies.total else 0
+    return fastest_ns if fastest_ns > _QUEUED_RATIO * first_median_ns else 0
+
+
+def _slice_latencies(latencies: CoarseCounts) -> list[tuple[float, float]]:
+    """Return a histogram as pairs of nanoseconds and a count, which have its exact total and mean."""
+    ranks = [0]
+    edge_ns = max(1.0, latencies.value_at_percentile(1))
+    while edge_ns < latencies.max_ns:
+        ranks.append(latencies.at_or_below(round(edge_ns)))
+        edge_ns *= _SLICE_RATIO
+    slices = []
+    for low, high in pairwise([*ranks, latencies.total]):
+        if high > low:
+            middle_percentile = 100 * (low + high) / 2 / latencies.total
+            slices.append((latencies.value_at_percentile(middle_percentile), high - low))
+    scale = latencies.sum_ns / max(1, sum(ns * count for ns, count in slices))
+    return [(ns * scale, count) for ns, count in slices]

@@ -1,4 +1,7 @@
-"""The figure of latency against throughput, as data. The page and ``SweepResult.plot`` only draw it."""
+"""The figure of latency against throughput, as data, with the ticks of its axes and the places of its labels.
+
+The page and ``SweepResult.plot`` only draw it.
+"""
 
 from __future__ import annotations
 
@@ -9,14 +12,13 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.errors import UsageError
 from ycsbpy.report.sweep.comparability import group_by_workload_and_size
-from ycsbpy.report.sweep.curve_axes import Axis, Position, choose_label_corners, latency_axis, rate_axis
 from ycsbpy.report.sweep.variants import LOAD_SETTINGS, WORKLOAD_SETTING_NAME, is_address, rate_unit, variant_name
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, IntervalEstimate
-from ycsbpy.wording import format_count
+from ycsbpy.wording import format_count, format_latency
 from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from ycsbpy.report.sweep.variants import SweepVariant
 
@@ -24,6 +26,19 @@ _MIN_RATIO_FOR_LOG_RATES = 25
 """On a linear axis, a whole curve that is so much slower than another would lie on the other axis."""
 _MAX_INTERVAL_FACTOR = 2
 """An axis grows for an interval by at most this factor. A wider one is cut off at the panel's edge."""
+
+Position = tuple[float, float]
+"""A place in a panel, from (0, 0) at the lower left to (1, 1)."""
+
+_MAX_LINEAR_TICKS, _MAX_LOG_TICKS = 5, 7
+_MARGIN = 1.08
+_CORNERS = ((-1, 1), (1, -1), (1, 1), (-1, -1))
+"""Where a label may stand, the best first. The intervals take the four sides of a point."""
+_LABEL_DISTANCE = 0.05
+_ENOUGH_ROOM = 0.035
+_SAMPLES_PER_LINE = 12
+_MAX_PLACED_LABELS = 60
+"""More labels overlap wherever they stand, and the search takes quadratic time."""
 
 
 class CurvePoint(NamedTuple):
@@ -53,8 +68,8 @@ class Panel(NamedTuple):
 
     title: str
     subtitle: str
-    rates: Axis
-    latencies: Axis
+    rates: _Axis
+    latencies: _Axis
     curves: dict[CurveStyle, list[CurvePoint]]
     note: str
     """Which curves of the legend this panel lacks; empty if it has all."""
@@ -90,14 +105,14 @@ def build_latency_figure(variants: Sequence[SweepVariant], percentile: str) -> L
     of_panels = _settings_of_panels(groups)
     styles = _choose_styles(measured, load, of_panels)
     is_log = any(_ratio_of_peaks(group, styles) > _MIN_RATIO_FOR_LOG_RATES for group in groups)
-    latencies = latency_axis(percentile, _extent([each.figures[percentile] for each in measured]))
+    latencies = _latency_axis(percentile, _extent([each.figures[percentile] for each in measured]))
     legend, panels = list(dict.fromkeys(styles.values())), []
     for group in groups:
         curves: dict[CurveStyle, list[CurvePoint]] = {}
         for variant in sorted(group, key=lambda each: _load_of(each, load)):
             curves.setdefault(styles[variant.name], []).append(_make_point(variant, percentile, load))
         rates = [each.figures[THROUGHPUT_METRIC_KEY] for each in group]
-        axis = rate_axis(rate_unit(group), _extent(rates), is_log=is_log)
+        axis = _rate_axis(rate_unit(group), _extent(rates), is_log=is_log)
         absent = [style.name for style in legend if style not in curves]
         note = (
             f"No result for {absent[0] if len(absent) == 1 else format_count(len(absent), 'curve')}" if absent else ""
@@ -202,7 +217,7 @@ def _with_placed_labels(panel: Panel) -> Panel:
         places += of_curve
         lines += pairwise(of_curve)
         lines += [(place(rate.low, latency.value), place(rate.high, latency.value)) for _, rate, latency, *_ in points]
-    corners = iter(choose_label_corners(places, lines))
+    corners = iter(_choose_label_corners(places, lines))
     curves = {style: [one._replace(corner=next(corners)) for one in points] for style, points in panel.curves.items()}
     return panel._replace(curves=curves)
 
@@ -240,3 +255,92 @@ def _write_caption(variants: Sequence[SweepVariant], panels: Sequence[Panel], lo
     if len(panels) > 1:
         sentences.append("The panels share the scale of latency, but not that of throughput.")
     return " ".join(sentences)
+
+
+class _Axis(NamedTuple):
+    """An axis from ``low`` to ``high``. ``ticks`` has the text at each value."""
+
+    title: str
+    low: float
+    high: float
+    ticks: dict[float, str]
+    is_log: bool
+
+    def share(self, value: float) -> float:
+        """Return where a value lies, from 0 to 1. One outside the axis lies at its end."""
+        value = min(max(value, self.low), self.high)
+        if self.is_log:
+            return math.log(value / self.low) / math.log(self.high / self.low)
+        return (value - self.low) / (self.high - self.low)
+
+
+def _latency_axis(name: str, latencies_ns: Collection[float]) -> _Axis:
+    """Return the logarithmic axis for these latencies."""
+    low, high, ticks = _log_range(latencies_ns)
+    texts = {tick: format_latency(tick).replace(".0 ", " ") for tick in ticks}
+    return _Axis(f"{name} latency (log scale)", low, high, texts, is_log=True)
+
+
+def _rate_axis(unit: str, rates: Collection[float], *, is_log: bool) -> _Axis:
+    """Return the axis for these throughputs. A linear one begins at 0."""
+    if is_log:
+        low, high, ticks = _log_range(rates)
+        texts = {tick: _format_rate_tick(tick) for tick in ticks}
+        return _Axis(f"Throughput ({unit}/s, log scale)", low, high, texts, is_log=True)
+    high = _MARGIN * max(rates)
+    step = next(step for step in _round_numbers(high / 100, high) if high / step <= _MAX_LINEAR_TICKS)
+    texts = {step * index: _format_rate_tick(step * index) for index in range(int(high / step) + 1)}
+    return _Axis(f"Throughput ({unit}/s)", 0.0, high, texts, is_log=False)
+
+
+def _choose_label_corners(
+    points: Sequence[Position], lines: Iterable[tuple[Position, Position]]
+) -> list[tuple[int, int]]:
+    """Choose for each point the corner at which its label covers least, as signs of x and y.
+
+    ``lines`` are the ends of the other things in the panel. A label keeps further away from other points than from
+    those, so that it cannot be taken for theirs.
+    """
+    if len(points) > _MAX_PLACED_LABELS:
+        return [_CORNERS[0]] * len(points)
+    shares = [index / _SAMPLES_PER_LINE for index in range(_SAMPLES_PER_LINE + 1)]
+    taken = [(x0 + share * (x1 - x0), y0 + share * (y1 - y0)) for (x0, y0), (x1, y1) in lines for share in shares]
+    taken_by_text = list(points)
+
+    def room_at(place: Position) -> float:
+        if not all(0 < each < 1 for each in place):
+            return 0.0
+        to_lines = (math.dist(place, other) for other in taken)
+        to_text = (math.dist(place, other) / 2 for other in taken_by_text)
+        return min(_ENOUGH_ROOM, *to_lines, *to_text)
+
+    corners = []
+    for x, y in points:
+        places = {(dx, dy): (x + dx * _LABEL_DISTANCE, y + dy * _LABEL_DISTANCE) for dx, dy in _CORNERS}
+        rooms = {corner: room_at(place) for corner, place in places.items()}
+        corners.append(max(rooms, key=rooms.__getitem__))
+        taken_by_text.append(places[corners[-1]])
+    return corners
+
+
+def _log_range(values: Collection[float]) -> tuple[float, float, list[float]]:
+    """Return the ends of a logarithmic axis, which are round numbers, and its ticks."""
+    low, high = min(values) / _MARGIN, max(values) * _MARGIN
+    numbers = _round_numbers(low, high)
+    low = max(number for number in numbers if number <= low)
+    high = min(number for number in numbers if number >= high)
+    ticks = [number for number in numbers if low <= number <= high]
+    if len(ticks) > _MAX_LOG_TICKS:
+        ticks = [number for number in numbers[::3] if low <= number <= high]
+    return low, high, ticks
+
+
+def _round_numbers(low: float, high: float) -> list[float]:
+    """Return 1, 2 and 5 times each power of ten, from below ``low`` to above ``high``."""
+    powers = range(math.floor(math.log10(low)), math.ceil(math.log10(high)) + 1)
+    return [factor * 10.0**power for power in powers for factor in (1, 2, 5)]
+
+
+def _format_rate_tick(rate: float) -> str:
+    size, prefix = (1e6, "M") if rate >= 1e6 else (1e3, "k") if rate >= 1e3 else (1, "")
+    return f"{rate / size:g}{prefix}"
