@@ -1,4 +1,7 @@
-"""Plans ``ycsbpy chaos``: its playground, its workloads, its faults, and the checks afterwards."""
+"""Plans ``ycsbpy chaos``: its playground, its workloads, its faults, and the checks afterwards.
+
+A user's scenario is validated first, and its own data checks run after the test.
+"""
 
 from __future__ import annotations
 
@@ -10,10 +13,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.commands.chaos_scenario import run_checks_after_recovery, validate_chaos_scenario
+from ycsbpy.commands.verify_data import verify_workload_invariants
 from ycsbpy.commands.verify_economy import verify_total_balance
 from ycsbpy.commands.verify_history import check_linearizability
-from ycsbpy.config import load_config
+from ycsbpy.config import Rank, load_config
 from ycsbpy.databases.tikv.chaos import (
     generate_fault_schedule,
     inject_faults,
@@ -22,12 +25,13 @@ from ycsbpy.databases.tikv.chaos import (
 )
 from ycsbpy.databases.tikv.client.keyspace import KeyCodec
 from ycsbpy.databases.tikv.playground.playground import Playground
-from ycsbpy.errors import ClusterError
+from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.execute import most_severe_error, run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.verification import verify_replication
-from ycsbpy.ops import Phase
+from ycsbpy.ops import Phase, is_error_from_python_exception
+from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD, WORKERS_PROPERTY, workers_setting
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -133,7 +137,7 @@ class ChaosPlan:
 
         Raises ``UsageError`` if the scenario defines no function that checks its data.
         """
-        validate_chaos_scenario(_with_properties(config, **self._error_tolerant_properties))
+        _validate_chaos_scenario(_with_properties(config, **self._error_tolerant_properties))
         with Playground(self._spec, notify=notify) as playground:
             config = config.with_value("tikv.pd", ",".join(playground.endpoints), "chaos")
             job = Job.from_config("run", "tikv", _with_properties(config, **self._error_tolerant_properties))
@@ -142,7 +146,7 @@ class ChaosPlan:
                 _load_table(config.without("target", "slo"))
             codec, keys = KeyCodec(is_txn=config.text("tikv.type") == "txn"), sorted(job.workload.load_keys())
             inject = partial(inject_faults, playground, self._faults, [job.workload.table], codec, keys=keys)
-            checked = partial(run_checks_after_recovery, config, partial(_await_and_describe_replication, playground))
+            checked = partial(_run_checks_after_recovery, config, partial(_await_and_describe_replication, playground))
             yield PreparedChaosTest(job, partial(run_jobs_under_faults, (), inject), checked)
 
 
@@ -162,3 +166,37 @@ def _await_and_describe_replication(playground: Playground) -> str:
     if not result.good:
         raise ClusterError(f"the cluster has not recovered: {result.why}")
     return "every Region has its replicas and a leader"
+
+
+def _validate_chaos_scenario(config: Config) -> None:
+    """Raise ``UsageError`` if the workload cannot run under ``ycsbpy chaos``, or defines no data check."""
+    if (
+        workers_setting(config) not in (None, "1", AUTO_WORKERS_KEYWORD)
+        and config.rank(WORKERS_PROPERTY) >= Rank.OPTION
+    ):
+        raise config.error(WORKERS_PROPERTY, "chaos runs in one process; leave it out")
+    if not Job.from_config("run", "tikv", config).workload.checks_table:
+        raise UsageError("this workload has no check of its data; name a scenario that has a function with @NAME.check")
+
+
+def _run_checks_after_recovery(config: Config, wait_for_recovery: Callable[[], str], document: Document) -> Document:
+    """Wait for the cluster to recover, run the scenario's checks, and add their results to the report."""
+    return run_consistency_checks([wait_for_recovery, partial(_run_scenario_checks, config, document)], document)
+
+
+def _run_scenario_checks(config: Config, document: Document) -> str:
+    """Run the scenario's data checks after a chaos test, and return their summary.
+
+    Even if the checks pass, ``RunError`` is raised in two cases:
+
+    - The scenario's own code raised an exception during the test. Injected faults should not cause that.
+    - One type of operation never succeeded, so the checks may have passed only because the data did not change.
+    """
+    proof, run = verify_workload_invariants("tikv", config), document.phases[-1]
+    for error in run.errors:
+        if is_error_from_python_exception(error.error):
+            raise RunError(f"the checks hold, but {error.kind} has raised exceptions")
+    for name, ended in run.by_kind.items():
+        if not ended.ok:
+            raise RunError(f"the checks hold, but {name} has never succeeded")
+    return proof
