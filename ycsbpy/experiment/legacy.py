@@ -35,12 +35,13 @@ class LegacyTableSettingsHashInput:
 def legacy_settings_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
     """Return the checksums that older ycsbpy releases computed for these benchmark settings, the latest release
     first."""
+    builtin = case.builtin_scenario_version
     return [
         _settings_checksum_v0_14(plan, case),
         _settings_checksum_v0_11(plan, case),
-        _settings_checksum_v0_6(plan, case),
+        _settings_checksum_with_script(plan, case, builtin.legacy_script_checksum_v0_6 if builtin else None),
         _settings_checksum_v0_5(plan, case),
-        _settings_checksum_v0_4(plan, case),
+        _settings_checksum_with_script(plan, case, builtin.legacy_script_checksum_v0_4 if builtin else None),
         _settings_checksum_before_v0_4(plan, case),
     ]
 
@@ -66,14 +67,11 @@ def _settings_checksum_v0_11(plan: SweepPlan, case: SweepCase) -> str:
     return plan.hash_settings_and_script(case, settings, case.config.everything().get(CHECKSUM_PROPERTY))
 
 
-def _settings_checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
-    """Hash a run's settings and scenario script as ycsbpy 0.6 did, so that results saved by that version are
-    recognised."""
-    if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_script_checksum_v0_6:
+def _settings_checksum_with_script(plan: SweepPlan, case: SweepCase, script_checksum: str | None) -> str:
+    """Hash a run's settings with the checksum that a built-in scenario had in an earlier release, if it had another."""
+    if not script_checksum:
         return plan.hash_case_settings(case)
-    return plan.hash_settings_and_script(
-        case, case.non_default_settings, case.builtin_scenario_version.legacy_script_checksum_v0_6
-    )
+    return plan.hash_settings_and_script(case, case.non_default_settings, script_checksum)
 
 
 def _settings_checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
@@ -86,16 +84,6 @@ def _settings_checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
         return plan.hash_case_settings(case)
     settings = config.with_value("batch.size", size, "version 0.5.0").non_default()
     return plan.hash_settings_and_script(case, settings, case.builtin_scenario_version.script_checksum)
-
-
-def _settings_checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
-    """Hash a run's settings and scenario script as ycsbpy 0.4 did, so that results saved by that version are
-    recognised."""
-    if case.builtin_scenario_version is None or not case.builtin_scenario_version.legacy_script_checksum_v0_4:
-        return plan.hash_case_settings(case)
-    return plan.hash_settings_and_script(
-        case, case.non_default_settings, case.builtin_scenario_version.legacy_script_checksum_v0_4
-    )
 
 
 def _settings_checksum_before_v0_4(plan: SweepPlan, case: SweepCase) -> str:

@@ -21,9 +21,8 @@ def mark_as_supported_by_go_ycsb(*properties: Property) -> tuple[Property, ...]:
     return tuple(replace(entry, tools=(Tool.GO,)) for entry in properties)
 
 
-def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> Property:
-    """Define a driver's request timeout property, such as ``mysql.timeout``. The text ``differs`` appears in the
-    property's documentation, and describes go-ycsb's behaviour."""
+def timeout_property(prefix: str) -> Property:
+    """Define a driver's request timeout property, such as ``mysql.timeout``."""
     return Property(
         f"{prefix}.timeout",
         Kind.DURATION,
@@ -32,7 +31,7 @@ def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> 
         "and exceeds it counts as unknown.",
         minimum=0.001,
         maximum=int(UNMEASURED_S),
-        differs=differs,
+        differs="go-ycsb waits forever",
     )
 
 

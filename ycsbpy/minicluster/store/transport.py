@@ -35,7 +35,6 @@ log = logging.getLogger(__name__)
 
 PEER_OPTIONS = [*channel_options(), ("grpc.keepalive_time_ms", 10_000), ("grpc.keepalive_timeout_ms", 3_000)]
 MAX_POSTED = 64 << 20
-MESSAGE_BYTES = 4 << 20
 RETRY_S = 0.1
 KEEPALIVE_S = 1.0
 LOST_AFTER_S = 2.5

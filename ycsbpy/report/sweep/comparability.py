@@ -133,14 +133,12 @@ def server_choice(values: Mapping[str, str]) -> tuple[str, ...]:
     )
 
 
-def pair_with_baseline_server(
-    variants: Sequence[SweepVariant], variable: str = ""
-) -> list[tuple[SweepVariant, SweepVariant]]:
-    """Return (baseline, other) pairs of configurations that differ only in the server, or in ``variable``.
+def pair_with_baseline_server(variants: Sequence[SweepVariant]) -> list[tuple[SweepVariant, SweepVariant]]:
+    """Return (baseline, other) pairs of configurations that differ only in the server.
 
     The server of the first configuration is the baseline.
     """
-    pairs = pair_values([each.values for each in variants], variable or side_setting_of(variants))
+    pairs = pair_values([each.values for each in variants], side_setting_of(variants))
     return [(variants[old], variants[new]) for old, new in pairs]
 
 

@@ -32,9 +32,6 @@ MAX_LINE_BYTES = 1 << 24
 CONNECT_TIMEOUT_S = 5.0
 POLL_INTERVAL_S = 0.05
 
-CommandHandler = "Callable[[str, Mapping[str, Any], Callable[[str], None]], Awaitable[Any]]"
-"""Runs a command: takes its name, its arguments and a function that receives progress lines; returns a JSON value."""
-
 
 def to_json_line(value: Any) -> str:
     """Serialize a value as compact, single-line JSON."""
