@@ -8,8 +8,8 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
+from ycsbpy.drivers.database import make_database
 from ycsbpy.errors import PropertyError, UsageError
-from ycsbpy.jobs.database import make_database
 
 STORE = """
 import ycsbpy

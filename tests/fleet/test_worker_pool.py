@@ -12,6 +12,7 @@ from phasekit import Numbered
 import ycsbpy
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.config.shard import Shard
+from ycsbpy.drivers.database import make_database
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError, RunError, UsageError
@@ -22,7 +23,6 @@ from ycsbpy.fleet.messages import WorkerResult, unpack
 from ycsbpy.fleet.worker_pool import WorkerPool
 from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.jobs import job_phases
-from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.prepare_table import create_table_and_mark_in_use

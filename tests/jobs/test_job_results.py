@@ -7,9 +7,9 @@ import pytest
 from blocking import BlockingMemoryDriver
 
 import ycsbpy
+from ycsbpy.drivers.database import DatabaseUnderTest
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.jobs import driver_context
-from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.job import Job
 from ycsbpy.report.formatting.details import phase_details
 

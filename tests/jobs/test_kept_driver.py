@@ -4,7 +4,7 @@ import pytest
 from serverkit import config_of
 
 from ycsbpy import make_config
-from ycsbpy.jobs.database import make_database
+from ycsbpy.drivers.database import make_database
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import RunSettings, WorkloadSettings
 from ycsbpy.config.stages import MAX_RATE, mean_rate
+from ycsbpy.drivers.database import make_database
 from ycsbpy.errors import NotSupportedError, UsageError
-from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.facts import with_facts, with_observed
 from ycsbpy.measure.problems import ProblemKind, make_problem

@@ -7,10 +7,10 @@ from contextlib import AsyncExitStack, suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.database import make_database
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.executed_code import ExecutedCode
 from ycsbpy.experiment.legacy import may_be_same_build
-from ycsbpy.jobs.database import make_database
 from ycsbpy.report.document import read_document
 from ycsbpy.report.sweep.comparability import server_choice
 from ycsbpy.report.sweep.variants import CHECKOUT_SETTING_NAME
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
+    from ycsbpy.drivers.database import PinnedBuild
     from ycsbpy.experiment.folder import SweepFolder
     from ycsbpy.experiment.plan import SweepCase
-    from ycsbpy.jobs.database import PinnedBuild
     from ycsbpy.jobs.job import Notify
 
 

@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
+from ycsbpy.drivers.database import DatabaseUnderTest, make_database
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.database import DatabaseUnderTest, make_database
 from ycsbpy.jobs.table_queries import is_table_empty
 from ycsbpy.wording import WarningLine
 

@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.user_folders import new_private_log
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.database import make_database
 from ycsbpy.errors import ClusterError, RunError, YcsbpyError
 from ycsbpy.experiment.executed_code import describe_server_files, with_executed_files
 from ycsbpy.experiment.store_rules import DATA_VARIABLE, PORT_VARIABLE, env_var_name
-from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.table_queries import fetch_table_config, is_table_empty
 from ycsbpy.observe.pd_http import PdHttp, StoreView, answer_or
 from ycsbpy.processes import subreaper

@@ -17,12 +17,12 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.user_code import import_path_for
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.database import DatabaseUnderTest
 from ycsbpy.drivers.database_names import database_as_text
 from ycsbpy.drivers.plugin_folder import PluginFolder
 from ycsbpy.drivers.registry import driver_class, plugin_module
 from ycsbpy.drivers.user_drivers import IsolatedPlugin, is_class_name, is_installed, source_files, unimportable_classes
 from ycsbpy.errors import DriverError, YcsbpyError
-from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.plugin_process import CannotIsolateError, call_where_driver_runs

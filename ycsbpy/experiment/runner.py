@@ -14,6 +14,7 @@ from ycsbpy.commands.find_capacity import make_capacity_search_executor
 from ycsbpy.conclusion.report import with_later_problems
 from ycsbpy.config.masking import make_record_text_printable, mask_command_line
 from ycsbpy.config.property_class import Section
+from ycsbpy.drivers.database import make_database
 from ycsbpy.errors import ClusterError, NoScansError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import execute_pre_run_command
 from ycsbpy.experiment.clusters import SweepClusterManager
@@ -22,7 +23,6 @@ from ycsbpy.experiment.equal_clients import EqualClients
 from ycsbpy.experiment.own_store import OwnStore
 from ycsbpy.experiment.tables import SweepTableManager
 from ycsbpy.fleet.launcher import check_dask_workers_usable, make_worker_executor
-from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.execute import most_severe_error
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.variable_expansion import find_references
+from ycsbpy.drivers.database import make_database
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job_files import measurement_output_files
 from ycsbpy.runner.process_count import local_addresses
 from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting

@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.database import DatabaseUnderTest
     from ycsbpy.fleet.isolated_worker import PhaseStart
     from ycsbpy.fleet.worker_pool import WorkerPool
-    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document

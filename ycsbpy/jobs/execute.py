@@ -53,8 +53,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.database import DatabaseUnderTest
     from ycsbpy.errors import YcsbpyError
-    from ycsbpy.jobs.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.report.document import Document
     from ycsbpy.runner.phase_runner import PhaseRunner

@@ -11,9 +11,9 @@ from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import JobToValidate, capabilities_of
+from ycsbpy.drivers.database import make_database
 from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
-from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.workload_checks import ensure_consistency_checks_can_run, ensure_writes_can_be_checked
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import WorkloadSettings
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.data_limits import DataLimits
-    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
 
 _MAX_KEY_HASH_DIGITS = 19

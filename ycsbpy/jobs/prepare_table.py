@@ -22,7 +22,7 @@ from ycsbpy.tables.table import BenchmarkTable
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import DatabaseUnderTest
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import JobConnection
 

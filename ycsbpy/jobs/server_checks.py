@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.tables.table import BenchmarkTable

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import ServerStatsWatcher
-    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary

@@ -25,7 +25,7 @@ from ycsbpy.runner.phases import check_clients_connect
 if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
-    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import DatabaseUnderTest
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import JobConnection
     from ycsbpy.measure.summary import Summary

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from ycsbpy.databases.common.watcher import format_byte_size
 from ycsbpy.databases.etcd.counters import fetch_metrics
+from ycsbpy.drivers.database import DatabaseUnderTest
 from ycsbpy.drivers.force import refuse_unless_forced
-from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import LOW_DISK
 from ycsbpy.workload.registry import settings_of

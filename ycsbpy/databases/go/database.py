@@ -10,9 +10,9 @@ from ycsbpy.config.foreign_properties import ForeignProperty
 from ycsbpy.databases.go.checkout import build_library, find_go
 from ycsbpy.databases.go.driver import GoDriver, describe_binding
 from ycsbpy.databases.go.settings import BindingSettings, check_deletes_nothing_unasked
+from ycsbpy.drivers.database import DatabaseUnderTest, PinnedBuild
 from ycsbpy.drivers.go_bindings import BindingName
 from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError
-from ycsbpy.jobs.database import DatabaseUnderTest, PinnedBuild
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.processes.cpus import usable_cores

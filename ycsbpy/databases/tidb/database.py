@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config import Rank, TikvSettings
 from ycsbpy.databases.tidb.pre_split import check_job_supports_pre_split, check_server_can_split_regions, pre_split
-from ycsbpy.jobs.database import DatabaseUnderTest
+from ycsbpy.drivers.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
 
 if TYPE_CHECKING:

@@ -17,8 +17,8 @@ from ycsbpy.databases.tikv.playground.benchmark_feed import DashboardMetricsSend
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.safety.disk_space import check_free_space, watch_disks
 from ycsbpy.databases.tikv.safety.guard import ClusterSafetyChecker
+from ycsbpy.drivers.database import DatabaseUnderTest
 from ycsbpy.drivers.registry import SelectedDriver
-from ycsbpy.jobs.database import DatabaseUnderTest
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.measure.progress import CompositeProgressObserver

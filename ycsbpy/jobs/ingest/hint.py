@@ -10,7 +10,7 @@ from ycsbpy.jobs.ingest.method import why_job_cannot_be_ingested
 from ycsbpy.measure.progress import NullObserver
 
 if TYPE_CHECKING:
-    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import PhaseProgress

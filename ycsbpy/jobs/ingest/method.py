@@ -14,7 +14,7 @@ from ycsbpy.workload.core import CoreWorkload
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ycsbpy.jobs.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import DatabaseUnderTest
     from ycsbpy.jobs.job import Job
     from ycsbpy.jobs.running_job import RunningJob
 
