@@ -38,7 +38,6 @@ from ycsbpy.conclusion.report import with_later_warnings
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.config import to_property_text
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import DatabaseSource, database_as_text, parse_database_name_or_url
 from ycsbpy.drivers.go_bindings import unused_checkout_warning
 from ycsbpy.drivers.registry import DATABASE_TIKV, with_checkout
@@ -540,7 +539,7 @@ def _run_and_wait(job: Job, executor: JobExecutor) -> Document:
 
 
 def _reject_loop_bound_driver(driver: DriverBase | None, advice: str) -> None:
-    if _is_event_loop_running() and isinstance(driver, Driver) and not capabilities_of(driver).any_loop:
+    if _is_event_loop_running() and isinstance(driver, Driver) and not driver.any_loop:
         raise UsageError(f"this driver belongs to the running event loop: {advice}")
 
 

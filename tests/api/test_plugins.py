@@ -7,8 +7,8 @@ from blocking import BlockingMemoryDriver
 
 import ycsbpy
 from ycsbpy.drivers import registry
-from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.database import Database
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.errors import NotSupportedError, PropertyError
 
@@ -141,15 +141,18 @@ def test_the_hooks_of_a_database_are_called_in_the_order_of_the_steps(monkeypatc
             self.driver.events.append(summary.accounting.ok)
             return summary
 
-    async def check_server(driver, intent):
-        driver.events.append((intent.operations, intent.max_record_bytes))
+    class Mine(Database):
+        def validate_job_before_connect(self, intent):
+            self.driver.events.append("check")
 
-    record = Capabilities(
-        validate_job_before_connect=lambda driver, _: driver.events.append("check"),
-        check_server_can_run_job=check_server,
-        create_server_watcher=Watcher,
-    )
-    kind = plugin(ycsbpy.Driver, monkeypatch, _ycsbpy_capabilities=record)
+        async def check_server_can_run_job(self, intent):
+            self.driver.events.append((intent.operations, intent.max_record_bytes))
+
+        def create_server_watcher(self):
+            return Watcher(self.driver)
+
+    kind = plugin(ycsbpy.Driver, monkeypatch)
+    monkeypatch.setattr("ycsbpy.drivers.registry.Database", Mine)  # the class that plugins share
     ycsbpy.load(database="mine", recordcount=4)
     assert kind.events == ["check", "open", "check", ({"INSERT"}, 1000), "begin", 4, "close"]
 

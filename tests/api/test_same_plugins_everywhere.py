@@ -8,7 +8,7 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import PropertyError, UsageError
 
 STORE = """
@@ -59,7 +59,7 @@ class Built(Exception):  # noqa: N818
 def capacity_until_its_job_is_built(*files, **arguments):
     def search(*_):
         def executor(job, **_):
-            make_database(job.database, job.config).driver()
+            assert make_database(job.database, job.config).driver
             raise Built
 
         return executor

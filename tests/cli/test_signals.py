@@ -62,7 +62,7 @@ def test_ctrl_c_ends_the_waiting_for_a_connection(monkeypatch: pytest.MonkeyPatc
             signal.raise_signal(signal.SIGINT)
             await asyncio.Event().wait()
 
-    monkeypatch.setattr("ycsbpy.drivers.database.DatabaseUnderTest._new_driver", lambda *_: Silent())
+    monkeypatch.setattr("ycsbpy.drivers.database.Database._new_driver", lambda *_: Silent())
     with pytest.raises(ycsbpy.errors.Interrupted):
         ycsbpy.load("workloada", database="memory", recordcount=10)
 
@@ -87,7 +87,7 @@ def test_a_closed_terminal_interrupts_no_operation(monkeypatch: pytest.MonkeyPat
                 await asyncio.sleep(0)  # the handler runs in the event loop
             return await super().insert(table, key, values)
 
-    monkeypatch.setattr("ycsbpy.drivers.database.DatabaseUnderTest._new_driver", lambda *_: Closing())
+    monkeypatch.setattr("ycsbpy.drivers.database.Database._new_driver", lambda *_: Closing())
     document = run_job(Job.from_config("load", "memory", make_config({"recordcount": 10})))
     assert document.phases[0].accounting.ok == 1
     assert [problem.title for problem in document.headlines] == ["Interrupted"]
@@ -105,7 +105,7 @@ def test_the_third_ctrl_c_is_the_last_resort_whatever_waits(monkeypatch: pytest.
         if not ended.is_set():
             signal.raise_signal(signal.SIGINT)
 
-    monkeypatch.setattr("ycsbpy.drivers.database.DatabaseUnderTest._new_driver", lambda *_: Hanging(MemoryTables()))
+    monkeypatch.setattr("ycsbpy.drivers.database.Database._new_driver", lambda *_: Hanging(MemoryTables()))
     run_job(
         Job.from_config("load", "memory", make_config({"recordcount": 10})),
         notify=say,

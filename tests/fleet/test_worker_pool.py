@@ -12,9 +12,8 @@ from phasekit import Numbered
 import ycsbpy
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.config.shard import Shard
-from ycsbpy.drivers.database import make_database
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
-from ycsbpy.drivers.registry import driver_properties
+from ycsbpy.drivers.registry import driver_properties, make_database
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.fleet import launcher as workers
 from ycsbpy.fleet import local_workers, worker
@@ -425,7 +424,7 @@ def test_auto_is_not_advised_if_the_local_server_would_keep_the_other_core(cores
 
 def driver_of_pd(address):
     job = job_of(database="tikv", **{"tikv.pd": address})
-    return make_database(job.database, job.config).driver()
+    return make_database(job.database, job.config).driver
 
 
 def test_auto_takes_one_process_if_the_server_refuses_several(monkeypatch):

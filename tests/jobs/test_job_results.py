@@ -7,7 +7,7 @@ import pytest
 from blocking import BlockingMemoryDriver
 
 import ycsbpy
-from ycsbpy.drivers.database import DatabaseUnderTest
+from ycsbpy.drivers.database import Database
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.jobs import driver_context
 from ycsbpy.jobs.job import Job
@@ -29,7 +29,7 @@ def test_a_driver_that_cannot_close_does_not_cost_the_result(how, monkeypatch):
             await (asyncio.Event().wait() if how == "waits" else asyncio.to_thread(released.wait))
 
     driver = Blocking(MemoryTables()) if how == "blocks" else Waiting()
-    monkeypatch.setattr(DatabaseUnderTest, "_new_driver", lambda *_: driver)
+    monkeypatch.setattr(Database, "_new_driver", lambda *_: driver)
     monkeypatch.setattr(driver_context, "CLOSE_TIMEOUT_S", 0.01)
     try:
         summary = ycsbpy.load(database="memory", recordcount=10)

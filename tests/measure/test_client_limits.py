@@ -6,7 +6,7 @@ import pytest
 from simulated_store import Outage, Store, simulate
 from simulated_timelines import ORIGIN_S, SECOND, TimeLine, command, counts_of, queue
 
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.jobs.command_config import read_command_config
 from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.measure.diagnosis import Diagnosis

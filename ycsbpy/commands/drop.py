@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+from contextlib import asynccontextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.database import DatabaseUnderTest, make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import NotSupportedError, YcsbpyError
+from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.actions.drop import Dropped, TableDropper
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
@@ -14,10 +15,11 @@ from ycsbpy.tables.probe_tables import drop_abandoned_probe_tables
 from ycsbpy.workload.registry import ConfigWithWorkload, find_user_workload_class
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import AsyncIterator, Callable
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Notify
 
 _METADATA_TABLE = "ycsbpy.tables"
@@ -41,7 +43,7 @@ def drop(
     failed. The table may then be partly deleted; call this function again to delete the rest.
     """
     database = make_database(name, config.without("ignoremanifest"), driver)
-    if not database.capabilities.can_manage_tables:
+    if not database.can_manage_tables:
         raise _make_cannot_drop_error(database)
     if config.text("table").partition(":")[0] == _METADATA_TABLE:
         raise config.error("table", "is reserved for ycsbpy's metadata; drop the tables that it describes")
@@ -53,26 +55,26 @@ def drop(
     return run_blocking(_drop_table(database, notify, all_keys=all_keys))
 
 
-async def _check_can_drop(database: DatabaseUnderTest, notify: Notify) -> None:
+async def _check_can_drop(database: Database, notify: Notify) -> None:
     async with database.find_or_start_cluster(notify, may_start=False):
         await database.check_drop_is_safe(notify)
 
 
-async def _confirmation_prompt(database: DatabaseUnderTest, notify: Notify, *, all_keys: bool) -> str:
+async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: bool) -> str:
     """Build the question that asks the user to confirm ``ycsbpy drop``.
 
     For a scripted workload (a scenario), this connects to the database to find out which tables would be dropped.
     """
     lifecycle = make_data_lifecycle(database.config)
-    if lifecycle.are_record_keys_unknown and database.capabilities.create_table_manager is not None:
-        async with database.open_driver_for_drop(notify) as (driver, config):
+    if lifecycle.are_record_keys_unknown and database.has_scenario_tables:
+        async with _open_driver_for_drop(database, notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.build_drop_confirmation_prompt(table)
     return database.format_drop_table_prompt(all_keys=all_keys)
 
 
-async def _drop_table(database: DatabaseUnderTest, notify: Notify, *, all_keys: bool) -> Dropped:
-    async with database.open_driver_for_drop(notify) as (driver, config):
+async def _drop_table(database: Database, notify: Notify, *, all_keys: bool) -> Dropped:
+    async with _open_driver_for_drop(database, notify) as (driver, config):
         if (table := open_table(driver, config)) is None:
             raise _make_cannot_drop_error(database)
         await table.refresh_metadata()
@@ -85,5 +87,15 @@ async def _drop_table(database: DatabaseUnderTest, notify: Notify, *, all_keys: 
         return dropped
 
 
-def _make_cannot_drop_error(database: DatabaseUnderTest) -> NotSupportedError:
+@asynccontextmanager
+async def _open_driver_for_drop(
+    database: Database, notify: Notify
+) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
+    driver, config = database.driver_for_drop()
+    async with nullcontext() if driver is database.user_driver else open_driver(driver, notify):
+        database.prepare_driver_for_drop(driver)
+        yield driver, config
+
+
+def _make_cannot_drop_error(database: Database) -> NotSupportedError:
     return NotSupportedError(f"drop: the driver {database.choice.name} cannot delete tables")

@@ -20,7 +20,7 @@ from ycsbpy.config.property_class import AUTO_CLIENTS
 from ycsbpy.config.stages import MAX_RATE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.registry import declared_capabilities
+from ycsbpy.drivers.registry import declared_database
 from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError
 from ycsbpy.jobs.build import build_job_for_run_command
 from ycsbpy.jobs.execute import run_job_async
@@ -126,7 +126,7 @@ def max_rate_search_from_config(
     config = config.with_value("maxexecutiontime", str(60 * minutes), "--minutes")
     if config.value("threadcount") == AUTO_CLIENTS:
         config = config.without("threadcount")  # a search chooses its clients anyway
-    if declared_capabilities(database, driver).has_fixed_clients and not config.was_set("threadcount"):
+    if declared_database(database, driver).has_fixed_clients and not config.was_set("threadcount"):
         config = config.with_value("threadcount", str(_MAX_THREADS), "capacity")
     if not config.was_set("arrivals"):
         config = config.with_value("arrivals", "poisson", "capacity")  # real requests arrive at random

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import RunSettings, WorkloadSettings
 from ycsbpy.config.stages import MAX_RATE, mean_rate
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.facts import with_facts, with_observed
@@ -79,10 +79,8 @@ def prepare_trace_replay(
     is_limited = any(config.value(name) for name in ("operationcount", "maxexecutiontime", "stages"))
     limits = RunSettings.from_config(config, "run") if is_limited else None
     speed_used = None if _find_explicit_rate_property(config) else speed or 1.0
-    capabilities = make_database(database, config, driver).capabilities
-    can_expire = (
-        capabilities.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
-    )
+    target = make_database(database, config, driver)
+    can_expire = target.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
     with closing(DiskBackedTrace()) as store, closing(TraceStream(files, config.text("table"))) as stream:
         with closing(TraceReader(files, config.text("table"), limits_repeats=not is_limited)) as reader:
             needed = _read_trace_up_to_run_limit(reader, limits, speed_used, notify)
@@ -111,21 +109,21 @@ def prepare_trace_replay(
             f"read {format_count(store.operation_count, 'operation')}{length}{rest}"
         )
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
-        data_limits = capabilities.data_limits
+        data_limits = target.data_limits
         workload = ReplayWorkload(
             store,
             config,
             with_ttls=with_ttls,
             stream=stream if streams else None,
             as_text=not data_limits.any_bytes,
-            _as_letters=capabilities.needs_letters_as_values,
+            _as_letters=target.needs_letters_as_values,
         )
         config = _fit_field_length_to_trace(store, config, data_limits, database)
         warnings = _trace_warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload_and_count_records(keep_misses=keep_misses) if preload else 0
         job = Job.from_config("run", database, config, driver=driver, workload=workload)
-        if capabilities.needs_isolated_worker:
+        if target.needs_isolated_worker:
             store.share_with_worker()
         truncated_at = None if streams or reader.is_at_end else store.operation_count
         watcher = partial(_watch_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))

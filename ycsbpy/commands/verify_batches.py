@@ -9,8 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.registry import choose_driver
+from ycsbpy.drivers.registry import choose_driver, database_of
 from ycsbpy.runner.plan import AUTOMATIC_READS_PER_BATCH
 from ycsbpy.tables.metadata.manifest import is_set_by_user
 from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES
@@ -24,15 +23,15 @@ DEFAULT_TIKV_CLIENTS = 16
 
 def plan_fast_reads(database: str, config: Config, driver: DriverBase | None = None) -> tuple[Config, int]:
     """Return the properties of a verification, and its ``Job.reads_per_batch``. The user's own values are kept."""
-    capabilities = capabilities_of(driver or choose_driver(database, config).driver_class)
-    if capabilities.needs_tikv:
+    target = database_of(driver or choose_driver(database, config).driver_class)
+    if target.needs_tikv:
         if not is_set_by_user(config, "threadcount"):
             config = config.with_value("threadcount", str(DEFAULT_TIKV_CLIENTS), "verify data")
         if not is_set_by_user(config, "diagnosis"):  # it costs the stores CPU time, and is not shown
             config = config.with_value("diagnosis", "false", "verify data")
     can_batch = (
-        capabilities.needs_tikv
-        and capabilities.create_engine_adapter is not None
+        target.needs_tikv
+        and target.has_native_engine
         and config.text("engine") != "python"
         and config.text("workload") in CORE_WORKLOAD_NAMES
         and not config.text("history")

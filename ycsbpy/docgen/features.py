@@ -1,18 +1,17 @@
-"""Generates the table of features by database, from the capabilities that the drivers declare."""
+"""Generates the table of features by database, from what each one's subclass of ``Database`` database."""
 
 from __future__ import annotations
 
 import pkgutil
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.registry import driver_class
+from ycsbpy.drivers.database import Database
+from ycsbpy.drivers.registry import database_of, driver_class
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.drivers.capabilities import Capabilities
 
 _PAGE_INTRO = """# Features by database
 
@@ -22,21 +21,29 @@ Every database has YCSB's workloads, traces, batches, target rates, workers, `--
 """
 
 
-def _has_api(name: str) -> Callable[[Capabilities], bool]:
-    return lambda has: has.has_key_value_api and name in has.supported_query_apis
+def _has_api(name: str) -> Callable[[Database], bool]:
+    return lambda database: database.has_key_value_api and name in database.supported_query_apis
 
 
-_FEATURES: dict[str, Callable[[Capabilities], object]] = {
-    "Scans, as in workload E": lambda has: has.data_limits.scans,
-    "[The native engine](engine.md)": lambda has: has.create_engine_adapter,
-    "[Diagnosis of the server](diagnosis.md)": lambda has: has.create_server_watcher or has.needs_tikv,
+def _implements(database: Database, method: str) -> bool:
+    return getattr(type(database), method) is not getattr(Database, method)
+
+
+_FEATURES: dict[str, Callable[[Database], object]] = {
+    "Scans, as in workload E": lambda database: database.data_limits.scans,
+    "[The native engine](engine.md)": lambda database: database.has_native_engine,
+    "[Diagnosis of the server](diagnosis.md)": lambda database: (
+        _implements(database, "create_server_watcher") or database.needs_tikv
+    ),
     "Scenarios with [`db.sql`](custom-sql.md)": _has_api("sql"),
     "Scenarios with `db.command`": _has_api("command"),
     "Scenarios with [the key-value API](keys.md)": _has_api("keys"),
-    "[Statement cancellation](outages.md#statement-cancellation)": lambda has: has.wait_for_cancellations,
-    "`--pre-split` and `--pd`": lambda has: "TiDB" if has.supports_tidb else has.needs_tikv,
-    "[`load --ingest` as SST files](loads.md#ingest-sst-files)": lambda has: has.needs_tikv,
-    "[`dataintegrity=strict` and `chaos`](consistency.md)": lambda has: has.needs_tikv,
+    "[Statement cancellation](outages.md#statement-cancellation)": lambda database: _implements(
+        database, "wait_for_cancellations"
+    ),
+    "`--pre-split` and `--pd`": lambda database: "TiDB" if database.supports_tidb else database.needs_tikv,
+    "[`load --ingest` as SST files](loads.md#ingest-sst-files)": lambda database: database.needs_tikv,
+    "[`dataintegrity=strict` and `chaos`](consistency.md)": lambda database: database.needs_tikv,
 }
 """Each feature, and how to tell whether a database has it. A string names the only product that has it."""
 
@@ -47,7 +54,7 @@ def render_features_page() -> str:
     drivers |= {database.title: pkgutil.resolve_name(database.driver) for database in BUILT_IN_DATABASES}
     rows = [["Feature", *drivers], ["---", *[":-:"] * len(drivers)]]
     for feature, find in _FEATURES.items():
-        rows.append([feature, *(_cell(find(capabilities_of(driver))) for driver in drivers.values())])
+        rows.append([feature, *(_cell(find(database_of(driver))) for driver in drivers.values())])
     return "\n".join([_PAGE_INTRO, *(f"| {' | '.join(row)} |" for row in rows), ""])
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, ClassVar, Self
 
-from ycsbpy.drivers.capabilities import Capabilities
+from ycsbpy.drivers.database import Database
 from ycsbpy.drivers.go_bindings import LETTER_OF_BYTE
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.rowcodec import field_names
@@ -20,11 +20,17 @@ _LETTERS = LETTER_OF_BYTE.replace(b"r", b"s").replace(b"R", b"S")
 """Random values are printed as letters. They never spell "error", for which scripts search the output."""
 
 
+class PrintingDatabase(Database):
+    driver: PrintingDriver
+
+    def driver_for_preload(self) -> MemoryDriver:
+        return MemoryDriver(self.driver.tables)
+
+
 class PrintingDriver(MemoryDriver):
     """Prints each operation to standard output, and then performs it in memory. A batch has a line for each record."""
 
     name: ClassVar[str] = "memory"
-    _ycsbpy_capabilities = Capabilities(get_driver_for_preload=lambda driver: MemoryDriver(driver.tables))
     all_fields: Sequence[str] = ()
     has_random_values = False
 

@@ -1,4 +1,4 @@
-"""Finds drivers by name, and selects the driver for a command.
+"""Finds drivers by name, selects the driver for a command, and finds the ``Database`` of a driver.
 
 A name is ``module:Class`` or an entry point of the group ``ycsbpy.drivers``, and is imported on demand. The built-in
 drivers are listed here, so that they work in a checkout that is not installed. Plugins can override the drivers in
@@ -19,7 +19,7 @@ import sys
 from collections.abc import Iterable
 from functools import lru_cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.config import PROPERTY_TABLE, Placed, Property, TikvSettings
 from ycsbpy.config.go_ycsb import GO_YCSB_ONLY_DATABASES
@@ -28,7 +28,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_hints import UnsupportedDriverProperty
 from ycsbpy.config.values import Kind
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-from ycsbpy.drivers.capabilities import Capabilities, capabilities_of
+from ycsbpy.drivers.database import Database, SelectedDriver
 from ycsbpy.drivers.database_names import unknown_database_hint
 from ycsbpy.drivers.go_bindings import BINDING_PREFIX, as_binding, has_checkout
 from ycsbpy.drivers.server_names import (
@@ -63,23 +63,20 @@ _PRINTING_DRIVER = "ycsbpy.drivers.basic:PrintingDriver"
 _BINDING_CLASS_FACTORY = "ycsbpy.databases.go.driver:class_for_binding"
 _TIKV_DIAGNOSIS = "ycsbpy.databases.tikv.diagnosis.conclusion:diagnose_tikv"
 _TIDB_DIAGNOSIS = "ycsbpy.databases.tidb.diagnosis:diagnose_tidb"
+_DATABASE_CLASSES = {
+    **{entry.driver: entry.database for entry in BUILT_IN_DATABASES},
+    _PRINTING_DRIVER: "ycsbpy.drivers.basic:PrintingDatabase",
+    "ycsbpy.drivers.stand_in:StandIn": "ycsbpy.drivers.stand_in:StandInDatabase",
+    "ycsbpy.databases.go.driver:GoDriver": "ycsbpy.databases.go.database:GoDatabase",
+}
+"""The subclass of ``Database`` for a driver class and those derived from it, both by their import paths."""
+_TIKV_DATABASE_CLASS = "ycsbpy.databases.tikv.database:TikvDatabase"
 _OTHER_DATABASES_HINT = "--go-ycsb DIR runs the bindings of a go-ycsb checkout, and MODULE:CLASS a driver in Python"
 _YCSB_DUMMY_DATABASE = "basic"
 """The name of the dummy database in YCSB and go-ycsb, which maps to the memory driver."""
 _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "python")}
 """The drivers that ``tikv.driver=auto`` tries, fastest first. tikv-client is not tried for transactions: it always uses
 two-phase commit, and fails if another transaction holds a lock for long."""
-
-
-class SelectedDriver(NamedTuple):
-    """The selected driver. ``reason`` says why no faster driver was selected; it is empty if the user named the
-    driver."""
-
-    name: str
-    driver_class: type[DriverBase]
-    reason: str = ""
-    tikv_settings: TikvSettings | None = None
-    """The TiKV settings, if they were parsed to select the driver."""
 
 
 def driver_names() -> list[str]:
@@ -166,14 +163,49 @@ def choose_driver(database: str, config: Config) -> SelectedDriver:
     return SelectedDriver(name, driver_class(name, config.origin("tikv.driver")))
 
 
-def declared_capabilities(database: str, driver: DriverBase | None = None) -> Capabilities:
-    """Return the capabilities of an open driver, or else those that follow from a database's name.
+def database_of(driver: DriverBase | type[DriverBase]) -> Database:
+    """Return the database of a driver or of a driver class, without a job's configuration."""
+    if isinstance(driver, type):
+        return _new_database(SelectedDriver(driver.name, driver))
+    return _new_database(SelectedDriver(driver.name, type(driver)), cast("Driver | SyncDriver", driver))
+
+
+def make_database(name: str, config: Config, driver: DriverBase | None = None) -> Database:
+    """Return the database for a job, from its name or an open driver, without connecting.
+
+    Raises the errors of ``choose_driver``.
+    """
+    if driver is None:
+        database = _new_database(choose_driver(name, config))
+    elif isinstance(driver, Driver | SyncDriver):
+        database = database_of(driver)
+    else:
+        raise DriverError(f"{type(driver).__name__} is neither a Driver nor a SyncDriver")
+    database.configure(config)
+    return database
+
+
+def declared_database(name: str, driver: DriverBase | None = None) -> Database:
+    """Return the database of an open driver, or else what follows from a database's name.
 
     For TiKV, that is only ``needs_tikv``, because the properties choose among its drivers.
     """
-    if driver is None and database == DATABASE_TIKV:
-        return Capabilities(needs_tikv=True)
-    return capabilities_of(driver_class(database) if driver is None else driver)
+    if driver is None and name == DATABASE_TIKV:
+        return Database(SelectedDriver(name, _AnyTikvDriver))
+    return database_of(driver_class(name) if driver is None else driver)
+
+
+class _AnyTikvDriver(Driver):
+    needs_tikv = True
+
+
+def _new_database(choice: SelectedDriver, driver: Driver | SyncDriver | None = None) -> Database:
+    bases = (f"{base.__module__}:{base.__qualname__}" for base in choice.driver_class.__mro__)
+    path = next(filter(None, map(_DATABASE_CLASSES.get, bases)), None)
+    if path is None and (choice.driver_class if driver is None else driver).needs_tikv:
+        path = _TIKV_DATABASE_CLASS
+    kind: type[Database] = Database if path is None else pkgutil.resolve_name(path)
+    return kind(choice, driver)
 
 
 def driver_properties(database: str, tikv_driver: str | None = None) -> list[Property]:
@@ -212,9 +244,9 @@ def prints_operations(database: str, config: Config) -> bool:
 
 def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Property]:
     """Return the properties that have an effect only with this driver."""
-    capabilities = capabilities_of(driver)
+    database = database_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties
-    can_drop = capabilities.can_manage_tables or capabilities.drops_table_on_open
+    can_drop = database.can_manage_tables or database.drops_table_on_open
     if can_drop or any(entry.name == "dropdata" for entry in declared):
         return [*declared]
     reason = "this driver has no catalog to drop tables"

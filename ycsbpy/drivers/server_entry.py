@@ -40,6 +40,8 @@ class DatabaseRegistryEntry:
     title: str
     driver: str
     """The driver's import path, as ``module:class``."""
+    database: str
+    """The import path of its subclass of ``Database``."""
     required_client_libraries: tuple[str, ...] = ()
     """The packages required to import the driver. Each package name is also its import name."""
     pip_requirements: tuple[str, ...] = ()

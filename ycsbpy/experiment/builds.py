@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack, suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.executed_code import ExecutedCode
 from ycsbpy.experiment.legacy import may_be_same_build
@@ -123,7 +123,7 @@ class SweepBuilds:
 
 
 def _is_built(case: SweepCase) -> bool:
-    return case.job.declared_capabilities.is_built_from_source
+    return case.job.declared_database.is_built_from_source
 
 
 def _choice_of(case: SweepCase) -> tuple[str, ...]:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
-from ycsbpy.drivers.database import DatabaseUnderTest, make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.table_queries import is_table_empty
 from ycsbpy.wording import WarningLine
@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
+    from ycsbpy.drivers.database import Database
     from ycsbpy.experiment.plan import SweepCase
     from ycsbpy.jobs.job import Notify
 
@@ -31,7 +32,7 @@ class SweepClusterManager:
 
     def __init__(self, stack: AsyncExitStack, notify: Notify) -> None:
         self._stack, self._notify = stack, notify
-        self._databases: dict[tuple[object, ...], DatabaseUnderTest] = {}
+        self._databases: dict[tuple[object, ...], Database] = {}
         self._has_tikv = False
 
     async def find_and_validate_clusters(

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.process_count import local_addresses, max_auto_processes
 from ycsbpy.scenario.workers_property import workers_setting

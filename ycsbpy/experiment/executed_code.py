@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.conclusion.report import with_later_problems
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.drivers.user_drivers import IsolatedPlugin, source_files
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.dataclass_json import from_json_value, to_json_value

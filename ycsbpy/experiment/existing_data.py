@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.settings import ingest_property
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.table_queries import fetch_dataset_manifest, fetch_table_config, is_table_empty, query_table
 from ycsbpy.scenario.config import ScenarioConfig
@@ -117,11 +117,12 @@ def _may_use_externally_loaded_tables(case: SweepCase, config: Config, state: Sw
         return not any(has_table_metadata(case, config, state.table_name(table)) for table in state.tables.values())
 
     async def have_no_owner(driver: DriverBase, table: BenchmarkTable) -> bool:
-        if (own_tables := capabilities_of(driver).create_table_manager) is None:
+        if not (database := database_of(driver)).has_scenario_tables:
             return False
         metadata = {}
         with suppress(ClusterError):  # a backup may lack the metadata table
-            metadata = await own_tables(driver).metadata_of_all_tables_except(table.name, CREATED_TABLES_METADATA_KEY)
+            own_tables = database.create_table_manager()
+            metadata = await own_tables.metadata_of_all_tables_except(table.name, CREATED_TABLES_METADATA_KEY)
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
         return not any(entry and case.hardcoded_table_names & entry.table_ids_by_name.keys() for entry in parsed)
 

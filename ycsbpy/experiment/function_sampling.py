@@ -73,7 +73,7 @@ class FunctionSampler:
     def _read_and_keep(self, recording: Recording, result: SideResult, store: OwnStore) -> FunctionSamples:
         recorded = recording.read_samples()
         counts: dict[str, Counter[str]] = defaultdict(Counter)
-        is_binding = store.run.case.job.declared_capabilities.is_built_from_source
+        is_binding = store.run.case.job.declared_database.is_built_from_source
         for location, count in recorded.counts.items():
             owner = function_owner(location, is_embedded=store.server is None, is_binding=is_binding)
             counts[owner][function_name(location)] += count

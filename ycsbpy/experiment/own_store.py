@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.user_folders import new_private_log
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import ClusterError, RunError, YcsbpyError
 from ycsbpy.experiment.executed_code import describe_server_files, with_executed_files
 from ycsbpy.experiment.store_rules import DATA_VARIABLE, PORT_VARIABLE, env_var_name
@@ -121,7 +121,7 @@ class OwnStore:
         """Add the server's files to a report, and the build of TiKV's stores, of which it otherwise names only PD's."""
         self._has_failed |= bool(document.exit_code)
         document = with_executed_files(document, await self.read_executed_files())
-        if not self.run.case.job.declared_capabilities.needs_tikv:
+        if not self.run.case.job.declared_database.needs_tikv:
             return document
         stores = await asyncio.to_thread(answer_or, PdHttp(self.config.items("tikv.pd")).stores, list[StoreView]())
         names = dict.fromkeys(f"TiKV {store.version} of commit {store.git_hash[:12]}" for store in stores)
@@ -182,7 +182,7 @@ class OwnStore:
 
     def _is_login_refused(self, error: BaseException) -> bool:
         """Return whether the server has refused the login. Its command may still create the user."""
-        is_refusal = make_database(self.run.case.database, self.config).capabilities.is_login_refusal
+        is_refusal = make_database(self.run.case.database, self.config).is_login_refusal
         cause: BaseException | None = error
         while cause is not None and not is_refusal(cause):
             cause = cause.__cause__
@@ -191,7 +191,7 @@ class OwnStore:
     async def _has_table(self) -> bool:
         """Ask the store for the table, and adopt its settings. A driver that cannot tell is always loaded."""
         database = self.run.case.database
-        if not make_database(database, self.config).capabilities.can_manage_tables:
+        if not make_database(database, self.config).can_manage_tables:
             return False
         if await asyncio.to_thread(is_table_empty, database, self.config):
             return False

@@ -25,10 +25,9 @@ from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerp
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.config.variable_expansion import defer_variables
-from ycsbpy.drivers.database import make_database
 from ycsbpy.drivers.database_names import database_as_text, parse_database_name_or_url
 from ycsbpy.drivers.go_bindings import has_checkout
-from ycsbpy.drivers.registry import declared_capabilities, driver_properties, with_checkout
+from ycsbpy.drivers.registry import declared_database, driver_properties, make_database, with_checkout
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
 from ycsbpy.drivers.user_drivers import IsolatedPlugin
 from ycsbpy.errors import NoScansError, PropertyError, UsageError
@@ -240,7 +239,7 @@ class SweepCase:
         Empty for TiKV, whose clusters are identified by their PD address instead.
         """
         database = make_database(self.database, self.job.config)
-        if database.capabilities.needs_tikv:
+        if database.needs_tikv:
             return ()
         values = self.config.everything()
         declared = [entry.name for entry in database.choice.driver_class.properties]
@@ -292,7 +291,7 @@ class SweepCase:
     @cached_property
     def can_load_and_drop_tables(self) -> bool:
         """Whether the sweep loads and drops tables in this database. It deletes a store of its own as a whole."""
-        return not self.has_own_store and make_database(self.database, self.job.config).capabilities.can_manage_tables
+        return not self.has_own_store and make_database(self.database, self.job.config).can_manage_tables
 
     @cached_property
     def hardcoded_table_names(self) -> set[str]:
@@ -309,7 +308,7 @@ class SweepCase:
         """Whether the scenario script runs its own DDL without listing the names of the tables that it creates."""
         if self.hardcoded_table_names or not make_data_lifecycle(self.config).runs_custom_ddl:
             return False
-        return make_database(self.database, self.config).capabilities.create_table_manager is not None
+        return make_database(self.database, self.config).has_scenario_tables
 
     def may_share_table_names(self, other: SweepCase) -> bool:
         """Return whether this configuration and ``other`` may use the same table names, so that their data cannot
@@ -768,7 +767,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
         raise config.error(WORKERS_PROPERTY, "--workers would replace each of its values; leave that flag out")
     if not config.integer("recordcount"):  # the table's manifest may supply it
         config = config.with_value("recordcount", "1000", "the sweep")
-    declared = declared_capabilities(database)
+    declared = declared_database(database)
     if config._templates():  # noqa: SLF001  ours
         if options.reload == "never":
             config = config.with_warning("--reload: has no effect, because each run loads a new store")
@@ -777,7 +776,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     job = options.make_job(database, config)
     is_local = not make_launcher(job, options.workers).uses_remote_workers
     checked = validate_job_without_connecting(job, lambda _: None, is_local=is_local)  # each run prints these warnings
-    if checked.capabilities.can_manage_tables and job.settings.pre_split != 1:
+    if checked.can_manage_tables and job.settings.pre_split != 1:
         checked.check_job_is_supported(replace(job, command="load"), lambda _: None)
     plan = phase_plans(job, load_first=False)[-1]
     if plan.max_operations is None and not plan.time_limit_s:

@@ -8,7 +8,6 @@ from __future__ import annotations
 import importlib.util
 import sys
 from contextlib import suppress
-from dataclasses import replace
 from importlib.machinery import PathFinder
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
@@ -16,11 +15,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.user_code import import_path_for
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.database import DatabaseUnderTest
+from ycsbpy.drivers.database import Database
 from ycsbpy.drivers.database_names import database_as_text
 from ycsbpy.drivers.plugin_folder import PluginFolder
-from ycsbpy.drivers.registry import driver_class, plugin_module
+from ycsbpy.drivers.registry import database_of, driver_class, plugin_module
+from ycsbpy.drivers.stand_in import StandIn
 from ycsbpy.drivers.user_drivers import IsolatedPlugin, is_class_name, is_installed, source_files, unimportable_classes
 from ycsbpy.errors import DriverError, YcsbpyError
 from ycsbpy.jobs.job import Job
@@ -32,27 +31,22 @@ from ycsbpy.wording import format_truncated_list
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from ycsbpy.config import Config, Property
+    from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities
+    from ycsbpy.drivers.database import Database
 
 
 class _Declarations(NamedTuple):
     """What a plugin's own process has found out about its class."""
 
-    name: str
+    attributes: dict[str, Any]
+    """The driver's public attributes, such as ``name`` and ``batches``."""
+    methods: list[str]
+    """The optional methods that it has."""
     is_async: bool
-    properties: list[Property]
-    capabilities: Capabilities
+    database_class: type[Database]
     files: dict[str, str]
     hidden_modules: list[str]
-
-
-class StandInDatabase(DatabaseUnderTest):
-    """The database of an isolated plugin, whose jobs only the real driver can validate."""
-
-    def driver_for_config_validation(self) -> None:
-        return None
 
 
 def isolate_plugins(databases: Sequence[object], *, has_workers: bool) -> list[object]:
@@ -118,7 +112,7 @@ def _isolate(name: str, module: str, other_modules: Iterable[str]) -> IsolatedPl
         if module in sys.modules:  # the program has imported it in a way of its own
             return None
         raise
-    if declared.capabilities.needs_tikv:  # the sweep's process checks TiKV's cluster with the driver
+    if declared.attributes["needs_tikv"]:  # the sweep's process checks TiKV's cluster with the driver
         return None
     if (file := _file_of_imported(module)) and module in declared.files and file != Path(declared.files[module]):
         return None
@@ -161,10 +155,17 @@ def _import_path_with_others_last(other_modules: Iterable[str]) -> list[str]:
 
 def _read_declarations(name: str, folder: tuple[str, str]) -> _Declarations:
     real = driver_class(name)
+    database = database_of(real)
+    attributes = {name: getattr(real, name) for name in ("name", "needs_tikv", "has_server", "keeps_data", "batches")}
+    attributes |= {"properties": list(real.properties), "data_limits": database.data_limits}
+    has_method = {
+        "scan": database.data_limits.scans,
+        "catalog": database.can_manage_tables,
+        "access": database.has_key_value_api,
+    }
+    methods = [method for method, has in has_method.items() if has]
     hidden = PluginFolder(*folder).list_hidden_modules()
-    return _Declarations(
-        real.name, issubclass(real, Driver), list(real.properties), capabilities_of(real), source_files(real), hidden
-    )
+    return _Declarations(attributes, methods, issubclass(real, Driver), type(database), source_files(real), hidden)
 
 
 def _validate_run(database: str, config: Config) -> None:
@@ -172,26 +173,11 @@ def _validate_run(database: str, config: Config) -> None:
 
 
 def _make_stand_in(declared: _Declarations) -> type[DriverBase]:
-    """Return a driver class with a plugin's properties and capabilities, but none of its code."""
+    """Return a driver class with a plugin's declarations, but none of its code."""
 
     def refuse(*_arguments: object, **_keywords: object) -> NoReturn:
-        raise DriverError(f"{declared.name} runs only in processes of its own")
+        raise DriverError(f"{declared.attributes['name']} runs only in processes of its own")
 
-    real = declared.capabilities
-    has_method = {
-        "scan": real.data_limits.scans,
-        "catalog": real.can_manage_tables,
-        "access": real.has_key_value_api,
-    }
-    methods = ["open", "read", "insert", "update", "delete", *(name for name, has in has_method.items() if has)]
-    members: dict[str, Any] = dict.fromkeys(methods, refuse)
-    members |= {"name": declared.name, "properties": declared.properties}
-    members["_ycsbpy_capabilities"] = replace(
-        real,
-        needs_isolated_worker=True,
-        database_class_path=f"{__name__}:{StandInDatabase.__name__}",
-        supports_tidb=False,
-        get_server_address=None,
-        create_engine_adapter=None,
-    )
-    return type("StandIn", (Driver if declared.is_async else SyncDriver,), members)
+    methods = dict.fromkeys(["open", "read", "insert", "update", "delete", *declared.methods], refuse)
+    members = {**methods, **declared.attributes, "real_database": declared.database_class}
+    return type("StandIn", (StandIn, Driver if declared.is_async else SyncDriver), members)

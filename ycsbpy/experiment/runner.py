@@ -14,7 +14,7 @@ from ycsbpy.commands.find_capacity import make_capacity_search_executor
 from ycsbpy.conclusion.report import with_later_problems
 from ycsbpy.config.masking import make_record_text_printable, mask_command_line
 from ycsbpy.config.property_class import Section
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import ClusterError, NoScansError, RunError, UsageError, YcsbpyError
 from ycsbpy.experiment.before_hook import execute_pre_run_command
 from ycsbpy.experiment.clusters import SweepClusterManager
@@ -170,7 +170,7 @@ class SweepRunner:
         await self._run_before_command(run, config, {})
         if not self._stop.reason and case.can_load_and_drop_tables:
             config = await self._tables.prepare_table(case, config)
-        elif not make_database(case.database, config).capabilities.keeps_data:  # each run loads its own data
+        elif not make_database(case.database, config).keeps_data:  # each run loads its own data
             config = self._tables.data_plan.fill_config_from_existing_tables(case, config)
         database = await self._stop.unless_requested(self._builds.database_for_run(case))
         return None if database is None or self._stop.reason else await self._measure(case, database, config)

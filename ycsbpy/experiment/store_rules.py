@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.variable_expansion import find_references
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import measurement_output_files
-from ycsbpy.runner.process_count import local_addresses
+from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
 
 if TYPE_CHECKING:
@@ -56,8 +56,8 @@ def has_own_store(job: Job, *, has_server: bool) -> bool:
         return True
     if not templates:
         return False
-    capabilities = make_database(job.database, job.config).capabilities
-    is_embedded = capabilities.is_built_from_source or not capabilities.is_database_out_of_process
+    database = make_database(job.database, job.config)
+    is_embedded = database.is_built_from_source or not database.is_out_of_process
     if not is_embedded or PORT_VARIABLE in variables or DATA_VARIABLE not in variables:
         reason = f"needs --server, or an embedded store in ${{{DATA_VARIABLE}}}"
         raise job.config.error(next(iter(templates)), reason)
@@ -65,13 +65,11 @@ def has_own_store(job: Job, *, has_server: bool) -> bool:
 
 
 def _leads_only_to_own_port(job: Job) -> bool:
-    database = make_database(job.database, job.config)
-    if (address_of := database.capabilities.get_server_address) is None:  # such as a binding
+    if (address := make_database(job.database, job.config).server_address()) is None:  # such as a binding
         return True
-    if (driver := database.driver_for_config_validation()) is None:
-        return False
-    ports = {address.rpartition(":")[2] for address in address_of(driver).split(",")}
-    return ports == {_STAND_INS[PORT_VARIABLE]} and all(local_addresses(driver))
+    addresses = address.split(",")
+    ports = {each.rpartition(":")[2] for each in addresses}
+    return ports == {_STAND_INS[PORT_VARIABLE]} and all(map(is_on_this_machine, addresses))
 
 
 def config_for_turns(config: Config) -> Config:

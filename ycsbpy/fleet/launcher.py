@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.fleet.isolated_worker import PhaseStart
     from ycsbpy.fleet.worker_pool import WorkerPool
     from ycsbpy.jobs.job import JobExecutor, Notify
@@ -63,7 +63,7 @@ def make_worker_executor(
             if (
                 workers.worker_count_or_dask_address != AUTO_WORKERS_KEYWORD
                 or job.command != "run"
-                or job.declared_capabilities.needs_isolated_worker
+                or job.declared_database.needs_isolated_worker
                 or workers.pool is None
                 or workers.pool.has_started
             ):
@@ -120,7 +120,7 @@ class _WorkerLauncher:
     def uses_remote_workers(self) -> bool:
         return "://" in self.worker_count_or_dask_address
 
-    async def start(self, running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> WorkerPool | None:
+    async def start(self, running: RunningJob, database: Database, stack: AsyncExitStack) -> WorkerPool | None:
         if self.uses_remote_workers:
             from ycsbpy.fleet.dask_workers import connect_to_dask_workers
 
@@ -131,7 +131,7 @@ class _WorkerLauncher:
         else:
             count = self._limit_worker_count(running, int(self.worker_count_or_dask_address))
         job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_dask_address)
-        is_isolated = database.capabilities.needs_isolated_worker and count == 1
+        is_isolated = database.needs_isolated_worker and count == 1
         if count == 1 and not self.uses_remote_workers and not is_isolated and self.on_ready is None:
             return None
 
@@ -146,7 +146,7 @@ class _WorkerLauncher:
         if database.is_fresh and job.command == "run":
             await _load_data_into_new_cluster(job, running)
         packed = _pack_job(job)
-        if database.capabilities.is_built_from_source:  # only now, so that no refusal waits for a build
+        if database.is_built_from_source:  # only now, so that no refusal waits for a build
             build = await stack.enter_async_context(database.pin_build(running.notify))
             running.driver_info = build.driver_info  # in case of a crash
             packed = _pack_job(replace(job, database=build.database))
@@ -183,7 +183,7 @@ class _WorkerLauncher:
         return min(max_workers, count)
 
 
-def _auto_worker_count(running: RunningJob, database: DatabaseUnderTest, limit: int) -> int:
+def _auto_worker_count(running: RunningJob, database: Database, limit: int) -> int:
     """Choose the number of processes for ``--workers auto``."""
     job = running.job
     if (
@@ -200,10 +200,10 @@ def _auto_worker_count(running: RunningJob, database: DatabaseUnderTest, limit: 
     return count
 
 
-def _max_useful_workers(job: Job, database: DatabaseUnderTest) -> int:
-    if not sys.executable or not database.capabilities.keeps_data:  # each process would have a database of its own
+def _max_useful_workers(job: Job, database: Database) -> int:
+    if not sys.executable or not database.keeps_data:  # each process would have a database of its own
         return 1
-    plan, driver = phase_plans(job, load_first=False)[-1], database.driver()
+    plan, driver = phase_plans(job, load_first=False)[-1], database.driver
     if job.workload.native_source is not None and not why_native_engine_cannot_run(driver, job.workload, plan):
         return 1  # the engine uses all cores by itself
     if job.capacity_search is not None:  # a search chooses its own clients and rates
@@ -234,7 +234,7 @@ def _config_for_workers(job: Job) -> Config:
     config = job.config.with_value("seed", str(job.seed), Origin.WORKERS_FLAG)
     outputs = [name for name, entry in config.properties.items() if entry.section is Section.MEASUREMENT]
     config = config.without(*outputs, "startat", "slo", "slo.abort")
-    if job.drops_table and not job.declared_capabilities.drops_table_on_open:
+    if job.drops_table and not job.declared_database.drops_table_on_open:
         return config.without("dropdata")
     return config
 
@@ -266,7 +266,7 @@ def _pack_job(job: Job) -> bytes:
     }
     workload = job.workload if job.is_workload_user_supplied else None
     is_search = job.capacity_search is not None
-    is_isolated = job.declared_capabilities.needs_isolated_worker
+    is_isolated = job.declared_database.needs_isolated_worker
     try:
         return pack_with_cloudpickle(
             JobSpec(

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import allowed_misses
 from ycsbpy.config.values import AllowedErrors
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.call_counts import sends_deletes
 from ycsbpy.measure.facts import facts_of, has_misses, with_facts
@@ -132,10 +132,8 @@ class MissWatcher:
 
     async def _may_server_lack_records(self) -> bool:
         """Whether the server may have evicted records, or a replica may not have got them yet."""
-        capabilities = capabilities_of(self.driver)
-        if capabilities.count_evictions is not None and await capabilities.count_evictions(self.driver) != {}:
-            return True
-        return capabilities.may_read_stale_data is not None and await capabilities.may_read_stale_data(self.driver)
+        database = database_of(self.driver)
+        return await database.count_evictions() != {} or await database.may_read_stale_data()
 
 
 def _has_known_keys(manifest: Manifest | None) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.jobs.driver_context import open_driver
 
 if TYPE_CHECKING:
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Notify
 
 
@@ -26,7 +26,7 @@ async def connect_driver(
     may_start: bool = True,
     check_access: bool = True,
     existing_driver: DriverBase | None = None,
-    on_open: Callable[[DatabaseUnderTest], None] = lambda _: None,
+    on_open: Callable[[Database], None] = lambda _: None,
 ) -> AsyncIterator[Driver | SyncDriver]:
     """Connect to the database for one-off requests, and yield the open driver.
 
@@ -42,7 +42,7 @@ async def connect_driver(
     database = make_database(name, config, existing_driver).for_use_outside_job_event_loop()
     database.driver_for_config_validation()
     async with database.find_or_start_cluster(notify, may_start=may_start):
-        driver = database.driver()
+        driver = database.driver
         async with open_driver(driver, notify) if database.user_driver is None else nullcontext():
             if check_access:
                 await database.check_raw_or_txn_mode_is_safe(notify)

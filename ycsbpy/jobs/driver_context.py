@@ -10,7 +10,7 @@ from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
 from ycsbpy.runner.blocking import call_lifecycle_method
 from ycsbpy.wording import WarningLine
@@ -27,8 +27,7 @@ CLOSE_TIMEOUT_S = 5.0
 @asynccontextmanager
 async def open_driver(driver: Driver | SyncDriver, notify: Notify) -> AsyncIterator[None]:
     """Open the driver for the duration of the context."""
-    if set_wait_notifier := capabilities_of(driver).register_progress_callback:
-        set_wait_notifier(driver, notify)
+    database_of(driver).set_progress_callback(notify)
     try:
         with mistakes_as_driver_errors():
             await call_lifecycle_method(driver.open, may_block=isinstance(driver, SyncDriver))
@@ -45,9 +44,7 @@ async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[
 
     If some requests may still be running, pass a warning to ``report``.
     """
-    inner = driver.unwrapped
-    finish = capabilities_of(inner).wait_for_cancellations
-    if finish is not None and (problem := await finish(inner)) is not None:
+    if (problem := await database_of(driver.unwrapped).wait_for_cancellations()) is not None:
         report(problem)
 
 

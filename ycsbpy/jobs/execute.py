@@ -10,7 +10,7 @@ So nothing is written until every check has passed. Each worker takes these step
 from __future__ import annotations
 
 import time
-from contextlib import AsyncExitStack, contextmanager, nullcontext, suppress
+from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, nullcontext, suppress
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -42,6 +42,7 @@ from ycsbpy.jobs.worker_parent import (
 from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
+from ycsbpy.observe.events import record_cluster_events
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.document import ADDRESS_AT_END
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
@@ -50,10 +51,10 @@ from ycsbpy.runner.stop import StopSignal
 from ycsbpy.workload.user_errors import locate_workload_errors
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import AsyncIterator, Iterator
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.report.document import Document
@@ -160,21 +161,38 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
 
 
 async def _connect(
-    running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack, *, is_needed: bool
+    running: RunningJob, database: Database, stack: AsyncExitStack, *, is_needed: bool
 ) -> JobConnection | None:
     """Open the driver in this process. Return ``None`` if only workers connect to the database."""
-    if database.capabilities.needs_isolated_worker and not running.is_worker:
+    if database.needs_isolated_worker and not running.is_worker:
         if description := database.describe_address():
             running.notify(f"note: {running.job.database} is a {description}")
         return None
     return await (connect_job_to_database if is_needed else try_connect_to_database)(running, database, stack)
 
 
-async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, resources: JobConnection) -> None:
+@asynccontextmanager
+async def _record_cluster_events(running: RunningJob, database: Database) -> AsyncIterator[None]:
+    """Record cluster events, such as leader changes, for the duration of the context."""
+    cluster, job = database.tikv_cluster_settings(), running.job
+    polls_pd = not job.settings.shard.index and job.config.boolean("events")  # only one shard polls PD
+    pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and polls_pd else ((), None)
+    with record_cluster_events(running.observer, pd, tls) as events:
+        running.observer = events
+        running.store_poller = events.store_poller
+        await database.warn_of_clock_skew(running)
+        yield
+    running.events += events.events
+
+
+async def _prepare_and_run(running: RunningJob, database: Database, resources: JobConnection) -> None:
     """Prepare the table and run the benchmark. Nothing is written to the database before this call."""
     set_seed_for_field_values(running.job, resources.workload)
     with _open_output_files(running, database) as files:
-        async with database.record_cluster_events(running), create_table_and_mark_in_use(running, database, resources):
+        async with (
+            _record_cluster_events(running, database),
+            create_table_and_mark_in_use(running, database, resources),
+        ):
             running.watchers = list_watchers(running, database, resources.driver)
             await run_phases(
                 running,
@@ -188,7 +206,7 @@ async def _prepare_and_run(running: RunningJob, database: DatabaseUnderTest, res
             _note_address_at_end(running, resources.driver)
 
 
-def _get_phase_runner(running: RunningJob, database: DatabaseUnderTest) -> PhaseRunner | None:
+def _get_phase_runner(running: RunningJob, database: Database) -> PhaseRunner | None:
     if running.job.ingest_method is not IngestMethod.KEY_ORDER:
         return database.get_phase_runner(running)
     from ycsbpy.jobs.ingest.key_order import run_in_key_order
@@ -205,10 +223,10 @@ def _note_address_at_end(running: RunningJob, driver: DriverBase) -> None:
 
 
 @contextmanager
-def _open_output_files(running: RunningJob, database: DatabaseUnderTest) -> Iterator[MeasurementWriters]:
+def _open_output_files(running: RunningJob, database: Database) -> Iterator[MeasurementWriters]:
     """Open the output files of the measured phase, and attach the database's live dashboard if it has one."""
     job, outputs = running.job, running.job.outputs
-    if database.capabilities.needs_isolated_worker and not running.is_worker:  # only that sees single operations
+    if database.needs_isolated_worker and not running.is_worker:  # only that sees single operations
         outputs = replace(outputs, raw=False, history="")
     with (
         open_measurement_writers(outputs, job.settings.shown_latency, job.workload.kind_names) as files,

@@ -8,7 +8,7 @@ from __future__ import annotations
 import secrets
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.workload.base import Workload
@@ -35,7 +35,7 @@ def noop_update_warning(job: Job, driver: DriverBase) -> Problem | None:
     updates = any(
         name.removeprefix("BATCH_") in _UPDATE_OPERATION_NAMES for name in workload.operation_names(Phase.RUN)
     )
-    if job.command != "run" or not updates or not capabilities_of(driver.unwrapped).skips_noop_updates:
+    if job.command != "run" or not updates or not database_of(driver.unwrapped).skips_noop_updates:
         return None
     if job.config.text("dataintegrity") == "true":
         why = "with dataintegrity=true, each update stores the value that the record already has"

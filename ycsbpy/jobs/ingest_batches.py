@@ -9,7 +9,7 @@ from ycsbpy.config.origins import Origin, is_setting_source_one_of
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.config.settings import WorkloadSettings
-    from ycsbpy.drivers.capabilities import IngestBatches
+    from ycsbpy.drivers.database import IngestBatches
 
 _FIELD_OVERHEAD_BYTES = 32
 """About what a field's name and framing take."""

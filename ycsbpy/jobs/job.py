@@ -15,8 +15,8 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import AUTO_CLIENTS, Role
 from ycsbpy.config.settings import INGEST_PROPERTIES, Command, RunSettings, WorkloadSettings, ingest_property
-from ycsbpy.drivers.capabilities import IngestBatches
-from ycsbpy.drivers.registry import declared_capabilities
+from ycsbpy.drivers.database import IngestBatches
+from ycsbpy.drivers.registry import declared_database
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
 from ycsbpy.jobs.journal import PartialResultsJournal
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-    from ycsbpy.drivers.capabilities import Capabilities
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.during_plan import DuringPlan
     from ycsbpy.measure.events import ClusterEvent
@@ -200,7 +200,7 @@ class Job:
         )
         if job.ingests:
             # The job is checked, and its driver opened, for these defaults, until the server is known.
-            return job.with_ingest_batches(IngestBatches(), can_batch=job.declared_capabilities.batches)
+            return job.with_ingest_batches(IngestBatches(), can_batch=job.declared_database.batches)
         return job
 
     def with_ingest_batches(self, batches: IngestBatches, *, can_batch: bool) -> Job:
@@ -246,15 +246,15 @@ class Job:
         return self.config.value("threadcount") == AUTO_CLIENTS
 
     @property
-    def declared_capabilities(self) -> Capabilities:
-        """The capabilities that are known before a driver is chosen. ``DatabaseUnderTest`` has all of them."""
-        return declared_capabilities(self.database, self.driver)
+    def declared_database(self) -> Database:
+        """What is known about the database before a driver is chosen."""
+        return declared_database(self.database, self.driver)
 
     @property
     def drops_table(self) -> bool:
         """Whether this is a load that drops the table first (``dropdata``), on a database that supports that."""
         config = self.config
-        if config.is_through_link and self.declared_capabilities.needs_tikv:  # the originals ignore it there
+        if config.is_through_link and self.declared_database.needs_tikv:  # the originals ignore it there
             return False
         return self.command == "load" and config.boolean("dropdata") and not config.properties["dropdata"].ignored
 
@@ -277,7 +277,7 @@ class Job:
     @property
     def ingest_property(self) -> str:
         """The name of the property that decides whether a load is ingested."""
-        return ingest_property(self.config, is_tikv=self.declared_capabilities.needs_tikv)
+        return ingest_property(self.config, is_tikv=self.declared_database.needs_tikv)
 
     @property
     def loads_by_key_ranges(self) -> bool:

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.origins import Origin
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.connection_log import current_connection_log
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.allowed_misses import MissWatcher
@@ -153,7 +153,7 @@ async def _load_records_before_run(
     running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
     """Load the records that a run needs, without measuring the load."""
-    driver = capabilities_of(driver).get_driver_for_preload(driver)
+    driver = database_of(driver).driver_for_preload()
     load = workload._ycsbpy_workload_for_load_phase()  # noqa: SLF001  ours
     plan = with_load_steps(plan, load)
     running.notify(f"loading {format_count(plan.max_operations or 0, 'record')} first, unmeasured")

@@ -6,14 +6,14 @@ import math
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflicting_properties_error
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.processes.memory_limit import IN_MEMORY_COPIES_PER_WRITE, available_memory_bytes, memory_shortage_message
 from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
 from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.registry import SelectedDriver
+    from ycsbpy.drivers.database import SelectedDriver
     from ycsbpy.jobs.job import Job
 
 _RECORD_OVERHEAD_BYTES, _FIELD_OVERHEAD_BYTES = 250, 55

@@ -10,8 +10,8 @@ from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.settings import conflicting_properties_error
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import JobToValidate, capabilities_of
-from ycsbpy.drivers.database import make_database
+from ycsbpy.drivers.database import JobToValidate
+from ycsbpy.drivers.registry import database_of, make_database
 from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import WorkloadSettings
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.data_limits import DataLimits
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Job, Notify
 
 _MAX_KEY_HASH_DIGITS = 19
@@ -40,8 +40,8 @@ _MAX_KEY_HASH_DIGITS = 19
 
 def validate_job_without_connecting(
     job: Job, warn: Notify, *, is_local: bool = True, is_worker: bool = False, is_dry_run: bool = False
-) -> DatabaseUnderTest:
-    """Validate a job without connecting, and return its ``DatabaseUnderTest``.
+) -> Database:
+    """Validate a job without connecting, and return its ``Database``.
 
     - ``is_local``: whether the clients run on this machine. If so, its memory must suffice for the records.
     - ``is_worker``: whether a parent process coordinates this process with others. If so, the user need not coordinate
@@ -53,8 +53,8 @@ def validate_job_without_connecting(
         raise job.config.error("slo", f"{of_period[0]}: names a period, so it needs a run with --during COMMAND")
     _check_ingest(job)
     database = make_database(job.database, job.database_config, job.driver)
-    capabilities, settings = database.capabilities, job.settings
-    is_new = job.driver is None and not capabilities.keeps_data
+    settings = job.settings
+    is_new = job.driver is None and not database.keeps_data
     if job.needs_existing_data and is_new:
         raise ClusterError(f"{database.choice.name} keeps no data between commands, so there is nothing to verify")
     _check_auto_clients(job, database)
@@ -64,7 +64,7 @@ def validate_job_without_connecting(
         check_batch_support(job.driver or database.choice.driver_class, job.workload)
     if settings.start_at_ns is None and not is_worker:
         _require_start_time_for_inserts(job)
-    _check_data_limits(job, capabilities.data_limits)
+    _check_data_limits(job, database.data_limits)
     if (driver := database.driver_for_config_validation()) is not None:
         check_driver_supports_job(
             job, driver, replace(to_job_to_validate(job, warn, is_new=is_new), is_dry_run=is_dry_run)
@@ -74,13 +74,13 @@ def validate_job_without_connecting(
     _warn_of_range_without_count(job, warn)
     ensure_consistency_checks_can_run(job, is_worker=is_worker)
     if not is_worker:
-        ensure_writes_can_be_checked(job, warn, keeps_data=capabilities.keeps_data)
-    for warning in make_data_lifecycle(job.workload).compatibility_warnings(job.database, capabilities):
+        ensure_writes_can_be_checked(job, warn, keeps_data=database.keeps_data)
+    for warning in make_data_lifecycle(job.workload).compatibility_warnings(job.database, database):
         warn(warning)
-    may_use_pd = capabilities.needs_tikv or capabilities.may_use_pd
-    if capabilities.has_server and not may_use_pd and job.config.rank("tikv.pd") >= Rank.OPTION:
+    may_use_pd = database.needs_tikv or database.may_use_pd
+    if database.has_server and not may_use_pd and job.config.rank("tikv.pd") >= Rank.OPTION:
         address = database.describe_address() or "server that its own properties name"
-        if not capabilities.supports_tidb:
+        if not database.supports_tidb:
             warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {address}")
         elif is_dry_run and job.database != "tidb":
             warn(f"--pd: has no effect, unless the {address} is TiDB")
@@ -93,24 +93,23 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
     The check is repeated after connecting, because some settings, such as the record size, are then read from the
     database.
     """
-    capabilities, workload = capabilities_of(driver), job.workload
-    _check_data_limits(job, capabilities.data_limits)
+    database, workload = database_of(driver), job.workload
+    _check_data_limits(job, database.data_limits)
     workload._ycsbpy_reject_incompatible_driver(driver)  # noqa: SLF001  ours
-    make_data_lifecycle(workload).check_database_supports_workload(capabilities, intent)
+    make_data_lifecycle(workload).check_database_supports_workload(database, intent)
     if job.outputs.history:
         require_async_driver(driver)
     plan = phase_plans(job, load_first=False)[-1]
     if reason := why_native_engine_cannot_run(driver, workload, plan):
         if workload.strict_data is not None:
-            if capabilities.needs_tikv:
+            if database.needs_tikv:
                 problem = f"these checks need the native engine, but {reason}"
             else:
                 problem = f"these checks work only on TiKV, not on {job.database}"
             advice = "set it to true for simpler checks"
             raise conflicting_properties_error(job.config, f"{problem}; {advice}", "dataintegrity")
         check_python_fallback_allowed(reason, workload, plan)
-    if capabilities.validate_job_before_connect is not None:
-        capabilities.validate_job_before_connect(driver, intent)
+    database.validate_job_before_connect(intent)
 
 
 def to_job_to_validate(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate:
@@ -149,8 +148,8 @@ def _check_ingest(job: Job) -> None:
         check_job_can_be_ingested(job)
 
 
-def _check_auto_clients(job: Job, database: DatabaseUnderTest) -> None:
-    are_clients_cheap = database.capabilities.needs_tikv and issubclass(database.choice.driver_class, Driver)
+def _check_auto_clients(job: Job, database: Database) -> None:
+    are_clients_cheap = database.needs_tikv and issubclass(database.choice.driver_class, Driver)
     if job.has_auto_clients and not are_clients_cheap:
         raise job.config.error(
             "threadcount", "auto works only on TiKV, where clients share connections; write a number"
@@ -164,15 +163,15 @@ def check_auto_clients_have_rate(job: Job) -> None:
         raise job.config.error("threadcount", "auto needs a rate; add --target, or write a number")
 
 
-def _check_dropdata_option(job: Job, database: DatabaseUnderTest, warn: Notify) -> None:
+def _check_dropdata_option(job: Job, database: Database, warn: Notify) -> None:
     if job.drops_table and (not job.settings.shard.is_unsharded or job.config.integer("insertstart")):
-        advice = "use ycsbpy drop" if database.capabilities.can_manage_tables else "delete the old data yourself"
+        advice = "use ycsbpy drop" if database.can_manage_tables else "delete the old data yourself"
         reason = f"a part of a load would drop the other parts; leave out the first, and {advice} before all parts"
         part = "insertstart" if job.settings.shard.is_unsharded else "shard"
         raise conflicting_properties_error(job.config, reason, "dropdata", part)
     if job.command != "load" and replace(job, command="load").drops_table:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
-    elif job.config.boolean("dropdata") and job.config.is_through_link and database.capabilities.needs_tikv:
+    elif job.config.boolean("dropdata") and job.config.is_through_link and database.needs_tikv:
         warn(no_effect_warning("dropdata", "go-ycsb and YCSB ignore it on TiKV; ycsbpy load applies it"))
 
 

@@ -22,14 +22,14 @@ from ycsbpy.tables.table import BenchmarkTable
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import JobConnection
 
 
 @asynccontextmanager
 async def create_table_and_mark_in_use(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobConnection
+    running: RunningJob, database: Database, resources: JobConnection
 ) -> AsyncIterator[None]:
     """Create the job's table on entry, and check it for lost records on exit.
 
@@ -46,7 +46,7 @@ async def create_table_and_mark_in_use(
 
 
 async def _prepare_table(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobConnection, stack: AsyncExitStack
+    running: RunningJob, database: Database, resources: JobConnection, stack: AsyncExitStack
 ) -> Heartbeat | None:
     job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
     lifecycle = make_data_lifecycle(job.workload)
@@ -68,7 +68,7 @@ async def _prepare_table(
         await stack.enter_async_context(track_inserts(job, driver, table, resources.workload))
     if job.command == "load" or resources.database_starts_empty:
         await lifecycle.begin_load(job, driver, table, running.notify)
-    await database.prepare_table_for_load(running, driver)
+    await database.prepare_table_for_load(running)
     return heartbeat
 
 

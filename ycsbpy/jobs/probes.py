@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.capabilities import ServerStatsWatcher
+    from ycsbpy.drivers.database import ServerStatsWatcher
     from ycsbpy.measure.progress import PhaseProgress
 
 _PROBE_TIMEOUT_S = 3.0

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.tables.table import BenchmarkTable
@@ -69,7 +69,7 @@ class JobConnection(NamedTuple):
 
 
 @asynccontextmanager
-async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: Notify) -> AsyncIterator[None]:
+async def find_or_start_database(job: Job, database: Database, notify: Notify) -> AsyncIterator[None]:
     """Discover the job's database, or start one for the duration of the context."""
     deferred_error = (
         None if job.config_to_complete_from_db is None else job.config_to_complete_from_db.error_if_still_incomplete
@@ -88,9 +88,7 @@ async def find_or_start_database(job: Job, database: DatabaseUnderTest, notify: 
         yield
 
 
-async def connect_job_to_database(
-    running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
-) -> JobConnection:
+async def connect_job_to_database(running: RunningJob, database: Database, stack: AsyncExitStack) -> JobConnection:
     """Open the driver, read the table's metadata, and fill in the job's properties from it.
 
     Call ``find_or_start_database`` first, so that the server's address is known. The driver stays open until ``stack``
@@ -104,7 +102,7 @@ async def connect_job_to_database(
     config = deferred.user_supplied_config
     if resources.table is not None:
         config = await deferred.complete_from_database(resources.driver, resources.table, config)
-        if deferred.error_if_still_incomplete is not None and database.capabilities.has_server:
+        if deferred.error_if_still_incomplete is not None and database.has_server:
             await _check_table_has_data(resources.table)
     elif running.job.command == "load" and not resources.database_starts_empty:
         raise NotSupportedError(f"--resume: the driver {resources.driver.name} stores no load checkpoints")
@@ -129,8 +127,8 @@ async def _check_table_has_data(table: BenchmarkTable) -> None:
                 raise RunError(f"no such table, or an empty one: {printable(table.name)}; {advice}")
 
 
-async def _open_job_driver(running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack) -> None:
-    driver = database.driver()
+async def _open_job_driver(running: RunningJob, database: Database, stack: AsyncExitStack) -> None:
+    driver = database.driver
     if database.user_driver is None:
         await stack.enter_async_context(_open_and_time_closing(running, driver))
     stack.push_async_callback(wait_for_cancellations, driver, running.problems.append)
@@ -145,9 +143,9 @@ async def _open_and_time_closing(running: RunningJob, driver: Driver | SyncDrive
     running.closing_ns = current_connection_log().closing_ns + time.perf_counter_ns() - began_ns
 
 
-async def _build_job_connection(running: RunningJob, database: DatabaseUnderTest) -> JobConnection:
+async def _build_job_connection(running: RunningJob, database: Database) -> JobConnection:
     job = running.job
-    driver = database.driver()
+    driver = database.driver
     is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
     table = None if is_new else open_table(driver, database.with_discovered_address(job.config), job.workload.table)
     if table is not None:
@@ -166,7 +164,7 @@ async def _build_job_connection(running: RunningJob, database: DatabaseUnderTest
 
 
 async def validate_job_against_server(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobConnection, stack: AsyncExitStack
+    running: RunningJob, database: Database, resources: JobConnection, stack: AsyncExitStack
 ) -> JobConnection:
     """Validate the job against the live server, and start the safety monitoring.
 
@@ -181,10 +179,9 @@ async def validate_job_against_server(
     check_driver_supports_job(job, driver, intent)
     get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
     if not (intent.verifies_data or intent.resumes_load):
-        await _check_all_servers_are_up(running, database, driver)
-    await stack.enter_async_context(database.protect_server_during_job(running, driver, intent))
-    if database.capabilities.check_server_can_run_job is not None:
-        await database.capabilities.check_server_can_run_job(driver, intent)
+        await _check_all_servers_are_up(running, database)
+    await stack.enter_async_context(database.protect_server_during_job(running, intent))
+    await database.check_server_can_run_job(intent)
     workload = job.workload
     if job.command == "run" and not resources.database_starts_empty:
         workload = await _workload_for_existing_records(running, driver, table)
@@ -193,21 +190,19 @@ async def validate_job_against_server(
         await check_no_conflicting_writer(
             table, WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
         )
-        if job.command == "run" and database.capabilities.why_not_replicated is not None:
+        if job.command == "run":
             schema, dot, _ = table.name.rpartition(".")
-            table.why_metadata_may_vanish = await database.capabilities.why_not_replicated(driver, schema + dot + NOTES)
+            table.why_metadata_may_vanish = await database.why_not_replicated(schema + dot + NOTES)
     if table is not None and job.loads_table:
         await make_data_lifecycle(job.workload).check_safe_to_load(job, table, running.report_problem)
-    if table is not None and job.command == "load" and database.capabilities.has_server:
+    if table is not None and job.command == "load" and database.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
 
 
-async def _check_all_servers_are_up(
-    running: RunningJob, database: DatabaseUnderTest, driver: Driver | SyncDriver
-) -> None:
+async def _check_all_servers_are_up(running: RunningJob, database: Database) -> None:
     """Raise ``ClusterError`` if a server is down, because the result would pass for that of the whole cluster."""
-    if servers := await database.find_unavailable_servers(driver):
+    if servers := await database.find_unavailable_servers():
         danger = f"the cluster is degraded: {format_truncated_list(servers)}"
         advice = "start each server that is down, or remove it"
         running.report_problem(refuse_unless_forced(running.job.config, danger, advice, ClusterError))

@@ -5,8 +5,7 @@ from __future__ import annotations
 from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.drivers.registry import DATABASE_TIKV, database_of, driver_class
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
@@ -109,7 +108,7 @@ def is_dataset_metadata_enabled(database: str, config: Config, driver: DriverBas
         return False
     if driver is None and database == DATABASE_TIKV:
         return True
-    return capabilities_of(driver_class(database) if driver is None else driver).can_manage_tables
+    return database_of(driver_class(database) if driver is None else driver).can_manage_tables
 
 
 def needs_settings_from_database(database: str, config: Config, driver: DriverBase | None) -> bool:

@@ -17,11 +17,10 @@ from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, Pro
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
+    from collections.abc import AsyncIterator
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import ServerStatsWatcher
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database, ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
@@ -48,7 +47,7 @@ async def serve_live_metrics_over_http(
         yield CompositeProgressObserver(observer, metrics)
 
 
-def list_watchers(running: RunningJob, database: DatabaseUnderTest, driver: DriverBase | None) -> list[PhaseWatcher]:
+def list_watchers(running: RunningJob, database: Database, driver: DriverBase | None) -> list[PhaseWatcher]:
     """Return the watchers of a job's measured phase, in the order in which they begin. They end in reverse order.
 
     ``driver`` is ``None`` in the parent of workers, which runs no clients. What must happen once for a job is done by
@@ -77,12 +76,11 @@ def list_watchers(running: RunningJob, database: DatabaseUnderTest, driver: Driv
             watchers.append(IngestHint(running.notify).watch)
     if not job.settings.shard.index:
         watchers += database.list_store_watchers(job)
-        if (new_watcher := database.capabilities.create_server_watcher) is not None:
-            watchers.append(partial(_watch_server, job, database, partial(new_watcher, driver)))
+        watchers.append(partial(_watch_server, job, database))
     return [*watchers, *job.watchers]
 
 
-def _make_settling_watcher(running: RunningJob, database: DatabaseUnderTest) -> SettlingWatcher | None:
+def _make_settling_watcher(running: RunningJob, database: Database) -> SettlingWatcher | None:
     """Return the watcher that follows TiKV's stores as they change, if the job has a PD to ask."""
     job = running.job
     asks_pd = job.config.boolean("events") and (job.during is None or job.during.waits_for_pd)
@@ -98,15 +96,11 @@ def _make_settling_watcher(running: RunningJob, database: DatabaseUnderTest) -> 
     return SettlingWatcher(pd, finds_changes=job.during is None, poller=running.store_poller)
 
 
-async def _watch_server(
-    job: Job,
-    database: DatabaseUnderTest,
-    new_watcher: Callable[[], ServerStatsWatcher],
-    run: PhaseRunner,
-    request: RunPhaseArguments,
-) -> Summary:
+async def _watch_server(job: Job, database: Database, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
     """Run a phase, and attach the server's statistics and the results of liveness probes to its summary."""
-    watcher = database.add_storage_monitoring(new_watcher(), job)
+    if (watcher := database.create_server_watcher()) is None:
+        return await run(request)
+    watcher = database.add_storage_monitoring(watcher, job)
     prober = LivenessProber(watcher, database.create_additional_driver if database.user_driver is None else None)
     if job.config.boolean("diagnosis"):
         request = request.with_observer(

@@ -25,7 +25,7 @@ from ycsbpy.runner.phases import check_clients_connect
 if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.jobs.server_checks import JobConnection
     from ycsbpy.measure.summary import Summary
@@ -40,9 +40,7 @@ class WorkerLauncher(Protocol):
     def uses_remote_workers(self) -> bool:
         """Whether the workers are on other machines. If so, the parent may be unable to reach the database."""
 
-    async def start(
-        self, running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
-    ) -> WorkerPoolProtocol | None:
+    async def start(self, running: RunningJob, database: Database, stack: AsyncExitStack) -> WorkerPoolProtocol | None:
         """Start the workers and let them validate the job. They run until ``stack`` closes.
 
         Return ``None`` if this process should run the job alone.
@@ -60,7 +58,7 @@ class WorkerPoolProtocol(Protocol):
 
 
 async def try_connect_to_database(
-    running: RunningJob, database: DatabaseUnderTest, stack: AsyncExitStack
+    running: RunningJob, database: Database, stack: AsyncExitStack
 ) -> JobConnection | None:
     """Connect the coordinator of a distributed benchmark to the database, to read table metadata or drop the table.
 
@@ -87,7 +85,7 @@ async def try_connect_to_database(
 
 
 async def set_up_database_for_workers(
-    running: RunningJob, database: DatabaseUnderTest, resources: JobConnection, stack: AsyncExitStack
+    running: RunningJob, database: Database, resources: JobConnection, stack: AsyncExitStack
 ) -> None:
     """Do the setup that must happen in the parent process, before the workers load any records.
 
@@ -98,14 +96,14 @@ async def set_up_database_for_workers(
     if job.drops_table and resources.table is not None:
         await validate_job_against_server(running, database, resources, stack)
         await drop_data(running, resources.table)
-    elif job.command == "load" and resources.table is not None and database.capabilities.has_server:
+    elif job.command == "load" and resources.table is not None and database.has_server:
         await check_clients_connect(
             phase_plans(job, load_first=False)[-1], job.workload, resources.driver, running.stop, running.notify
         )
 
 
 async def run_on_workers(
-    running: RunningJob, database: DatabaseUnderTest, workers: WorkerPoolProtocol, files: MeasurementWriters
+    running: RunningJob, database: Database, workers: WorkerPoolProtocol, files: MeasurementWriters
 ) -> None:
     """Run the job's phases on the workers, and collect their results in ``running``."""
     job = running.job

@@ -12,9 +12,8 @@ from ycsbpy.config.masking import MASK
 from ycsbpy.config.origins import ConfigFileLocation, Origin
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.settings import conflicting_properties_error
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.drivers.registry import DATABASE_TIKV, database_of, driver_class
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.tables.checks.before_run import check_workload_data
@@ -121,7 +120,7 @@ def _build_verify_command(job: Job, document: Document) -> str:
         or not any(file.endswith(".py") for file in config.files)
     ):
         return ""
-    keeps_data = job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).keeps_data
+    keeps_data = job.database == DATABASE_TIKV or database_of(driver_class(job.database)).keeps_data
     if not keeps_data or document.cluster.get("kind") == "embedded":
         return ""
     models = {str(path): name for name, path in builtin_scenario_paths().items()}

@@ -8,8 +8,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.runner.blocking import call_lifecycle_method
 from ycsbpy.runner.engine_choice import check_python_fallback_allowed, why_native_engine_cannot_run
@@ -56,7 +56,7 @@ class ConnectedClients:
         connect = self.workload._ycsbpy_try_open_client_sessions(  # noqa: SLF001
             self.driver, self.plan.phase, self.plan.expected_client_count
         )
-        if not await self.stop_signal.unless_requested(connect) and capabilities_of(driver).can_preconnect_clients:
+        if not await self.stop_signal.unless_requested(connect) and database_of(driver).can_preconnect_clients:
             await self.stop_signal.unless_requested(
                 _notify_driver_of_client_count(driver, self.plan.expected_client_count)
             )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload
 
@@ -26,7 +26,7 @@ class EmptyReads:
         self._driver = driver
         real = driver.unwrapped
         is_ours = type(real).__module__.startswith("ycsbpy.")
-        self._is_plugin = not is_ours and not capabilities_of(real).is_built_from_source
+        self._is_plugin = not is_ours and not database_of(real).is_built_from_source
 
     def counting(self, handlers: HandlersByOperationType, workload: Workload) -> HandlersByOperationType:
         """Return a dispatch table whose reads are counted."""

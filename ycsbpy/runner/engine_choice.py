@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.capabilities import engine_adapter_of
 from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.workload.base import Workload
@@ -27,7 +27,7 @@ def why_native_engine_cannot_run(driver: DriverBase, workload: Workload, plan: P
         return reason
     if plan.insert_retries.max_retries:
         return "the engine leaves retries of inserts to Python"
-    if (adapter := engine_adapter_of(driver)) is None:
+    if (adapter := database_of(driver).create_engine_adapter()) is None:
         return driver._ycsbpy_why_no_engine or f"the driver is {driver.name}"  # noqa: SLF001  ours
     return adapter.why_workload_is_unsupported(
         RequiredWorkloadFeatures(

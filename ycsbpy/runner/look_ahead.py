@@ -20,7 +20,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.engine import OperationQueue
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import generate_batch
 from ycsbpy.runner.pacing import count_due_operations, make_send_schedule
@@ -71,7 +71,7 @@ class OperationPregenerator:
         self._times = plan.trace_schedule or make_send_schedule(plan)
         self.queue = OperationQueue(
             adapter.get_record_encoding_limits(),
-            capabilities_of(driver).data_limits,
+            database_of(driver).data_limits,
             max_bytes=MAX_QUEUE_BYTES,
             blind_updates=bool(workload.blind_updates),
             keeps_key_order=workload.key_order is not None and plan.batch_size == 1,

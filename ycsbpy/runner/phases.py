@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of
 from ycsbpy.drivers.connection_log import current_connection_log, use_connection_log
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.garbage import restore_gc_threshold
 from ycsbpy.measure.collector import LatencyCollector
 from ycsbpy.measure.count_types import Accounting, Attempts
@@ -76,16 +76,16 @@ async def run_phase(
     problems yet (see ``conclusion``). Pass ``start`` to begin at the same moment as other load generators.
     """
     stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or MeasurementSinks()
-    replaces_records = capabilities_of(driver.unwrapped).does_insert_overwrite
+    database = database_of(driver.unwrapped)
     is_scenario_load = bool(workload._ycsbpy_sizes_of_load_steps)  # noqa: SLF001  it decides itself what is safe to retry
-    if replaces_records and not is_scenario_load and not replaces_records(driver.unwrapped, workload.table):
+    if not is_scenario_load and not database.does_insert_overwrite(workload.table):
         # a retry could duplicate a record
         plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff_delays_s=()))
     if start is not None:
         await stop.unless_requested(start.wait_for_all_workers_ready())
     async with AsyncExitStack() as stack:
         connections = stack.enter_context(use_connection_log(current_connection_log()))
-        adapter = engine_adapter_of(driver.unwrapped)
+        adapter = database.create_engine_adapter()
         clients = await stack.enter_async_context(
             open_client_connections(plan, workload, driver, adapter, stop, sinks, notify)
         )
@@ -121,7 +121,7 @@ async def check_clients_connect(
     plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal, notify: Callable[[str], None]
 ) -> None:
     """Test that a phase's clients can connect, without running any operation. Connection and setup errors propagate."""
-    adapter = engine_adapter_of(driver.unwrapped)
+    adapter = database_of(driver.unwrapped).create_engine_adapter()
     async with open_client_connections(
         plan, workload, driver, adapter, stop, MeasurementSinks(), notify, prefill=False
     ) as clients:
@@ -175,7 +175,7 @@ class _BenchmarkPhaseExecutor:
         self._engine_name = "python" if clients.native_engine is None else "native"
         self._counting_engine = counting_engine
         driver = state.driver.unwrapped
-        unreachable = driver.unreachable_stores if capabilities_of(driver).can_list_unreachable_stores else None
+        unreachable = driver.unreachable_stores if database_of(driver).can_list_unreachable_stores else None
         self._monitor = PhaseMonitor(
             state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight
         )

@@ -6,7 +6,7 @@ import math
 import os
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.processes.memory_limit import memory_limit
@@ -36,8 +36,8 @@ def max_processes() -> int:
 
 def local_addresses(driver: DriverBase) -> tuple[bool, ...]:
     """Return for each address of the driver's server whether it is on this machine."""
-    address_of = capabilities_of(driver).get_server_address
-    return () if address_of is None else tuple(map(is_on_this_machine, address_of(driver).split(",")))
+    address = database_of(driver).server_address()
+    return () if address is None else tuple(map(is_on_this_machine, address.split(",")))
 
 
 def max_auto_processes(driver: DriverBase) -> int:

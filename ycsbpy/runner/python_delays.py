@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
-from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION, ClientLoad
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 
@@ -95,8 +95,8 @@ class EventLoopDelayDetector:
 
     def __init__(self, begun: Callable[[], int], driver: DriverBase, stopwatch: ThreadStopwatch | None = None) -> None:
         self._stopwatch = stopwatch or ThreadStopwatch()
-        self._has_server = capabilities_of(driver.unwrapped).is_database_out_of_process
-        self._adapter = engine_adapter_of(driver.unwrapped)
+        self._has_server = database_of(driver.unwrapped).is_out_of_process
+        self._adapter = database_of(driver.unwrapped).create_engine_adapter()
         self.load: ClientLoad | None = None
         self._begun = begun
         self._blocked_ns: Counter[str] = Counter()
@@ -199,7 +199,7 @@ class GilContentionWatch:
 
     def __init__(self, driver: DriverBase, stopwatch: ThreadStopwatch | None = None) -> None:
         self._stopwatch = stopwatch or ThreadStopwatch()
-        self._has_server = capabilities_of(driver.unwrapped).is_database_out_of_process
+        self._has_server = database_of(driver.unwrapped).is_out_of_process
         self._began_ns = time.monotonic_ns() - self._stopwatch.paused_ns()
         self._exit_times: list[tuple[int, int, int]] = []
         self._samples = self._gil_waits = 0

@@ -16,7 +16,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from ycsbpy._native.channels import Rows
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.scenario.db import Db
@@ -138,8 +138,7 @@ async def drop_with_hooks(
         return
     with open_db_without_metrics(scenario, config, driver, only_reads=False, db_type=_DbForBeforeDropHooks) as plain:
         db = cast("_DbForBeforeDropHooks", plain)
-        if (check_command := capabilities_of(driver).validate_and_split_statements) is not None:
-            db.split_script = partial(check_command, driver)
+        db.split_script = database_of(driver).validate_and_split_statements
         for name, step in steps.items():
             notify(f"before the drop: {name} …")
             await call_hook_with_db(db, step, scenario, config)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.shard import UNSHARDED, Shard
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import DataLoadStepPlan, batch_count_to_record_count, record_count_to_batch_count
@@ -285,12 +285,11 @@ class ScenarioDataLoader(ScenarioWorkload):
         return {task.step.name: task.loaded_records for task in self._tasks}
 
     async def _ycsbpy_try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
-        scenario_tables = capabilities_of(driver).create_table_manager
-        if self.scenario.loads_in_blocks and scenario_tables is not None:
-            await self._read_progress_and_order_batches(scenario_tables(driver))
-        if scenario_tables is not None:
+        if (database := database_of(driver)).has_scenario_tables:
+            if self.scenario.loads_in_blocks:
+                await self._read_progress_and_order_batches(database.create_table_manager())
             with suppress(ClusterError):  # then no statement is repeated
-                self._is_statement_idempotent = await scenario_tables(driver).make_is_idempotent_predicate()
+                self._is_statement_idempotent = await database.create_table_manager().make_is_idempotent_predicate()
         return await super()._ycsbpy_try_open_client_sessions(driver, phase, clients)
 
     async def _read_progress_and_order_batches(self, scenario_tables: ScenarioTableManager) -> None:

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.capabilities import Capabilities
+    from ycsbpy.drivers.database import Database
     from ycsbpy.scenario.definition import Scenario
 
 _SILENTLY_IGNORED_TIKV_SETTINGS = ("tikv.pd",)
@@ -35,8 +35,8 @@ class DatabaseCallSettings(NamedTuple):
     needs_timestamp_for_each_read: bool
 
     @classmethod
-    def from_config(cls, config: Config, capabilities: Capabilities) -> DatabaseCallSettings:
-        has_only_keys = capabilities.supported_query_apis == {"keys"}
+    def from_config(cls, config: Config, database: Database) -> DatabaseCallSettings:
+        has_only_keys = database.supported_query_apis == {"keys"}
         return cls(
             is_raw_kv_mode=has_only_keys and config.text("tikv.type") == "raw",
             pessimistic=config.boolean("tikv.pessimistic"),
@@ -48,37 +48,37 @@ class DatabaseCallSettings(NamedTuple):
         )
 
 
-def scenario_warnings(scenario: Scenario, config: Config, database: str, capabilities: Capabilities) -> Iterator[str]:
-    settings = DatabaseCallSettings.from_config(config, capabilities)
+def scenario_warnings(scenario: Scenario, config: Config, db_name: str, database: Database) -> Iterator[str]:
+    settings = DatabaseCallSettings.from_config(config, database)
     if settings.is_raw_kv_mode and scenario.has_transactions:
         yield "tikv.type=raw: the scenario's transactions run as single calls, neither atomic nor isolated"
-    if capabilities.needs_tikv or not capabilities.has_server:
+    if database.needs_tikv or not database.has_server:
         return
-    for name in _ignored_tikv_properties(scenario, config, capabilities):
+    for name in _ignored_tikv_properties(scenario, config, database):
         if not config.is_example(name):
-            yield no_effect_warning(name, f"it is for TiKV, not for {database}")
+            yield no_effect_warning(name, f"it is for TiKV, not for {db_name}")
     is_pessimistic = settings.pessimistic or any(step.transaction == "pessimistic" for step in scenario.steps)
-    if is_pessimistic and not capabilities.supports_pessimistic_locks and not settings.is_raw_kv_mode:
-        yield f"{database} has no locks: a pessimistic transaction does not wait, but is retried after a conflict"
+    if is_pessimistic and not database.supports_pessimistic_locks and not settings.is_raw_kv_mode:
+        yield f"{db_name} has no locks: a pessimistic transaction does not wait, but is retried after a conflict"
 
 
-def tikv_settings_to_omit_from_report(scenario: Scenario, config: Config, capabilities: Capabilities) -> list[str]:
+def tikv_settings_to_omit_from_report(scenario: Scenario, config: Config, database: Database) -> list[str]:
     """Return the names of TiKV properties that the scenario sets by default but the chosen database ignores, so that
     reports can omit them."""
-    if capabilities.needs_tikv:
+    if database.needs_tikv:
         return []
-    unused = _ignored_tikv_properties(scenario, config, capabilities) if capabilities.has_server else ()
+    unused = _ignored_tikv_properties(scenario, config, database) if database.has_server else ()
     # It only indicates that there are transactions.
     implied = ["tikv.type"] if "tikv.type" not in scenario.properties else []
     return [name for name in (*unused, *implied) if config.is_example(name)]
 
 
-def _ignored_tikv_properties(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
+def _ignored_tikv_properties(scenario: Scenario, config: Config, database: Database) -> Iterator[str]:
     """Yield the TiKV properties that are set but that this database ignores."""
     honoured = {*_SILENTLY_IGNORED_TIKV_SETTINGS}
-    if "keys" in capabilities.supported_query_apis and not scenario._has_tables:  # noqa: SLF001  ours
+    if "keys" in database.supported_query_apis and not scenario._has_tables:  # noqa: SLF001  ours
         honoured.update(_TIKV_SETTINGS_USED_BY_OTHER_DBS)
-    if capabilities.supported_query_apis == {"keys"}:
+    if database.supported_query_apis == {"keys"}:
         honoured.add("tikv.type")
     for name in config.settings:
         is_for_tikv = name.startswith("tikv.") or name == "scenario.readtimestamps"

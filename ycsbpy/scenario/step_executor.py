@@ -12,7 +12,7 @@ from ycsbpy.config.property_class import AUTO_CLIENTS, MAX_CLIENTS
 from ycsbpy.config.user_code import format_error_with_location
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.sessions import SessionFactory, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.measure.script_errors import ScriptErrorResult
@@ -50,7 +50,7 @@ def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) ->
     settings. Raises ``NotSupportedError`` if the driver has no key-value API."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
-    settings = DatabaseCallSettings.from_config(config, capabilities_of(driver))
+    settings = DatabaseCallSettings.from_config(config, database_of(driver))
     access = driver.access(
         config.text("table"), atomic=scenario.atomic, read_timestamps=settings.needs_timestamp_for_each_read
     )

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.workload import OperationChooser, OperationRngFactory
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES, Phase, error_name_for_exception
 from ycsbpy.scenario.checks import run_checks
@@ -107,7 +107,7 @@ class ScenarioWorkload(OperationChooser, Workload):
             await call_hook(step, self.scenario, self.config, driver, only_reads=False)
 
     def _ycsbpy_reads_no_sql_values(self, driver: DriverBase, phase: Phase) -> bool:
-        if phase == Phase.LOAD or "sql" not in capabilities_of(driver).supported_query_apis:
+        if phase == Phase.LOAD or "sql" not in database_of(driver).supported_query_apis:
             return False
         steps = [self.scenario.operations[name] for name in self.operation_names(phase)]
         return bool(steps) and not any(step.reads_values for step in steps)
@@ -128,7 +128,7 @@ class ScenarioWorkload(OperationChooser, Workload):
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
         if phase == Phase.LOAD:
             return
-        if "sql" in capabilities_of(driver).supported_query_apis:
+        if "sql" in database_of(driver).supported_query_apis:
             self._ycsbpy_sql_scenario_name = self.scenario.name
             self._ycsbpy_tpmc_operation = self.scenario._traits.operation_counted_for_tpmc  # noqa: SLF001  ours
         for name, step in self.scenario.lookups.items():
@@ -154,31 +154,31 @@ class ScenarioWorkload(OperationChooser, Workload):
     async def _check_table_name_resolution(self, driver: DriverBase, clients: SessionFactory) -> None:
         """Raise ``UsageError`` if an ``on_connect`` hook redirects table names away from the loaded tables, for example
         by changing the search path."""
-        scenario_tables, has_set_up = capabilities_of(driver).create_table_manager, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
+        database, has_set_up = database_of(driver), bool(self.scenario._connect_steps)  # noqa: SLF001  ours
         if (
-            scenario_tables is None
+            not database.has_scenario_tables
             or not (has_set_up and self.tables and self.scenario.schema_steps)
             or self.config.boolean("ignoremanifest")
         ):
             return
-        if names := await scenario_tables(driver).tables_shadowed_by_search_path(self.tables, clients):
+        if names := await database.create_table_manager().tables_shadowed_by_search_path(self.tables, clients):
             raise UsageError(
                 f"after on_connect, the name {printable(names[0])} means another table than the one of the scenario's "
                 "schema; choose the schema or the database in the URL, or write it before the name everywhere"
             )
 
     def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:
-        if not isinstance(driver, Driver) or not capabilities_of(driver).has_key_value_api:
+        database = database_of(driver)
+        if not isinstance(driver, Driver) or not database.has_key_value_api:
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
-        self._supported_apis = capabilities_of(driver).supported_query_apis
-        if check_command := capabilities_of(driver).validate_and_split_statements:
-            self._db_command_validator = partial(check_command, driver)
-        if self.tables and capabilities_of(driver).create_table_manager is not None:
+        self._supported_apis = database.supported_query_apis
+        self._db_command_validator = database.validate_and_split_statements
+        if self.tables and database.has_scenario_tables:
             self._supported_apis -= {"keys"}
-        if self.tables and capabilities_of(driver).create_table_manager is None and driver.keeps_data:
-            database = "TiKV" if driver.needs_tikv else driver.name
+        if self.tables and not database.has_scenario_tables and driver.keeps_data:
+            name = "TiKV" if driver.needs_tikv else driver.name
             advice = suggest_compatible_databases(self.script, self.config)
-            raise NotSupportedError(f"{database} has only the key-value API, and this scenario has tables; {advice}")
+            raise NotSupportedError(f"{name} has only the key-value API, and this scenario has tables; {advice}")
         for step in (*self._steps, *self.scenario._connect_steps.values()):  # noqa: SLF001  hidden from users
             bind_parameters(step, self.scenario, self.config)
 

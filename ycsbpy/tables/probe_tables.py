@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.capabilities import get_table_admin
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.heartbeat import HEARTBEAT_TIMEOUT_S
@@ -55,7 +55,8 @@ class ProbeTable:
 
 async def drop_abandoned_probe_tables(table: BenchmarkTable, config: Config) -> list[str]:
     """Drop the probes that killed runs on ``table`` have left, and return a message for each table of them."""
-    catalog = get_table_admin(table.driver, config)  # that of a scenario's table would drop the scenario's tables
+    # The catalog of a scenario's table would drop the scenario's tables.
+    catalog = database_of(table.driver).get_catalog(config)
     assert catalog is not None
     registry = BenchmarkTable(table.driver, catalog, _registry_of(table.name))
     try:

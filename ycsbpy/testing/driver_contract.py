@@ -30,8 +30,8 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 import pytest
 
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.memory import MemoryTables
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError, DriverError
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
 
@@ -124,18 +124,18 @@ def _is_text(data: bytes) -> bool:
 
 
 def _skip_without_scans(session: Session) -> None:
-    if not capabilities_of(session.driver).data_limits.scans:
+    if not database_of(session.driver).data_limits.scans:
         pytest.skip("this driver has no scans")
 
 
 def _start_key_for_full_scan(session: Session) -> bytes:
     """Return the start key for scanning a whole table. Skips the test if the driver has no scans."""
     _skip_without_scans(session)
-    return b"\0" if capabilities_of(session.driver).data_limits.any_bytes else b"!"
+    return b"\0" if database_of(session.driver).data_limits.any_bytes else b"!"
 
 
 def _has_upserts(session: Session) -> bool:
-    return capabilities_of(session.driver).data_limits.upserts
+    return database_of(session.driver).data_limits.upserts
 
 
 class _UpsertingTables(MemoryTables):
@@ -212,7 +212,7 @@ class DriverContract:
 
     @pytest.mark.parametrize("value", _SAMPLE_VALUES.values(), ids=_SAMPLE_VALUES)
     def test_a_value_comes_back_as_it_was_written(self, session: Session, table: str, value: bytes) -> None:
-        record, limits = {**self.record(), self.fields[1]: value}, capabilities_of(session.driver).data_limits
+        record, limits = {**self.record(), self.fields[1]: value}, database_of(session.driver).data_limits
         if limits.record_bytes is not None and sum(map(len, record.values())) > limits.record_bytes:
             pytest.skip("this driver has no room for the value")
         outcome = session.insert(table, b"key", record).outcome
@@ -226,7 +226,7 @@ class DriverContract:
     )
     def test_a_key_is_taken_as_it_is(self, session: Session, table: str, key: bytes) -> None:
         """Check that keys with special characters or binary data are stored unchanged."""
-        limits = capabilities_of(session.driver).data_limits
+        limits = database_of(session.driver).data_limits
         if (not limits.any_bytes and not _is_text(key)) or len(key) >= (limits.key_bytes or 2**20):
             pytest.skip("this driver cannot hold the key")
         session.insert(table, key, self.record("right"))
@@ -336,7 +336,7 @@ class DriverContract:
     def test_a_scan_orders_keys_by_their_bytes(self, session: Session, table: str) -> None:
         keys = [b"\0", b"A", b"Z", b"a", b"a\0", b"ab", b"\x7f", b"\x80", b"\xff", b"\xff\xff"]
         first = _start_key_for_full_scan(session)
-        if not capabilities_of(session.driver).data_limits.any_bytes:
+        if not database_of(session.driver).data_limits.any_bytes:
             keys = [b"0", b"A", b"Z", b"_", b"a", b"a-c", b"ab", b"~", "é".encode()]
         for key in random.Random(1).sample(keys, len(keys)):  # noqa: S311  the same order each time
             session.insert(table, key, {self.fields[0]: key})
@@ -379,7 +379,7 @@ class DriverContract:
     def test_without_scans_a_scan_fails(self, session: Session, table: str) -> None:
         """Check that a scan succeeds if the driver declares support for scans, and fails otherwise."""
         session.insert(table, b"key", self.record())
-        expected = Outcome.OK if capabilities_of(session.driver).data_limits.scans else Outcome.FAILED
+        expected = Outcome.OK if database_of(session.driver).data_limits.scans else Outcome.FAILED
         assert session.scan(table, b"key", 1).outcome is expected
 
     # -- parallel calls
@@ -412,9 +412,9 @@ class DriverContract:
         reference = _make_reference(session, self.fields)
         rng = random.Random(20)  # noqa: S311  the same calls each time
         for _ in range(150):
-            call = self._random_driver_method_call(rng, table, capabilities_of(session.driver).data_limits)
+            call = self._random_driver_method_call(rng, table, database_of(session.driver).data_limits)
             kind, arguments = call[0], call[1:]
-            if kind is OpKind.SCAN and not capabilities_of(session.driver).data_limits.scans:
+            if kind is OpKind.SCAN and not database_of(session.driver).data_limits.scans:
                 continue
             actual = session.at_once([call])[0]
             if kind is OpKind.READ_MODIFY_WRITE:
@@ -455,7 +455,7 @@ class DriverContract:
         for _ in range(60):
             kind = rng.choice([OpKind.READ, OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE, OpKind.READ_MODIFY_WRITE])
             rows = [
-                self._random_operation(rng, kind, capabilities_of(session.driver).data_limits)
+                self._random_operation(rng, kind, database_of(session.driver).data_limits)
                 for _ in range(rng.randint(1, 12))
             ]
             if kind is OpKind.READ_MODIFY_WRITE:  # all records are read before any is written

@@ -5,8 +5,8 @@ from __future__ import annotations
 import random
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.go_bindings import LETTER_OF_BYTE
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
@@ -168,8 +168,7 @@ class ReplayWorkload(Workload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         if not self._with_ttls:
             return {}
-        expiring_insert = capabilities_of(driver).get_ttl_insert_function
-        if expiring_insert is None or (insert := expiring_insert(driver)) is None:
+        if (insert := database_of(driver).ttl_insert_function()) is None:
             raise NotSupportedError(
                 f"the trace has TTLs, which {driver.name} cannot send; tikv.apiversion=V1 omits them"
             )

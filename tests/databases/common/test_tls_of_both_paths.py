@@ -16,8 +16,7 @@ from ycsbpy._native.engine import HAS_TLS
 from ycsbpy.config import make_config
 from ycsbpy.databases.common.login_socket import LoginSocket
 from ycsbpy.databases.etcd.members import MemberConnections
-from ycsbpy.drivers.capabilities import engine_adapter_of
-from ycsbpy.drivers.registry import driver_class, driver_properties
+from ycsbpy.drivers.registry import database_of, driver_class, driver_properties
 from ycsbpy.errors import ClusterError
 
 pytestmark = pytest.mark.skipif(not HAS_TLS, reason="the engine was built without OpenSSL")
@@ -117,7 +116,7 @@ async def in_python(driver):
 
 
 async def in_the_engine(driver):
-    path, wire = engine_adapter_of(driver), LoginSocket()
+    path, wire = database_of(driver).create_engine_adapter(), LoginSocket()
     with contextlib.closing(wire):
         await path.prepare_to_connect()
         await path.log_in_with_timeout(wire, 0, 0)

@@ -3,8 +3,7 @@
 import pytest
 
 from ycsbpy.config import make_config
-from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.registry import driver_class, driver_properties
+from ycsbpy.drivers.registry import database_of, driver_class, driver_properties
 from ycsbpy.processes import shared_limits
 
 pytest.importorskip("asyncmy")
@@ -22,7 +21,7 @@ def threads(monkeypatch):
         monkeypatch.setattr(shared_limits, "usable_cores", lambda: usable or cores)
         name = next(iter(properties)).partition(".")[0]
         driver = driver_class(name).from_config(make_config(properties, extra=driver_properties(name)))
-        adapter = capabilities_of(driver).create_engine_adapter(driver)
+        adapter = database_of(driver).create_engine_adapter()
         token = shared_limits.WORKERS_ON_HOST.set(workers)
         try:
             return adapter.default_thread_count(clients, is_closed_loop_run=is_closed_loop_run)

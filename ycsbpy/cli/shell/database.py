@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Self, TypeVar
 
 from ycsbpy.cli.shell.scenario_keys import ScenarioKeys
 from ycsbpy.drivers.base import Driver, SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, get_table_admin
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import JobEventLoop
 from ycsbpy.scenario.load_config import DataLoadingConfig
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from typing import Any
 
     from ycsbpy.config import Config
-    from ycsbpy.jobs import database
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Notify
     from ycsbpy.ops import Result
 
@@ -50,7 +50,7 @@ class ShellDatabase:
         self._thread = threading.Thread(target=self._run_event_loop, name="database")
         self._executor = ThreadPoolExecutor(1, thread_name_prefix="blocking driver")
         self._open_cancelled = False
-        self._open_databases: list[database.DatabaseUnderTest] = []
+        self._open_databases: list[Database] = []
         self._writable_tables: set[str] = set()
         self._existing_tables: set[str] = set()
         self._scenario_keys: dict[str, ScenarioKeys | None] = {}
@@ -126,7 +126,7 @@ class ShellDatabase:
         """Return the reader of a table that has a scenario's keys; ``None`` for a table of records."""
         if table not in self._scenario_keys:
             driver, keys = self._driver, None
-            has_keys = isinstance(driver, Driver) and "keys" in capabilities_of(driver).supported_query_apis
+            has_keys = isinstance(driver, Driver) and "keys" in database_of(driver).supported_query_apis
             if has_keys and await self._belongs_to_scenario(table):
                 assert isinstance(driver, Driver)
                 keys = ScenarioKeys(driver, table)
@@ -142,7 +142,7 @@ class ShellDatabase:
         return table.dataset_manifest is not None and table.dataset_manifest.is_from_scenario
 
     async def _create_if_missing(self, table: str) -> None:
-        catalog = None if self._driver.needs_tikv else get_table_admin(self._driver, self._config)
+        catalog = None if self._driver.needs_tikv else database_of(self._driver).get_catalog(self._config)
         if catalog is not None and await catalog.is_empty(table):
             await catalog.create(table)
         self._existing_tables.add(table)

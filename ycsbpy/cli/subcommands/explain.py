@@ -19,8 +19,7 @@ from ycsbpy.cli.flags.options import (
 )
 from ycsbpy.cli.terminal import echo
 from ycsbpy.config.stages import mean_rate
-from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.drivers.registry import DATABASE_TIKV, database_of, driver_class
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.build import build_resume_job
@@ -159,11 +158,11 @@ def _try_build_benchmark_job(
 
 
 def _may_be_tidb(job: Job) -> bool:
-    return capabilities_of(driver_class(job.database)).supports_tidb
+    return database_of(driver_class(job.database)).supports_tidb
 
 
 def _targets_tikv(job: Job) -> bool:
-    return job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).needs_tikv
+    return job.database == DATABASE_TIKV or database_of(driver_class(job.database)).needs_tikv
 
 
 def _format_record_sizes(plan: WorkloadEstimates, *, has_regions: bool) -> list[str]:

@@ -16,7 +16,7 @@ from ycsbpy.wording import format_command
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
 
     SendRequest = Callable[[object], Awaitable[Any]]
 

@@ -21,14 +21,10 @@ from ycsbpy.databases.common.records import (
     update_json,
 )
 from ycsbpy.databases.etcd.catalog import EtcdCatalog, split_into_transactions
-from ycsbpy.databases.etcd.checks import check_job_allowed
 from ycsbpy.databases.etcd.members import KEY_NOT_FOUND_MESSAGE, Channel, MemberConnections, classify_error
-from ycsbpy.databases.etcd.native import EtcdAdapter
 from ycsbpy.databases.etcd.properties import PROPERTIES, make_connectors
 from ycsbpy.databases.etcd.scenario_access import EtcdKeyValueApi
-from ycsbpy.databases.etcd.watcher import MemberWatcher
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.force import is_forced
 from ycsbpy.drivers.leader_reads import must_read_from_leader
@@ -40,7 +36,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.ops import Operation, Row
 
     Request = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest
@@ -50,29 +46,9 @@ _REQUEST_OP_FIELDS = {RangeRequest: "range", PutRequest: "put", DeleteRangeReque
 
 class EtcdDriver(Driver):
     name = "etcd"
-    _ycsbpy_capabilities = Capabilities(
-        has_server=True,
-        batches=True,
-        supports_pessimistic_locks=False,
-        is_login_refusal=lambda error: (
-            isinstance(error, grpc.aio.AioRpcError) and error.code() is grpc.StatusCode.INVALID_ARGUMENT
-        ),
-        data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
-        get_timeouts=lambda driver: {
-            "etcd.timeout": driver.config.number("etcd.timeout"),
-            "etcd.dial_timeout": driver.members.connector.connect_timeout_s,
-        },
-        get_server_address=lambda driver: ",".join(member.address for member in driver.members.connectors),
-        get_config=lambda driver: driver.config,
-        may_have_shards=lambda _: False,
-        validate_job_before_connect=lambda driver, intent: driver.suggest_blind_updates(intent),
-        check_server_can_run_job=lambda driver, intent: check_job_allowed(driver.request, intent),
-        may_read_stale_data=lambda driver: driver.may_read_stale_data(),
-        find_unavailable_servers=lambda driver: driver.members.find_unavailable(),
-        database_class_path="ycsbpy.databases.etcd.quota:EtcdDatabase",
-        create_server_watcher=lambda driver: MemberWatcher(driver.members, driver.request),
-        create_engine_adapter=lambda driver: EtcdAdapter(driver.members, driver.config),
-    )
+    has_server = True
+    batches = True
+    data_limits = DataLimits(record_bytes=3 * 1536 * 1024 // 4)  # base64 needs four bytes for three
     properties = PROPERTIES
 
     def __init__(self, config: Config) -> None:
@@ -119,9 +95,6 @@ class EtcdDriver(Driver):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> EtcdKeyValueApi:
         """Return the key-value API for a table. ``atomic`` enables compare-and-swap."""
         return EtcdKeyValueApi(self._calls, self.members, self.config, table, atomic=atomic)
-
-    async def may_read_stale_data(self) -> bool:
-        return self._allows_stale_reads
 
     @property
     def _uses_serializable_reads(self) -> bool:

@@ -8,6 +8,7 @@ ETCD = DatabaseRegistryEntry(
     name="etcd",
     title="etcd",
     driver="ycsbpy.databases.etcd.driver:EtcdDriver",
+    database="ycsbpy.databases.etcd.database:EtcdDatabase",
     unsupported_scheme_hints=dict.fromkeys(
         ("etcd", "http", "https"), "for etcd, write etcd -p etcd.endpoints=http://HOST:PORT"
     ),

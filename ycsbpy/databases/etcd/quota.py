@@ -9,11 +9,10 @@ from __future__ import annotations
 import asyncio
 import math
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.common.watcher import format_byte_size
 from ycsbpy.databases.etcd.counters import fetch_metrics
-from ycsbpy.drivers.database import DatabaseUnderTest
 from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import LOW_DISK
@@ -23,8 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.databases.etcd.members import EtcdConnector, MemberConnections
-    from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.workload.base import Workload
 
@@ -55,32 +53,30 @@ class _Space(NamedTuple):
         return f"etcd holds {format_byte_size(self.in_use)}, and rejects all writes at {format_byte_size(self.quota)}"
 
 
-class EtcdDatabase(DatabaseUnderTest):
-    @asynccontextmanager
-    async def protect_server_during_job(
-        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
-    ) -> AsyncIterator[None]:
-        members: MemberConnections = cast("Any", driver).members  # an EtcdDriver, whose module names this one
-        if not intent.writes_data:
+@asynccontextmanager
+async def stay_within_quota(
+    running: RunningJob, members: MemberConnections, intent: JobToValidate
+) -> AsyncIterator[None]:
+    if not intent.writes_data:
+        yield
+        return
+    needed = _stored_bytes(running.job.workload) if intent.loads_records else 0
+    space = await _read_fullest_member(members)
+    known = space or _Space(0, 0, _DEFAULT_QUOTA_BYTES)
+    if known.in_use + needed > known.limit:
+        state = str(space or "etcd does not serve /metrics, so its default quota of 2 GiB is assumed")
+        danger = f"this load needs about {format_byte_size(needed)}, but {state}" if needed else state
+        advice = f"load fewer records, {_ADVICE}" if needed else _ADVICE
+        running.report_problem(refuse_unless_forced(intent.config, danger, advice))
+        yield
+    elif space is None:
+        yield
+    else:
+        watching = asyncio.create_task(_stop_before_quota(running, members, space))
+        try:
             yield
-            return
-        needed = _stored_bytes(running.job.workload) if intent.loads_records else 0
-        space = await _read_fullest_member(members)
-        known = space or _Space(0, 0, _DEFAULT_QUOTA_BYTES)
-        if known.in_use + needed > known.limit:
-            state = str(space or "etcd does not serve /metrics, so its default quota of 2 GiB is assumed")
-            danger = f"this load needs about {format_byte_size(needed)}, but {state}" if needed else state
-            advice = f"load fewer records, {_ADVICE}" if needed else _ADVICE
-            running.report_problem(refuse_unless_forced(intent.config, danger, advice))
-            yield
-        elif space is None:
-            yield
-        else:
-            watching = asyncio.create_task(_stop_before_quota(running, members, space))
-            try:
-                yield
-            finally:
-                watching.cancel()
+        finally:
+            watching.cancel()
 
 
 def _stored_bytes(workload: Workload) -> float:

@@ -7,10 +7,11 @@ from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.foreign_properties import ForeignProperty
-from ycsbpy.databases.go.checkout import build_library, find_go
+from ycsbpy.databases.go.checkout import build_library, find_go, registered_names, unknown_binding_message
 from ycsbpy.databases.go.driver import GoDriver, describe_binding
+from ycsbpy.databases.go.native import GoEngineAdapter
 from ycsbpy.databases.go.settings import BindingSettings, check_deletes_nothing_unasked
-from ycsbpy.drivers.database import DatabaseUnderTest, PinnedBuild
+from ycsbpy.drivers.database import Database, PinnedBuild
 from ycsbpy.drivers.go_bindings import BindingName
 from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError
 from ycsbpy.measure.problems import ProblemKind, make_problem
@@ -23,8 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.databases.go.binding import Binding
-    from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
 
@@ -33,17 +33,34 @@ _BUSY_CORES_FRACTION = 0.8
 _FILES_OF_THIS_PROCESS = ("/dev/stdout", "/dev/fd/", "/proc/self/")
 
 
-class GoDatabase(DatabaseUnderTest):
+class GoDatabase(Database):
     """The database behind a binding of go-ycsb."""
 
-    def driver(self) -> GoDriver:
-        driver = super().driver()
-        assert isinstance(driver, GoDriver)
-        return driver
+    driver: GoDriver
+    is_built_from_source = True
+    needs_isolated_worker = True
+    has_fixed_clients = True
+    reports_misses = False
+    classifies_errors = False
+    drops_table_on_open = True
+    needs_letters_as_values = True
+    may_use_pd = True
+
+    def set_progress_callback(self, notify: Notify) -> None:
+        self.driver.notify = notify
+
+    def validate_job_before_connect(self, intent: JobToValidate) -> None:
+        """Warn of a misspelt name in a dry run, which builds nothing, and so cannot ask the checkout."""
+        name = self.driver.binding_name
+        if intent.is_dry_run and name.binding not in registered_names(name.checkout):
+            intent.warn(f"it seems that {unknown_binding_message(name.checkout, name.binding)}")
+
+    def create_engine_adapter(self) -> GoEngineAdapter:
+        return GoEngineAdapter(self.driver.binding)
 
     def check_job_is_supported(self, job: Job, warn: Notify) -> None:
         super().check_job_is_supported(job, warn)
-        config, driver = job.config, self.driver()
+        config, driver = job.config, self.driver
         if job.command == "run" and config.boolean("check.writes"):
             raise config.error("check.writes", "needs a table of its own, which a binding of go-ycsb cannot create")
         if job.workload.own_calls(driver, Phase.LOAD if job.command == "load" else Phase.RUN):
@@ -64,25 +81,23 @@ class GoDatabase(DatabaseUnderTest):
         shown = self.config.everything()
         names = [name for name, entry in self.config.properties.items() if isinstance(entry, ForeignProperty)]
         passed = " ".join(f"{name}={shown[name]}" for name in names)
-        return f"binding in {self.driver().binding_name.checkout}" + (f", which gets {passed}" if passed else "")
+        return f"binding in {self.driver.binding_name.checkout}" + (f", which gets {passed}" if passed else "")
 
     @asynccontextmanager
     async def pin_build(self, notify: Notify) -> AsyncIterator[PinnedBuild]:
-        name = self.driver().binding_name
+        name = self.driver.binding_name
         # A sweep has pinned one build for all its runs.
         async with nullcontext(name.build) if name.build else build_library(name.checkout, notify) as build:
             pinned = BindingName(name, name.checkout, build)
             yield PinnedBuild(pinned, {"name": str(name), **describe_binding(pinned)})
 
     @asynccontextmanager
-    async def protect_server_during_job(
-        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
-    ) -> AsyncIterator[None]:
-        binding, workload = self.driver().binding, running.job.workload
+    async def protect_server_during_job(self, running: RunningJob, intent: JobToValidate) -> AsyncIterator[None]:
+        binding, workload = self.driver.binding, running.job.workload
         assert binding is not None
         declares_kinds = workload.operation_names(Phase.RUN) != workload.kind_names
         if OpKind.SCAN.name in intent.operations and declares_kinds and not binding.can_scan:
-            raise NoScansError(f"{driver.name} has no method Scan, and this workload has scans")
+            raise NoScansError(f"{self.driver.name} has no method Scan, and this workload has scans")
         binding.on_failure = lambda cause: _stop_after_failure(running, cause)
         if binding.failure:
             raise ClusterError(binding.failure)

@@ -10,10 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.config.foreign_properties import ANY_PROPERTY
 from ycsbpy.databases.go.binding import Binding
-from ycsbpy.databases.go.checkout import registered_names, unknown_binding_message
-from ycsbpy.databases.go.native import GoEngineAdapter
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
@@ -22,7 +19,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy.databases.go.settings import BindingSettings
-    from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.drivers.go_bindings import BindingName, Build
     from ycsbpy.ops import Operation, Row
 
@@ -34,22 +30,8 @@ class GoDriver(Driver):
 
     binding_name: ClassVar[BindingName]
     properties = (ANY_PROPERTY,)
-    _ycsbpy_capabilities = Capabilities(
-        batches=True,
-        has_server=True,  # at least, none of its work is done on Python's thread
-        database_class_path="ycsbpy.databases.go.database:GoDatabase",
-        is_built_from_source=True,
-        needs_isolated_worker=True,
-        has_fixed_clients=True,
-        reports_misses=False,
-        classifies_errors=False,
-        drops_table_on_open=True,
-        needs_letters_as_values=True,
-        may_use_pd=True,
-        register_progress_callback=lambda driver, notify: setattr(driver, "notify", notify),
-        validate_job_before_connect=lambda driver, job: driver.check_name(job),
-        create_engine_adapter=lambda driver: GoEngineAdapter(driver.binding),
-    )
+    batches = True
+    has_server = True  # at least, none of its work is done on Python's thread
 
     def __init__(self) -> None:
         self.settings: BindingSettings | None = None
@@ -59,12 +41,6 @@ class GoDriver(Driver):
 
     def describe(self) -> Mapping[str, str]:
         return describe_binding(self.binding_name)
-
-    def check_name(self, job: JobToValidate) -> None:
-        """Warn of a misspelt name in a dry run, which builds nothing, and so cannot ask the checkout."""
-        name = self.binding_name
-        if job.is_dry_run and name.binding not in registered_names(name.checkout):
-            job.warn(f"it seems that {unknown_binding_message(name.checkout, name.binding)}")
 
     async def open(self) -> None:
         if self.settings is None:

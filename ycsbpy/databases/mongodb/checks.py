@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.layout import CollectionLayout
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
 
 MAX_COMMAND_BYTES = 16 * 2**20
 """MongoDB's maximum document size, which also limits the total size of a command's statements."""

@@ -19,21 +19,15 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE, DatabaseCallRunner
 from ycsbpy.databases.common.connections import Pool, one_line_message
 from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT, OK_RESULT, RecordFieldSorter
-from ycsbpy.databases.common.watcher import ServerStatsMonitor, ServerStatsSnapshot
 from ycsbpy.databases.mongodb import checks
-from ycsbpy.databases.mongodb.availability import find_unavailable_servers
 from ycsbpy.databases.mongodb.catalog import MongoCatalog, extract_binary_fields
 from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector, classify_error, classify_server_error
 from ycsbpy.databases.mongodb.counters import read_mongodb_stats
 from ycsbpy.databases.mongodb.databases import ADMIN_DB, TableToDatabaseMap, parse_privileges
-from ycsbpy.databases.mongodb.login import AUTHENTICATION_FAILED_CODE
-from ycsbpy.databases.mongodb.native import MongoAdapter, is_unreserved_field_name
+from ycsbpy.databases.mongodb.native import is_unreserved_field_name
 from ycsbpy.databases.mongodb.scenario_sessions import MongoPoolAndTimeouts, MongoSessionFactory
-from ycsbpy.databases.mongodb.scenario_tables import MongoTableManager
-from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.databases.mongodb.waits import create_activity_sampler
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import Capabilities, IngestBatches
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import ClusterError
@@ -46,8 +40,9 @@ if TYPE_CHECKING:
     from pymongo.asynchronous.database import AsyncDatabase
 
     from ycsbpy.config import Config
+    from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.mongodb.connector import Document
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.ops import Operation, Row
 
 _BAD_NAME_RESULT = Result(
@@ -64,38 +59,12 @@ _DESCRIBE_COLLECTIONS_TIMEOUT_S = 2.0
 _PAYLOAD_FIELD_BY_COMMAND = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
 
-def _may_have_shards(driver: MongoDriver) -> bool:
-    return driver.connector.client.topology_description.topology_type_name in ("Sharded", "LoadBalanced")
-
-
 class MongoDriver(Driver):
     name = "mongodb"
     properties = PROPERTIES
-    _ycsbpy_capabilities = Capabilities(
-        batches=True,
-        has_server=True,
-        skips_noop_updates=True,
-        is_login_refusal=lambda error: isinstance(error, OperationFailure) and error.code == AUTHENTICATION_FAILED_CODE,
-        data_limits=DataLimits(any_bytes=False, record_bytes=checks.MAX_COMMAND_BYTES),
-        get_timeouts=lambda driver: {"mongodb.timeout": driver.config.number("mongodb.timeout")},
-        get_server_address=lambda driver: driver.connector.address,
-        get_config=lambda driver: driver.config,
-        may_have_shards=_may_have_shards,
-        get_batches_for_key_order=lambda driver: (
-            None if _may_have_shards(driver) else IngestBatches(max_records=1000, max_bytes=2 << 20, clients=2)
-        ),
-        validate_job_before_connect=lambda driver, intent: driver.check_job(intent),
-        check_server_can_run_job=lambda driver, intent: driver.check_server(intent),
-        find_unavailable_servers=lambda driver: find_unavailable_servers(driver.connector.client),
-        wait_for_cancellations=lambda driver: driver.connector.cancellations.wait_for_cancellations(),
-        may_read_stale_data=lambda driver: driver.may_read_stale_data(),
-        create_server_watcher=lambda driver: ServerStatsMonitor(driver.read_stats, driver.ping),
-        create_engine_adapter=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
-        supported_query_apis=frozenset({"command"}),
-        create_table_manager=lambda driver: MongoTableManager(
-            driver.catalog(), driver.databases.database_of(driver.config.text("table"))
-        ),
-    )
+    batches = True
+    has_server = True
+    data_limits = DataLimits(any_bytes=False, record_bytes=checks.MAX_COMMAND_BYTES)
 
     def __init__(self, config: Config) -> None:
         self.config = config
@@ -127,17 +96,6 @@ class MongoDriver(Driver):
         self._version = (await self._run_command({"buildInfo": 1}))["version"]
         if self.databases.must_search_admin_db:
             await self._calls.run_admin_call(self._sessions, lambda _: self.databases.cache_admin_db_table_names())
-
-    def check_job(self, intent: JobToValidate) -> None:
-        """Reject a job that MongoDB cannot run, such as one with oversized records."""
-        checks.check_record_size(intent)
-        for transaction in intent.transaction_option_values:
-            if isinstance(transaction, str):
-                checks.check_isolation(transaction)
-        for warning in filter(
-            None, [self.databases.unused_database_warning(), *unused_settings(self.config, self.connector)]
-        ):
-            intent.warn(warning)
 
     async def check_server(self, intent: JobToValidate) -> None:
         """Check that the connected server can run the job."""
@@ -171,13 +129,6 @@ class MongoDriver(Driver):
                 copies, await run_command(database, checks.noop_write_command(intent.table, copies))
             )
         checks.check_capped_size(intent, await self._catalog.fetch_collection_layout(intent.table))
-
-    async def may_read_stale_data(self) -> bool:
-        """Whether reads may go to a secondary, or see only what a majority has."""
-        client = self._client
-        if client.read_preference != pymongo.ReadPreference.PRIMARY or client.read_concern.level == "majority":
-            return True
-        return bool((await self._catalog.run_command_if_allowed(ADMIN_DB, {"isMaster": 1})).get("secondary"))
 
     async def ping(self) -> None:
         await self._client.admin.command("ping", read_preference=self._client.read_preference)

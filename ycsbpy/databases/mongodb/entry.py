@@ -21,6 +21,7 @@ MONGODB = DatabaseRegistryEntry(
     name="mongodb",
     title="MongoDB",
     driver="ycsbpy.databases.mongodb.driver:MongoDriver",
+    database="ycsbpy.databases.mongodb.database:MongoDatabase",
     required_client_libraries=("pymongo",),
     pip_requirements=("pymongo>=4.13", "scramp>=1.4.5"),
     url_syntax=UrlSyntax(

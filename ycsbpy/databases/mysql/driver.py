@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import copy
 import re
 from collections import Counter
@@ -60,7 +59,6 @@ from ycsbpy.databases.tidb import errors as tidb_errors
 from ycsbpy.databases.tidb.cancel import GLOBAL_SESSION_ID_QUERY, TidbStatementToCancel
 from ycsbpy.databases.tidb.clustered_index import ClusteredIndexSetting
 from ycsbpy.databases.tidb.limits import parse_table_limits
-from ycsbpy.drivers.capabilities import IngestBatches
 from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import NotSupportedError
@@ -76,7 +74,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.sql.job_checks import SqlPreflightChecker
     from ycsbpy.databases.sql.layout import TableLayout, TableName
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
 
 _MYSQL_PORT, _TIDB_PORT = 3306, 4000
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
@@ -87,7 +85,6 @@ _NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, 1615, 3101, *tidb_
 """Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout,
 missing or invalid column values, a prepared statement whose table has changed, and a rollback by Group Replication."""
 _CLIENT_ERROR_CODES = range(2000, 3000)
-_LOGIN_REFUSAL_CODES = frozenset({1044, 1045, 1049, 1130, 1698})
 _HUNG_UP_CODES = (2006, 2013)
 _STALE_READ_VARIABLES = (
     "tidb_read_staleness",
@@ -646,29 +643,7 @@ class MysqlAdapter(SqlNativeEngineAdapter):
         return (self._dialect.max_statement_bytes,)
 
 
-def _may_have_shards(driver: MysqlDriver) -> bool:
-    return any(mark in driver.describe()["server"] for mark in ("Vitess", "OceanBase"))
-
-
 class MysqlDriver(SqlDriver):
-    _ycsbpy_capabilities = replace(
-        SqlDriver._ycsbpy_capabilities,
-        create_engine_adapter=MysqlAdapter,
-        is_login_refusal=lambda error: (
-            isinstance(error, MySQLError) and not _LOGIN_REFUSAL_CODES.isdisjoint(error.args[:1])
-        ),
-        skips_noop_updates=True,
-        supports_tidb=True,
-        may_read_stale_data=lambda driver: driver.may_read_stale_data(),
-        may_have_shards=_may_have_shards,
-        get_batches_for_key_order=lambda driver: (
-            None
-            if driver.is_tidb or _may_have_shards(driver)
-            else IngestBatches(max_records=1000, max_bytes=2 << 20, clients=2)
-        ),
-        unusual_durability_marks=("ENGINE=",),
-        check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
-    )
     dialect: _MysqlDialect
     name: ClassVar[str] = "mysql"
     table_manager_class_path = "ycsbpy.databases.mysql.scenario_tables:MysqlTableManager"
@@ -729,14 +704,6 @@ class MysqlDriver(SqlDriver):
             else:
                 intent.warn(no_effect_warning("mysql.prepare", "it is for scenarios, such as oltp"))
         return super().create_preflight_checker(intent)
-
-    async def check_server_can_run_job(self, intent: JobToValidate) -> None:
-        await self.create_preflight_checker(intent).check_server_can_run_job()
-        if self.dialect.is_benchmark_run_phase and (
-            seconds := sum(each.stale_read_lag_s for each in self.dialect.variables)
-        ):
-            intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")
-            await asyncio.sleep(seconds)
 
     async def execute_then_query(self, statements: Sequence[str], query: str) -> Sequence[Sequence[Any]]:
         """Run statements that may take long, and then a query on the same connection. Raises ``ClusterError``."""

@@ -33,6 +33,7 @@ MYSQL = DatabaseRegistryEntry(
     aliases=("tidb", "mariadb"),
     title="MySQL, MariaDB and TiDB",
     driver="ycsbpy.databases.mysql.driver:MysqlDriver",
+    database="ycsbpy.databases.tidb.database:TidbDatabase",
     required_client_libraries=("asyncmy", "cryptography"),
     pip_requirements=("asyncmy>=0.3", "cryptography>=42"),
     url_syntax=UrlSyntax(

@@ -27,7 +27,7 @@ from ycsbpy.databases.postgres.pooler import are_sessions_shared
 from ycsbpy.databases.postgres.properties import PROPERTIES
 from ycsbpy.databases.postgres.replication import ReplicationGuard
 from ycsbpy.databases.postgres.session_timeouts import describe_timeouts, disable_timeouts
-from ycsbpy.databases.postgres.settings import LoginRefusedError, PostgresSettings
+from ycsbpy.databases.postgres.settings import PostgresSettings
 from ycsbpy.databases.postgres.table_design import read_table_ddl_options
 from ycsbpy.databases.postgres.waits import create_postgres_wait_sampler
 from ycsbpy.databases.sql.dialect import (
@@ -43,7 +43,6 @@ from ycsbpy.databases.sql.layout import OWNER_COMMENT, Column, KeyIndexInfo, Tab
 from ycsbpy.databases.sql.native import SqlNativeEngineAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX
-from ycsbpy.drivers.capabilities import IngestBatches
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_from_leader
 from ycsbpy.errors import ClusterError
@@ -59,7 +58,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.sql.layout import TableLayout, TableName
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
 
 T = TypeVar("T")
 
@@ -91,7 +90,6 @@ _CREATE_PRIVILEGE_QUERY = (
 )
 _PGPOOL_FORCE_PRIMARY_PREFIX = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
 _ERROR_NAMES = {"42P01": NO_TABLE_ERROR, "3F000": NO_TABLE_ERROR, "42501": NO_PRIVILEGE_ERROR}
-_LOGIN_REFUSALS = (LoginRefusedError, asyncpg.InvalidAuthorizationSpecificationError, asyncpg.InvalidCatalogNameError)
 _DISCONNECT_SQLSTATES = ("08", "57P")
 """The SQLSTATE prefixes after which the server closes the connection."""
 _ASCII_TO_LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
@@ -493,25 +491,7 @@ class PostgresAdapter(SqlNativeEngineAdapter):
         return (f"ycsbpy_{secrets.token_hex(12)}_",)
 
 
-def _may_have_shards(driver: PostgresDriver) -> bool:
-    return any(mark in driver.describe()["server"] for mark in ("CockroachDB", "-YB-"))
-
-
 class PostgresDriver(SqlDriver):
-    _ycsbpy_capabilities = replace(
-        SqlDriver._ycsbpy_capabilities,
-        create_engine_adapter=PostgresAdapter,
-        is_login_refusal=lambda error: isinstance(error, _LOGIN_REFUSALS),
-        unusual_durability_marks=("UNLOGGED",),
-        check_server_can_run_job=lambda driver, intent: driver.check_server_can_run_job(intent),
-        may_read_stale_data=lambda driver: driver.may_read_stale_data(),
-        protect_replication=lambda driver, table: driver.replication.protect(table),
-        why_not_replicated=lambda driver, table: driver.replication.why_not_replicated(table),
-        may_have_shards=_may_have_shards,
-        get_batches_for_key_order=lambda driver: (
-            None if _may_have_shards(driver) else IngestBatches(max_records=1000, max_bytes=2 << 20, clients=4)
-        ),
-    )
     name: ClassVar[str] = "pg"
     table_manager_class_path = "ycsbpy.databases.postgres.scenario_tables:PostgresTableManager"
     properties: ClassVar[Sequence[Property]] = PROPERTIES
@@ -545,15 +525,9 @@ class PostgresDriver(SqlDriver):
         await self.replication.check_job(intent)
         checker.warn_of_skipped_checks()
 
-    def timeouts(self) -> dict[str, float]:
-        return {**super().timeouts(), "pg.connect_timeout": self.dialect.settings.connect_timeout_s}
-
     def describe(self) -> Mapping[str, str]:
         session = describe_timeouts(self.dialect.settings.startup_parameters.get("options", ""))
         return {**super().describe(), **drop_empty_values(session=sanitize_for_output(session))}
-
-    async def may_read_stale_data(self) -> bool:
-        return self.dialect.server_is_read_only or self.dialect.settings.load_balance_hosts
 
     async def read_server_stats(self) -> ServerStatsSnapshot:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:

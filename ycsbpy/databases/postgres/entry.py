@@ -35,6 +35,7 @@ POSTGRESQL = DatabaseRegistryEntry(
     aliases=("postgresql", "cockroach", "cdb"),
     title="PostgreSQL and CockroachDB",
     driver="ycsbpy.databases.postgres.driver:PostgresDriver",
+    database="ycsbpy.databases.postgres.database:PostgresDatabase",
     required_client_libraries=("asyncpg",),
     pip_requirements=("asyncpg>=0.32", "scramp>=1.4.5", "asn1crypto>=1.5.1"),
     url_syntax=UrlSyntax(

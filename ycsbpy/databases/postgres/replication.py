@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.catalog import SqlTableAdmin
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
 
 _CONSUMERS_QUERY = """SELECT slot_name::text, plugin::text, coalesce(application_name, ''), coalesce(query, '')
     FROM pg_catalog.pg_replication_slots LEFT JOIN pg_catalog.pg_stat_activity ON pid = active_pid

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.databases.redis.router import Router
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
 
 _ACL_PROBE_ARGS_BY_COMMAND = {
     "HGETALL": (),

@@ -11,26 +11,20 @@ from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUT
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT, RecordFieldSorter
 from ycsbpy.databases.redis.catalog import RedisCatalog
-from ycsbpy.databases.redis.checks import check_job_allowed
 from ycsbpy.databases.redis.connection import RedisConnector, encode_command
 from ycsbpy.databases.redis.counters import fetch_info
 from ycsbpy.databases.redis.hashes import HashLayout
 from ycsbpy.databases.redis.layouts import parse_count_reply, record_key
-from ycsbpy.databases.redis.native import RedisAdapter
-from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
+from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings
 from ycsbpy.databases.redis.roles import check_not_sentinel, fetch_info_ignoring_login_errors, master_address_of_replica
 from ycsbpy.databases.redis.router import NOT_MASTER_ERROR_CODES, Router
-from ycsbpy.databases.redis.scenario_commands import check_command_or_pipeline
-from ycsbpy.databases.redis.scenario_tables import RedisTableManager
-from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS_MESSAGE, RedisSessionFactory
+from ycsbpy.databases.redis.sessions import RedisSessionFactory
 from ycsbpy.databases.redis.strings import JsonStringLayout
-from ycsbpy.databases.redis.watcher import RedisWatcher
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.connection_log import LoginRejectedError
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.rowcodec import field_names
-from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -38,7 +32,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.redis.layouts import RecordWrite
-    from ycsbpy.drivers.capabilities import JobToValidate
     from ycsbpy.ops import Operation
 
 _SCAN_UNSUPPORTED_RESULT = Result(Outcome.FAILED, error="no_scans", detail="Redis cannot read records in key order")
@@ -47,49 +40,52 @@ _SCAN_UNSUPPORTED_RESULT = Result(Outcome.FAILED, error="no_scans", detail="Redi
 class RedisDriver(Driver):
     name = "redis"
     properties = PROPERTIES
+    has_server = True
+    batches = True
+    data_limits = DataLimits(scans=False)
 
     def __init__(self, config: Config) -> None:
-        self._config = config
-        self._settings = RedisSettings.from_config(config)
+        self.config = config
+        self.settings = RedisSettings.from_config(config)
         renewals = ReconnectTracker(NOT_MASTER_ERROR_CODES, reaches_primary=self._reaches_primary)
-        self._router = Router(self._settings, renewals)
+        self.router = Router(self.settings, renewals)
         # The catalog has separate connections: an abandoned call closes its connection, which must not fail operations.
-        self._catalog_router = Router(replace(self._settings, pool_size=0), renewals)
+        self.catalog_router = Router(replace(self.settings, pool_size=0), renewals)
         fields = RecordFieldSorter(config)
-        self._catalog = RedisCatalog(self._catalog_router, config.text("keyprefix"), config.text("redis.datatype"))
+        self._catalog = RedisCatalog(self.catalog_router, config.text("keyprefix"), config.text("redis.datatype"))
         layout = HashLayout if config.text("redis.datatype") == "hash" else JsonStringLayout
-        self._layout = layout(self._router, fields, field_names(config))
-        self._server_version = "unknown"
-        self._info: Mapping[str, str] = {}
+        self.layout = layout(self.router, fields, field_names(config))
+        self.server_version = "unknown"
+        self.server_info: Mapping[str, str] = {}
         self._sessions: RedisSessionFactory | None = None
-        self._runs_scenario = False
+        self.runs_scenario = False
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
         return cls(config)
 
     async def _reaches_primary(self) -> bool:
-        return await RedisConnector(self._settings, self._settings.addresses[0], self._router.renewals).is_primary()
+        return await RedisConnector(self.settings, self.settings.addresses[0], self.router.renewals).is_primary()
 
     async def open(self) -> None:
         try:
-            await self._router.open()
+            await self.router.open()
         except ClusterError as error:
             if isinstance(error.__cause__, hiredis.ReplyError | LoginRejectedError):
                 await self._explain_refused_login(error)
             raise
-        await self._catalog_router.open()
-        master = self._catalog_router.masters()[0]
-        info = await fetch_info(self._catalog_router, master)
+        await self.catalog_router.open()
+        master = self.catalog_router.masters()[0]
+        info = await fetch_info(self.catalog_router, master)
         check_not_sentinel(master.connector.server_label, info)
-        self._info = info
+        self.server_info = info
         for product in ("redis", "valkey", "dragonfly"):  # the others also claim a version of Redis
             if version := info.get(f"{product}_version"):
-                self._server_version = f"{product.title()} {version}"
+                self.server_version = f"{product.title()} {version}"
 
     async def _explain_refused_login(self, error: ClusterError) -> None:
         """After a failed login, raise a more specific error if the server is a Sentinel or a replica."""
-        connector = RedisConnector(self._settings, self._settings.addresses[0], self._router.renewals)
+        connector = RedisConnector(self.settings, self.settings.addresses[0], self.router.renewals)
         info = await fetch_info_ignoring_login_errors(connector)
         check_not_sentinel(connector.server_label, info)
         if master := master_address_of_replica(info):
@@ -97,25 +93,25 @@ class RedisDriver(Driver):
 
     async def expect_clients(self, count: int) -> None:
         """Open the connections for ``count`` clients in advance."""
-        await self._router.open_connections_for_clients(count)
+        await self.router.open_connections_for_clients(count)
 
     async def close(self) -> None:
         if self._sessions is not None:
             self._sessions.close()
-        await self._router.close()
-        await self._catalog_router.close()
+        await self.router.close()
+        await self.catalog_router.close()
 
     def describe(self) -> Mapping[str, str]:
-        size = self._settings.pool_size
+        size = self.settings.pool_size
         info = {
             "client": f"hiredis {hiredis.__version__}",
-            "server": self._server_version,
-            "address": self._address(),
-            "tls": "off" if self._settings.tls is None else "on",
+            "server": self.server_version,
+            "address": self.address(),
+            "tls": "off" if self.settings.tls is None else "on",
             "connections": "one for each client",
             "writes": "plain commands",
         }
-        if self._runs_scenario:
+        if self.runs_scenario:
             info["connections"] = f"{size or 1:,} to each server, shared by the clients"
             del info["writes"]
         elif size == 0:
@@ -129,7 +125,7 @@ class RedisDriver(Driver):
         """Return the object through which scenarios send Redis commands. The commands use the native engine's
         connections."""
         if self._sessions is None:
-            self._sessions = RedisSessionFactory(self._settings, self._router)
+            self._sessions = RedisSessionFactory(self.settings, self.router)
         return self._sessions
 
     def catalog(self) -> RedisCatalog:
@@ -138,54 +134,54 @@ class RedisDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         key = record_key(table, key)
-        reply = await self._router.send(READ_OUTCOME_IF_NO_RESPONSE, key, self._layout.encode_read_command(key, fields))
+        reply = await self.router.send(READ_OUTCOME_IF_NO_RESPONSE, key, self.layout.encode_read_command(key, fields))
         if type(reply) is Result:
             return reply
-        return self._layout.parse_read_reply(reply, fields) or await self._check_key_exists(key)
+        return self.layout.parse_read_reply(reply, fields) or await self._check_key_exists(key)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         return _SCAN_UNSUPPORTED_RESULT
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        return (await self._layout.insert([(record_key(table, key), values)]))[0]
+        return (await self.layout.insert([(record_key(table, key), values)]))[0]
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
         if not values:
             return (await self._check_key_exists(key))._replace(row=None)
-        return (await self._layout.update([(key, values)]))[0]
+        return (await self.layout.update([(key, values)]))[0]
 
     async def delete(self, table: str, key: bytes) -> Result:
         key = record_key(table, key)
         return _parse_delete_reply(
-            await self._router.send(WRITE_OUTCOME_IF_NO_RESPONSE, key, encode_command((b"DEL", key)))
+            await self.router.send(WRITE_OUTCOME_IF_NO_RESPONSE, key, encode_command((b"DEL", key)))
         )
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         keys = [record_key(table, row.key) for row in rows]
         commands = [
-            (key, self._layout.encode_read_command(key, row.fields)) for key, row in zip(keys, rows, strict=True)
+            (key, self.layout.encode_read_command(key, row.fields)) for key, row in zip(keys, rows, strict=True)
         ]
         results = []
         for key, row, reply in zip(
-            keys, rows, await self._router.send_all(READ_OUTCOME_IF_NO_RESPONSE, commands), strict=True
+            keys, rows, await self.router.send_all(READ_OUTCOME_IF_NO_RESPONSE, commands), strict=True
         ):
-            result = reply if type(reply) is Result else self._layout.parse_read_reply(reply, row.fields)
+            result = reply if type(reply) is Result else self.layout.parse_read_reply(reply, row.fields)
             results.append(result or await self._check_key_exists(key))
         return results
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await self._layout.insert(_to_record_writes(table, rows))
+        return await self.layout.insert(_to_record_writes(table, rows))
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         if not all(row.values for row in rows):
             return [await self.update(table, row.key, row.values or {}) for row in rows]
-        return await self._layout.update(_to_record_writes(table, rows))
+        return await self.layout.update(_to_record_writes(table, rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         commands = [(key, encode_command((b"DEL", key))) for key, _ in _to_record_writes(table, rows)]
         return [
-            _parse_delete_reply(reply) for reply in await self._router.send_all(WRITE_OUTCOME_IF_NO_RESPONSE, commands)
+            _parse_delete_reply(reply) for reply in await self.router.send_all(WRITE_OUTCOME_IF_NO_RESPONSE, commands)
         ]
 
     async def _check_key_exists(self, key: bytes) -> Result:
@@ -194,72 +190,13 @@ class RedisDriver(Driver):
         Reads need this because ``HMGET`` gives the same reply for a missing key as for a hash that lacks the requested
         fields.
         """
-        reply = await self._router.send(READ_OUTCOME_IF_NO_RESPONSE, key, encode_command((b"EXISTS", key)))
+        reply = await self.router.send(READ_OUTCOME_IF_NO_RESPONSE, key, encode_command((b"EXISTS", key)))
         if type(reply) is Result:
             return reply
         return Result(Outcome.OK, {}) if reply else NOT_FOUND_RESULT
 
-    def _address(self) -> str:
-        return ",".join(master.connector.address for master in self._router.masters())
-
-    def _check_job_is_supported(self, intent: JobToValidate) -> None:
-        self._runs_scenario = intent.is_scenario
-        if intent.transaction_option_values:
-            raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
-        for warning in settings_without_effect(self._config):
-            intent.warn(warning)
-
-    async def _check_server_allows_job(self, intent: JobToValidate) -> None:
-        await check_job_allowed(self._catalog_router, intent, self._info)
-
-    async def _is_replica(self) -> bool:
-        return bool(master_address_of_replica(self._info))
-
-    async def _count_evictions(self) -> dict[str, str] | None:
-        if self._server_version == "unknown":  # twemproxy would close the connection
-            return None
-        router = self._catalog_router
-        counts = {}
-        for master in router.masters():
-            info = await fetch_info(router, master)
-            if "evicted_keys" not in info:
-                return None
-            if info["evicted_keys"] != "0" and not info.get("maxmemory_policy", "").startswith("volatile"):
-                counts[info.get("run_id", master.connector.server_label)] = info["evicted_keys"]
-        return counts
-
-    def _create_server_stats_watcher(self) -> RedisWatcher:
-        has_hashes = isinstance(self._layout, HashLayout)
-        has_info = self._server_version != "unknown"
-        return RedisWatcher(
-            self._catalog_router, has_info=has_info, has_hashes=has_hashes, is_scenario=self._runs_scenario
-        )
-
-    def _create_engine_adapter(self) -> RedisAdapter:
-        return RedisAdapter(self._config, self._settings, self._router)
-
-    _ycsbpy_capabilities = Capabilities(
-        has_server=True,
-        batches=True,
-        data_limits=DataLimits(scans=False),
-        is_login_refusal=lambda error: str(error).startswith(
-            ("NOAUTH", "WRONGPASS", "ERR AUTH", "ERR invalid password")
-        ),
-        get_timeouts=lambda driver: driver._settings.timeouts,  # noqa: SLF001  of this class
-        get_server_address=_address,
-        register_progress_callback=lambda driver, notify: driver.catalog().set_scan_progress_callback(notify),
-        validate_job_before_connect=_check_job_is_supported,
-        check_server_can_run_job=_check_server_allows_job,
-        supported_query_apis=frozenset({"command"}),
-        validate_and_split_statements=lambda _, arguments: check_command_or_pipeline(arguments),
-        create_table_manager=lambda driver: RedisTableManager(driver.catalog()),
-        count_evictions=_count_evictions,
-        may_read_stale_data=_is_replica,
-        get_config=lambda driver: driver._config,  # noqa: SLF001  this class
-        may_have_shards=lambda _: False,  # a cluster spreads neighbouring keys over all masters
-        create_server_watcher=_create_server_stats_watcher,
-        create_engine_adapter=_create_engine_adapter,
-    )
+    def address(self) -> str:
+        return ",".join(master.connector.address for master in self.router.masters())
 
 
 def _parse_delete_reply(reply: object) -> Result:

@@ -22,6 +22,7 @@ REDIS = DatabaseRegistryEntry(
     name="redis",
     title="Redis",
     driver="ycsbpy.databases.redis.driver:RedisDriver",
+    database="ycsbpy.databases.redis.database:RedisDatabase",
     required_client_libraries=("hiredis",),
     pip_requirements=("hiredis>=3.0",),
     url_syntax=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", parse_url=_properties_from_url),

@@ -19,7 +19,6 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE, DatabaseCallRunner
 from ycsbpy.databases.common.connections import Pool
-from ycsbpy.databases.common.watcher import ServerStatsMonitor, ServerStatsSnapshot
 from ycsbpy.databases.sql.catalog import SqlTableAdmin
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR, NotCommittedError, UnsendableError
 from ycsbpy.databases.sql.job_checks import SqlPreflightChecker
@@ -27,10 +26,10 @@ from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
 from ycsbpy.databases.sql.settings import MAX_KEY_LENGTH, check_table_and_field_names, max_value_length
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import Capabilities, engine_adapter_of
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.leader_reads import force_leader_reads
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_info import DatabaseSetup
@@ -42,11 +41,12 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import NativeSqlConnection
     from ycsbpy.config import Config
     from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
+    from ycsbpy.databases.common.watcher import ServerStatsSnapshot
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.record_statements import FieldNames
     from ycsbpy.databases.sql.schema.scenario_tables import SqlScenarioTableManager
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.ops import Operation, Row
 
 _OK = Outcome.OK
@@ -64,27 +64,9 @@ _CLOSE_TIMEOUT_S = 1.0
 
 
 class SqlDriver(Driver):
-    _ycsbpy_capabilities = Capabilities(
-        batches=True,
-        has_server=True,
-        does_insert_overwrite=lambda driver, table: driver.statements.layout(table).can_upsert,
-        data_limits=DataLimits(any_bytes=False, key_bytes=MAX_KEY_LENGTH),
-        get_timeouts=lambda driver: driver.timeouts(),
-        get_server_address=lambda driver: driver.dialect.address,
-        get_config=lambda driver: driver.config,
-        validate_job_before_connect=lambda driver, intent: driver.create_preflight_checker(
-            intent
-        ).check_record_size_limits(),
-        check_server_can_run_job=lambda driver, intent: driver.create_preflight_checker(
-            intent
-        ).check_server_can_run_job(),
-        find_unavailable_servers=lambda driver: driver.dialect.find_unavailable_servers(),
-        validate_and_split_statements=lambda driver, arguments: driver.validate_and_split_sql(*arguments),
-        supported_query_apis=frozenset({"keys", "sql"}),
-        create_table_manager=lambda driver: driver.create_table_manager(driver.catalog()),
-        wait_for_cancellations=lambda driver: driver.dialect.cancellations.wait_for_cancellations(),
-        create_server_watcher=lambda driver: ServerStatsMonitor(driver.read_stats_and_table_options, driver.ping),
-    )
+    batches = True
+    has_server = True
+    data_limits = DataLimits(any_bytes=False, key_bytes=MAX_KEY_LENGTH)
 
     table_manager_class_path: ClassVar[str]
     """The import path of the ``SqlScenarioTableManager`` subclass, which is imported only for scenarios."""
@@ -157,9 +139,6 @@ class SqlDriver(Driver):
         by_size = self.dialect.max_statement_bytes // record_bytes
         return max(1, min(by_size, self.dialect.max_parameters // (1 + count)))
 
-    def timeouts(self) -> dict[str, float]:
-        return {f"{self.name}.timeout": self.dialect.login.statement_timeout_s}
-
     def describe(self) -> Mapping[str, str]:
         """Return the server version and connection details for the report."""
         dialect = self.dialect
@@ -187,11 +166,8 @@ class SqlDriver(Driver):
         from ycsbpy.databases.sql.sessions import SqlSessionFactory
 
         if self._channels is None:
-            self._channels = Pool(
-                SqlChannelConnector(
-                    self.dialect, cast("NativeEngineServerAdapter", engine_adapter_of(self)), self._total_clients
-                )
-            )
+            adapter = cast("NativeEngineServerAdapter", database_of(self).create_engine_adapter())
+            self._channels = Pool(SqlChannelConnector(self.dialect, adapter, self._total_clients))
         key_calls = partial(SqlKeyValueApi, table=KeyValueTable(self.dialect, self._catalog, table), atomic=atomic)
         return SqlSessionFactory(
             self.dialect,
@@ -203,17 +179,14 @@ class SqlDriver(Driver):
             self._types,
         )
 
-    def validate_and_split_sql(self, text: str, values: Sequence[object]) -> list[str] | None:
-        from ycsbpy.databases.sql.statements.builder import validate_sql_call
-
-        return validate_sql_call(self.dialect.syntax, text, values)
-
     def catalog(self) -> SqlTableAdmin:
         """Return the object that creates and drops tables, and stores their metadata."""
         return self._catalog
 
-    def create_table_manager(self, catalog: SqlTableAdmin) -> SqlScenarioTableManager:
-        tables: SqlScenarioTableManager = pkgutil.resolve_name(self.table_manager_class_path)(self.dialect, catalog)
+    def create_table_manager(self) -> SqlScenarioTableManager:
+        tables: SqlScenarioTableManager = pkgutil.resolve_name(self.table_manager_class_path)(
+            self.dialect, self.catalog()
+        )
         return tables
 
     def create_preflight_checker(self, intent: JobToValidate) -> SqlPreflightChecker:
@@ -259,7 +232,7 @@ class SqlDriver(Driver):
         if usual.exists and not self._scenario_table_names:
             return usual
         names = self._scenario_table_names or [self._table]
-        if len(names) > 1 and not await self.create_table_manager(self._catalog).tables_share_storage_engine(names):
+        if len(names) > 1 and not await self.create_table_manager().tables_share_storage_engine(names):
             return TableLayout(TableName("ycsbpy: several tables"))
         return await self._catalog.refresh_table_definition(names[0])
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.database import JobToValidate
 
 _READ_OPERATIONS = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
 _UPDATE_OPERATIONS = frozenset({"UPDATE", "READ_MODIFY_WRITE"})

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any, Self
 from ycsbpy.databases.sqlite.catalog import SqliteCatalog, error_name, quote
 from ycsbpy.databases.sqlite.pool import PROPERTIES, SYNCHRONOUS, ConnectionPool
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import Capabilities, IngestBatches
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.ops import Operation, Outcome, Result, Row
 
@@ -32,11 +31,6 @@ _DELETE = f"DELETE FROM {{table}} WHERE YCSB_KEY = {_KEY}"
 class SqliteDriver(SyncDriver):
     """Runs each operation, and each batch, as one transaction on a SQLite file."""
 
-    _ycsbpy_capabilities = Capabilities(
-        skips_noop_updates=True,
-        get_batches_for_key_order=lambda _: IngestBatches(max_records=1000, max_bytes=2 << 20, clients=1),
-        check_server_can_run_job=lambda driver, intent: driver.catalog().check_job(intent),
-    )
     name = "sqlite"
     batches = True
     properties = PROPERTIES

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.mysql.driver import MysqlDriver
     from ycsbpy.databases.tidb.nodes import NodeMetrics
-    from ycsbpy.drivers.capabilities import ServerStatsWatcher
+    from ycsbpy.drivers.database import ServerStatsWatcher
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
 

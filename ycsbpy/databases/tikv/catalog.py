@@ -16,8 +16,8 @@ from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.databases.tikv.client.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import ClusterError, PropertyError
@@ -98,11 +98,8 @@ class TikvCatalog(Catalog):
     async def write_note(self, table: str, name: str, text: str) -> None:
         """Store one named metadata entry for a table. It does not expire, whatever ``tikv.ttl`` says."""
         insert: Callable[..., Any] = self._driver.insert
-        if self._settings().ttl:
-            driver = self._driver.unwrapped
-            get_insert = capabilities_of(driver).get_ttl_insert_function
-            if get_insert is not None and (insert_with_ttl := get_insert(driver)) is not None:
-                insert = partial(insert_with_ttl, ttl=0)
+        if self._settings().ttl and (insert_with_ttl := database_of(self._driver.unwrapped).ttl_insert_function()):
+            insert = partial(insert_with_ttl, ttl=0)
         row = {self._first_field_name(): text.encode()}
         self._raise_on_failure(await self._call_driver(insert, METADATA_TABLE, _metadata_key(table, name), row))
 

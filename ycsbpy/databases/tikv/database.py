@@ -6,7 +6,7 @@ import asyncio
 from contextlib import asynccontextmanager, closing, contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import format_value, printable
@@ -17,9 +17,7 @@ from ycsbpy.databases.tikv.playground.benchmark_feed import DashboardMetricsSend
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.safety.disk_space import check_free_space, watch_disks
 from ycsbpy.databases.tikv.safety.guard import ClusterSafetyChecker
-from ycsbpy.drivers.database import DatabaseUnderTest
-from ycsbpy.drivers.registry import SelectedDriver
-from ycsbpy.jobs.driver_context import open_driver
+from ycsbpy.drivers.database import Database, SelectedDriver
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.ops import Phase
@@ -27,15 +25,18 @@ from ycsbpy.wording import WarningLine
 from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
+    from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.databases.tikv.ingest.checks import IngestPlan
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-    from ycsbpy.drivers.capabilities import JobToValidate
+    from ycsbpy.drivers.catalog import Catalog
+    from ycsbpy.drivers.database import JobToValidate
+    from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import ProgressObserver
+    from ycsbpy.ops import Result
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher
 
 _PYTHON_DRIVER = SelectedDriver("python", TikvPythonDriver)
@@ -43,29 +44,31 @@ _DEFAULT_MAX_RAFT_ENTRY_BYTES = 8 * 2**20
 """TiKV's default ``raftstore.raft-entry-max-size``."""
 
 
-class TikvDatabase(DatabaseUnderTest):
-    def __init__(
-        self,
-        choice: SelectedDriver,
-        config: Config,
-        given: Driver | SyncDriver | None = None,
-        settings: TikvSettings | None = None,
-    ) -> None:
+class TikvDatabase(Database):
+    tikv: TikvSettings
+    _explicit_settings: TikvSettings | None = None
+    _discovered_pd: tuple[str, str] | None = None
+    """The discovered PD addresses, and how they were found."""
+    _ingest_plan: IngestPlan | None = None
+
+    @property
+    def has_native_engine(self) -> bool:
+        kind = self.choice.driver_class
+        return issubclass(kind, TikvDriver) and kind.engine_adapter_class is not None
+
+    # -- the driver, which may also be a plugin
+
+    def configure(self, config: Config, settings: TikvSettings | None = None) -> None:
         """Determine the TiKV connection settings.
 
-        If the user passes a driver instance (``given``), its settings take precedence over ``config``, which may name a
-        different cluster or none.
+        If the user passes a driver instance, its settings take precedence over ``config``, which may name a different
+        cluster or none.
         """
-        super().__init__(choice, config, given)
-        if isinstance(drivers_own := getattr(given, "settings", None), TikvSettings):
+        super().configure(config)
+        if isinstance(drivers_own := getattr(self.user_driver, "settings", None), TikvSettings):
             settings = drivers_own
         self._explicit_settings = settings
-        self.tikv = self._explicit_settings or choice.tikv_settings or TikvSettings.from_config(config)
-        self._discovered_pd: tuple[str, str] | None = None
-        """The discovered PD addresses, and how they were found."""
-        self._ingest_plan: IngestPlan | None = None
-
-    # -- without a server
+        self.tikv = settings or self.choice.tikv_settings or TikvSettings.from_config(config)
 
     def _new_driver(self, config: Config) -> Driver | SyncDriver:
         if issubclass(self.choice.driver_class, TikvDriver):
@@ -85,11 +88,51 @@ class TikvDatabase(DatabaseUnderTest):
         return super().reconfigure(config) or has_changed
 
     def driver_for_config_validation(self) -> DriverBase | None:
-        if self.has_address or self.user_driver is not None:
-            return self.driver()
+        if self.user_driver is not None or self.has_address:
+            return self.driver
         if issubclass(self.choice.driver_class, TikvDriver):
             return self.choice.driver_class.from_settings(replace(self.tikv, pd=("unknown:0",)), self.config)
         return None
+
+    def _built_in_driver(self) -> TikvDriver | None:
+        if not issubclass(self.choice.driver_class, TikvDriver):
+            return None
+        return cast("TikvDriver", self.driver_for_config_validation())
+
+    def server_address(self) -> str | None:
+        driver = self._built_in_driver()
+        return None if driver is None else ",".join(driver.settings.pd)
+
+    def timeouts(self) -> dict[str, float]:
+        driver = self._built_in_driver()
+        return {} if driver is None else {"tikv.timeout": driver.settings.timeout_seconds}
+
+    def set_progress_callback(self, notify: Notify) -> None:
+        if isinstance(self.driver, TikvDriver):
+            self.driver.reports_waits_to(notify)
+
+    def get_catalog(self, config: Config, known_metadata_names: Callable[[], Sequence[str]] = tuple) -> Catalog:
+        from ycsbpy.databases.tikv.catalog import TikvCatalog
+
+        own = self.driver.catalog()
+        return TikvCatalog(self.driver, config, known_metadata_names) if own is None else own
+
+    def create_engine_adapter(self) -> NativeEngineAdapter | None:
+        kind = self.choice.driver_class
+        if issubclass(kind, TikvDriver) and kind.engine_adapter_class is not None:
+            return kind.engine_adapter_class(self.driver)
+        return None
+
+    def ttl_insert_function(self) -> Callable[..., Awaitable[Result]] | None:
+        driver = self.driver
+        if isinstance(driver, TikvDriver) and "tikv.ttl" not in driver.refusals(replace(driver.settings, ttl=1)):
+            return driver.insert
+        return None
+
+    def shard_term(self) -> str:
+        return "Region"
+
+    # -- without a server
 
     def check_job_is_supported(self, job: Job, warn: Notify) -> None:
         if job.should_pre_split_table:
@@ -110,10 +153,12 @@ class TikvDatabase(DatabaseUnderTest):
     def with_discovered_address(self, config: Config) -> Config:
         return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
-    def for_use_outside_job_event_loop(self) -> DatabaseUnderTest:
-        return (
-            self if self._explicit_settings is None else TikvDatabase(_PYTHON_DRIVER, self.config, settings=self.tikv)
-        )
+    def for_use_outside_job_event_loop(self) -> Database:
+        if self._explicit_settings is None:
+            return self
+        database = TikvDatabase(_PYTHON_DRIVER)
+        database.configure(self.config, self.tikv)
+        return database
 
     # -- reading
 
@@ -143,18 +188,17 @@ class TikvDatabase(DatabaseUnderTest):
 
         return await can_ingest_files(running, self._cluster(), self.choice.driver_class)
 
-    async def find_unavailable_servers(self, driver: Driver | SyncDriver) -> Sequence[str]:
+    async def find_unavailable_servers(self) -> Sequence[str]:
         if self.is_fresh:
             return ()
-        guard = ClusterSafetyChecker(self._cluster(), lambda _: None, driver)
+        guard = ClusterSafetyChecker(self._cluster(), lambda _: None, self.driver)
         with closing(guard.new_pd_lookup_client()) as directory:
             return await find_unavailable_stores(directory, self.tikv)
 
     @asynccontextmanager
-    async def protect_server_during_job(
-        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobToValidate
-    ) -> AsyncIterator[None]:
-        job, guard = running.job, ClusterSafetyChecker(self._cluster(), running.report_problem, driver, running.notify)
+    async def protect_server_during_job(self, running: RunningJob, intent: JobToValidate) -> AsyncIterator[None]:
+        job = running.job
+        guard = ClusterSafetyChecker(self._cluster(), running.report_problem, self.driver, running.notify)
         if job.may_write:
             guard.reject_damaging_writes(intent.table)
         sends_files = job.ingest_method is IngestMethod.FILES
@@ -180,7 +224,7 @@ class TikvDatabase(DatabaseUnderTest):
     def check_writes_are_safe(self, notify: Notify, table: str = "") -> None:
         self._new_safety_checker(notify).reject_damaging_writes(table or self.config.text("table"))
 
-    def check_compatible_with(self, others: Iterable[DatabaseUnderTest]) -> None:
+    def check_compatible_with(self, others: Iterable[Database]) -> None:
         guard, tikv = self._new_safety_checker(lambda _: None), self.tikv
         same = (other for other in others if isinstance(other, TikvDatabase) and other.identity == self.identity)
         if any(other.tikv.type != tikv.type for other in same) and tikv.apiversion != "V2":
@@ -206,21 +250,21 @@ class TikvDatabase(DatabaseUnderTest):
 
     # -- writing
 
-    @asynccontextmanager
-    async def open_driver_for_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
+    def driver_for_drop(self) -> tuple[Driver | SyncDriver, Config]:
         # The driver would refuse a table that has both raw and transactional data, so it is opened for another one.
         config = self.config.with_value("table", "ycsbpy.none", "drop")
         driver = TikvPythonDriver.from_settings(replace(self.tikv, replica_read="leader"), config)
-        async with open_driver(driver, notify):
-            driver.use_reserve()
-            yield driver, _split_table_name_at_colon(self.config)
+        return driver, _split_table_name_at_colon(self.config)
 
-    async def prepare_table_for_load(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
+    def prepare_driver_for_drop(self, driver: Driver | SyncDriver) -> None:
+        cast("TikvPythonDriver", driver).use_reserve()
+
+    async def prepare_table_for_load(self, running: RunningJob) -> None:
         if running.pre_splits_table and self._ingest_plan is None:
             from ycsbpy.databases.tikv.tables.pre_split import pre_split
 
-            assert isinstance(driver, TikvPythonDriver)  # ensured by `check_job_is_supported`
-            running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
+            assert isinstance(self.driver, TikvPythonDriver)  # ensured by `check_job_is_supported`
+            running.notify(await pre_split(running.job.workload, self.driver, running.job.settings.pre_split))
 
     def get_phase_runner(self, running: RunningJob) -> PhaseRunner | None:
         if self._ingest_plan is None:
@@ -229,17 +273,12 @@ class TikvDatabase(DatabaseUnderTest):
 
         return partial(run_ingest_phase, running, self.tikv, self._ingest_plan)
 
-    @asynccontextmanager
-    async def record_cluster_events(self, running: RunningJob) -> AsyncIterator[None]:
-        """Record the TiKV cluster's events while the job runs. With several workers, only the first one asks PD."""
-        job, pd, tls = running.job, self.tikv.pd, self.tikv.tls_files
-        async with super().record_cluster_events(running):
-            if job.outputs.write_log or job.settings.start_at_ns is not None:
-                from ycsbpy.observe.clock_check import clock_skew_warnings
+    async def warn_of_clock_skew(self, running: RunningJob) -> None:
+        if running.job.outputs.write_log or running.job.settings.start_at_ns is not None:
+            from ycsbpy.observe.clock_check import clock_skew_warnings
 
-                for warning in await asyncio.to_thread(clock_skew_warnings, pd, tls):
-                    running.warn(warning)
-            yield
+            for warning in await asyncio.to_thread(clock_skew_warnings, self.tikv.pd, self.tikv.tls_files):
+                running.warn(warning)
 
     def list_store_watchers(self, job: Job) -> list[PhaseWatcher]:
         if not job.config.boolean("diagnosis"):
@@ -248,7 +287,7 @@ class TikvDatabase(DatabaseUnderTest):
 
         return [partial(watch_stores, self.tikv.pd, self.tikv.tls_files)]
 
-    def _tikv_cluster_settings(self) -> TikvSettings:
+    def tikv_cluster_settings(self) -> TikvSettings:
         return self.tikv
 
     @contextmanager

@@ -19,7 +19,6 @@ import time
 from abc import abstractmethod
 from collections.abc import Awaitable, Callable
 from contextlib import closing, suppress
-from dataclasses import replace
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING, ClassVar
 
@@ -34,7 +33,6 @@ from ycsbpy.databases.tikv.client.storage_api import check_api_version
 from ycsbpy.databases.tikv.client.store_probes import StoreSurvey, can_elect_new_leader, survey_stores
 from ycsbpy.drivers.access import AccessError, KeyValueApi, KeyValueReadWriteApi
 from ycsbpy.drivers.base import Driver, modified
-from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, PropertyError, YcsbpyError
 from ycsbpy.ops import OpKind, Outcome, Result
@@ -46,6 +44,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.config import Config
+    from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
     from ycsbpy.ops import Operation, Row
 
 OPEN_SECONDS = 10.0
@@ -91,23 +90,14 @@ _OPEN_ERROR_MESSAGES = {
 KeyValueOperation = Callable[[KeyValueReadWriteApi], Awaitable[list[Result]]]
 
 
-def _get_insert_if_ttl_supported(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
-    return None if "tikv.ttl" in driver.refusals(replace(driver.settings, ttl=1)) else driver.insert
-
-
 class TikvDriver(Driver):
     """Stores rows in TiKV. Each subclass uses one client library.
 
     A subclass sets ``reads_from_followers`` if it supports follower reads (``tikv.replica_read``).
     """
 
-    _ycsbpy_capabilities = Capabilities(
-        needs_tikv=True,
-        get_timeouts=lambda driver: {"tikv.timeout": driver.settings.timeout_seconds},
-        get_server_address=lambda driver: ",".join(driver.settings.pd),
-        register_progress_callback=lambda driver, say: driver.reports_waits_to(say),
-        get_ttl_insert_function=_get_insert_if_ttl_supported,
-    )
+    needs_tikv = True
+    engine_adapter_class: ClassVar[Callable[..., NativeEngineAdapter] | None] = None
     reads_from_followers: ClassVar[bool] = False
     package: ClassVar[str]
     """The client library's package name, shown in the report."""

@@ -9,7 +9,6 @@ Opening the cluster and resolving transaction locks are left to the base class, 
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, ClassVar
 
@@ -85,7 +84,7 @@ class _TikvEngineAdapter(NativeEngineAdapter):
 
 class TikvNativeDriver(TikvPythonDriver):
     name: ClassVar[str] = "native"
-    _ycsbpy_capabilities = replace(TikvPythonDriver._ycsbpy_capabilities, create_engine_adapter=_TikvEngineAdapter)
+    engine_adapter_class = _TikvEngineAdapter
     reads_from_followers: ClassVar[bool] = True
 
     store_size = StoreSize()

@@ -10,7 +10,7 @@ from ycsbpy.jobs.ingest.method import why_job_cannot_be_ingested
 from ycsbpy.measure.progress import NullObserver
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import PhaseProgress
@@ -21,9 +21,9 @@ _LONG_LOAD_S = 60
 _MIN_SECONDS_TO_ESTIMATE = 3
 
 
-def would_ingest_help(running: RunningJob, database: DatabaseUnderTest) -> bool:
+def would_ingest_help(running: RunningJob, database: Database) -> bool:
     """Return whether the user could add ``--ingest`` to this ordinary load, and would get a quicker method."""
-    job, config, capabilities = running.job, running.job.config, database.capabilities
+    job, config = running.job, running.job.config
     is_users_own = not (
         running.is_worker or config.is_through_link or config.origin("threadcount") is Origin.SWEEP_LOAD
     )
@@ -31,9 +31,9 @@ def would_ingest_help(running: RunningJob, database: DatabaseUnderTest) -> bool:
         return False
     if is_setting_from_resumed_load(config.origin("insertstart")) or (running.table_size and not job.drops_table):
         return False
-    if capabilities.batches and job.settings.batch_size == 1:
+    if database.batches and job.settings.batch_size == 1:
         return True
-    return database.may_ingest_files or capabilities.get_batches_for_key_order(database.driver()) is not None
+    return database.may_ingest_files or database.batches_for_key_order() is not None
 
 
 class IngestHint(NullObserver):

@@ -7,14 +7,14 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.settings import format_setting
-from ycsbpy.drivers.capabilities import IngestBatches
+from ycsbpy.drivers.database import IngestBatches
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Job
     from ycsbpy.jobs.running_job import RunningJob
 
@@ -52,17 +52,17 @@ def _conflicting_properties(job: Job) -> Iterator[str]:
     return (name for name, value in is_conflict.items() if value)
 
 
-async def choose_ingest_method(running: RunningJob, database: DatabaseUnderTest) -> Job:
+async def choose_ingest_method(running: RunningJob, database: Database) -> Job:
     """Return the job with the quickest safe method for the connected database, and with its batches and clients."""
-    job, capabilities = running.job, database.capabilities
+    job = running.job
     check_job_can_be_ingested(job)  # now with the settings of --resume
     method, batches = IngestMethod.BATCHES, IngestBatches()
     if not _continues_by_record_number(running):
         if await database.can_ingest_files(running):
             method, batches = IngestMethod.FILES, _FOR_FILES
-        elif sorted_batches := capabilities.get_batches_for_key_order(database.driver()):
+        elif sorted_batches := database.batches_for_key_order():
             method, batches = IngestMethod.KEY_ORDER, sorted_batches
-    return replace(job.with_ingest_batches(batches, can_batch=capabilities.batches), ingest_method=method)
+    return replace(job.with_ingest_batches(batches, can_batch=database.batches), ingest_method=method)
 
 
 def _continues_by_record_number(running: RunningJob) -> bool:

@@ -11,14 +11,14 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.capabilities import capabilities_of, get_table_admin
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Operation, OpKind, Outcome
 from ycsbpy.runner.blocking import call_lifecycle_method
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
@@ -40,15 +40,15 @@ class ProbeClient:
     def __init__(self, driver: Driver | SyncDriver, config: Config) -> None:
         self.driver = driver
         self.table = config.text("table")
-        self.catalog = get_table_admin(driver, config)
-        self.capabilities = capabilities_of(driver)
-        self.keys_per_read = _KEYS_PER_BATCH if self.capabilities.batches else _CONCURRENT_CALLS
+        self.database = database_of(driver)
+        self.catalog = self.database.get_catalog(config)
+        self.keys_per_read = _KEYS_PER_BATCH if self.database.batches else _CONCURRENT_CALLS
         self._values = {field_names(config)[0]: b"1"}
         self._threads = _DaemonThreads()
 
     async def expect_clients(self, count: int) -> None:
         """Let the driver open the connections for this many calls at a time."""
-        if self.capabilities.can_preconnect_clients:
+        if self.database.can_preconnect_clients:
             expect = partial(self.driver.expect_clients, count)  # type: ignore[union-attr]
             await call_lifecycle_method(expect, may_block=isinstance(self.driver, SyncDriver))
 
@@ -62,7 +62,7 @@ class ProbeClient:
 
     async def find(self, keys: Sequence[bytes]) -> list[bool]:
         """Return for each key whether it exists."""
-        if self.capabilities.batches:
+        if self.database.batches:
             results = await self._call(self.driver.batch_read, [Operation(0, OpKind.READ, key) for key in keys])
         else:
             results = await asyncio.gather(*(self._call(self.driver.read, key, None) for key in keys))
@@ -71,27 +71,12 @@ class ProbeClient:
         return [result.outcome is Outcome.OK for result in results]
 
     async def delete(self, keys: Sequence[bytes]) -> None:
-        if self.capabilities.batches:
+        if self.database.batches:
             results = await self._call(self.driver.batch_delete, [Operation(0, OpKind.DELETE, key) for key in keys])
         else:
             results = await asyncio.gather(*(self._call(self.driver.delete, key) for key in keys))
         for result in results:
             _require(result, Outcome.OK, Outcome.NOT_FOUND)
-
-    async def count_evictions(self) -> Mapping[str, str] | None:
-        """Return the counter of each server that may have evicted lasting keys, or ``None`` if they do not say."""
-        ask = self.capabilities.count_evictions
-        return {} if ask is None else await ask(self.driver)
-
-    async def protect_replication(self) -> None:
-        """Raise ``UsageError`` if creating the table would stop a replication."""
-        if self.capabilities.protect_replication is not None:
-            await self.capabilities.protect_replication(self.driver, self.table)
-
-    async def why_not_replicated(self) -> str:
-        """Return why a replica may lack the table by design; empty if none does."""
-        ask = self.capabilities.why_not_replicated
-        return "" if ask is None else await ask(self.driver, self.table)
 
     def close(self) -> None:
         self._threads.close()

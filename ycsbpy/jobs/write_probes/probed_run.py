@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Mapping
 
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.database import DatabaseUnderTest
+    from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
@@ -53,7 +53,7 @@ _UNUSED_PROPERTIES = ("fieldlength", "fieldlengthdistribution", "shard")
 class ProbedRun:
     """Writes probes while a phase runs, and adds to its summary how many of them the database has lost."""
 
-    def __init__(self, running: RunningJob, database: DatabaseUnderTest) -> None:
+    def __init__(self, running: RunningJob, database: Database) -> None:
         self._running = running
         self._database = database
         self._table = ProbeTable(running.job.workload.table)
@@ -96,12 +96,12 @@ class ProbedRun:
     def _check_probes_can_reconnect(self) -> None:
         """Refuse a driver of which no second one can be made. Its old connections may lead to a former primary."""
         has_only_old_connections = self._database.user_driver is not None and self._copy_user_driver() is None
-        if has_only_old_connections and self._database.capabilities.is_database_out_of_process:
+        if has_only_old_connections and self._database.is_out_of_process:
             raise UsageError(f"{_FLAG}: the probes need new connections; pass the class as database=, not driver=")
 
     @asynccontextmanager
     async def _connect(self, *, is_first: bool) -> AsyncIterator[ProbeClient]:
-        def check_safety(database: DatabaseUnderTest) -> None:
+        def check_safety(database: Database) -> None:
             database.check_writes_are_safe(lambda _: None)
 
         async with AsyncExitStack() as stack:
@@ -123,10 +123,11 @@ class ProbedRun:
 
     def _copy_user_driver(self) -> Driver | SyncDriver | None:
         """Return a driver with the settings of the user's open one, if that is of a built-in class."""
-        driver, get_config = self._database.user_driver, self._database.capabilities.get_config
-        if driver is None or get_config is None or not type(driver).__module__.startswith("ycsbpy."):
+        driver = self._database.user_driver
+        if driver is None or not type(driver).__module__.startswith("ycsbpy."):
             return None
-        return driver.from_config(get_config(driver))
+        config = self._database.driver_config()
+        return None if config is None else driver.from_config(config)
 
     async def _prepare(self, stack: AsyncExitStack) -> ProbeClient:
         """Connect, create the table, and try a write."""
@@ -138,10 +139,10 @@ class ProbedRun:
                 if client.driver is self._database.user_driver:
                     clients += self._running.job.settings.clients
                 await client.expect_clients(clients)
-                await client.protect_replication()
-                self._why_not_replicated = await client.why_not_replicated()
-                self._earlier_evictions = await client.count_evictions() or {}
-                self._shard_term = client.capabilities.shard_term(client.driver)
+                await client.database.protect_replication(client.table)
+                self._why_not_replicated = await client.database.why_not_replicated(client.table)
+                self._earlier_evictions = await client.database.count_evictions() or {}
+                self._shard_term = client.database.shard_term()
                 if client.catalog is not None:
                     await self._table.register(client.catalog)
                 await client.create_table()
@@ -161,7 +162,7 @@ class ProbedRun:
     def _warn_of_other_durability(self, summary: Summary) -> None:
         """Name the settings of the workload that may weaken its writes, but not the probes."""
         layout = describe_table_layout(get_server_settings(summary))
-        if any(mark in layout for mark in self._database.capabilities.unusual_durability_marks):
+        if any(mark in layout for mark in self._database.unusual_durability_marks):
             self._running.warn(f"{_FLAG}: the probes' table is an ordinary one, unlike the workload's ({layout})")
         scenario = getattr(self._running.job.workload, "scenario", None)
         if getattr(scenario, "_connect_steps", None):
@@ -175,7 +176,7 @@ class ProbedRun:
             await asyncio.sleep(_RENEWAL_INTERVAL_S)
             with suppress(YcsbpyError, TimeoutError):
                 async with asyncio.timeout(_ATTEMPT_TIMEOUT_S):
-                    self._note_evictions(await client.count_evictions() or {})
+                    self._note_evictions(await client.database.count_evictions() or {})
                     await self._table.register(client.catalog)
 
     def _note_evictions(self, counters: Mapping[str, str] | None) -> None:
@@ -197,12 +198,12 @@ class ProbedRun:
             self._running.warn(f"{_FLAG}: the former server may still have the table {self._table.name}")
             return
         if self._reader.unread:
-            if not client.capabilities.batches:
+            if not client.database.batches:
                 await client.expect_clients(client.keys_per_read)
             await self._reader.write_marker(client)
             await self._reader.read_rest(client, on_progress)
         if self._reader.missing or self._reader.lacks_old_marker:
-            self._note_evictions(await client.count_evictions())
+            self._note_evictions(await client.database.count_evictions())
 
     async def _remove(self, client: ProbeClient, on_progress: Callable[[], None]) -> None:
         if client.catalog is not None:
@@ -297,10 +298,10 @@ def _describe_split_brain(old: str, new: str) -> str:
 
 def _unless_reconnectable(client: ProbeClient) -> ProbeClient | None:
     """Return the client only if its database is in this process, where another driver might have other data."""
-    return None if client.capabilities.is_database_out_of_process else client
+    return None if client.database.is_out_of_process else client
 
 
-def _probe_config(database: DatabaseUnderTest, table: str) -> Config:
+def _probe_config(database: Database, table: str) -> Config:
     """Return the job's settings for connections and durability, with tiny records that do not expire."""
     config = database.with_discovered_address(database.config)
     if database.user_driver is None:

@@ -57,7 +57,7 @@ class ProbeReader:
         """Write the new marker once. If the table has vanished, create it, so that its probes are found missing."""
         if not self._has_new_marker:
             self.markers.append(b"marker%d" % len(self.markers))
-            await client.protect_replication()
+            await client.database.protect_replication(client.table)
             await client.create_table()
             await client.insert(self.markers[-1])
             self._has_new_marker = True

@@ -5,7 +5,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
 from ycsbpy.tables.actions.record_range import find_end_of_records
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
@@ -43,11 +42,7 @@ async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: Be
     try:
         return await _apply_table_metadata_to_config(driver, table, config)
     except PropertyError:
-        if (
-            (manifest := table.dataset_manifest) is None
-            or manifest.is_from_scenario
-            or not capabilities_of(driver).has_server
-        ):
+        if (manifest := table.dataset_manifest) is None or manifest.is_from_scenario or not driver.has_server:
             raise
         first = range(min(_KEY_SAMPLE_SIZE, manifest.total_records, config.integer("recordcount") or _KEY_SAMPLE_SIZE))
         wanted = await records_exist(

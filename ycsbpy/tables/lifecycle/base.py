@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import database_may_evict_records
-from ycsbpy.drivers.capabilities import get_table_admin
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import CLAIM_METADATA_KEY, DELETES_METADATA_KEY, DROP_IN_PROGRESS_KEY
@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities, JobToValidate
     from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.drivers.database import Database, JobToValidate
     from ycsbpy.scenario.load import ScenarioDataLoader
     from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
@@ -56,10 +56,10 @@ class DataLifecycle:
         return the result. Drivers use that description to check whether they support the job."""
         return intent
 
-    def check_database_supports_workload(self, capabilities: Capabilities, intent: JobToValidate) -> None:
+    def check_database_supports_workload(self, database: Database, intent: JobToValidate) -> None:
         """Raise ``NotSupportedError`` if the load would make a call that the database does not support."""
 
-    def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
+    def compatibility_warnings(self, name: str, database: Database) -> Iterable[str]:
         """Return warnings about workload settings that behave differently on this database."""
         return ()
 
@@ -78,7 +78,8 @@ class DataLifecycle:
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> BenchmarkTable | None:
         """Return a handle for the table ``name``, by default the configured table. Return ``None`` if the driver cannot
         manage tables."""
-        if (catalog := get_table_admin(driver, config, lambda: _metadata_keys_to_fetch(config))) is None:
+        catalog = database_of(driver).get_catalog(config, lambda: _metadata_keys_to_fetch(config))
+        if catalog is None:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")

@@ -8,9 +8,9 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.drivers.force import refuse_unless_forced
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.columns import are_all_columns_ours
 from ycsbpy.tables.field_lists import recorded_fields
@@ -35,7 +35,7 @@ def is_claimed(table: BenchmarkTable) -> bool:
     """Return whether the metadata shows that a benchmark has taken this table."""
     if (manifest := table.dataset_manifest) is not None:
         # Where scenarios create their own tables, the manifest of one says nothing about a table of the same name.
-        return not manifest.is_from_scenario or capabilities_of(table.driver).create_table_manager is None
+        return not manifest.is_from_scenario or not database_of(table.driver).has_scenario_tables
     return CLAIM_METADATA_KEY in table.metadata or bool(recorded_fields(table))
 
 

@@ -9,9 +9,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.catalog import TableSample
-from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.drivers.registry import DATABASE_TIKV, database_of, driver_class
 from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.scenario.after_load import run_post_load_hooks
@@ -57,8 +56,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities, JobToValidate
     from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.drivers.database import Database, JobToValidate
     from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ProblemCallback, ReadOnlyJobView
@@ -93,19 +92,19 @@ class ScenarioDataLifecycle(DataLifecycle):
             transaction_option_values=transactions,
         )
 
-    def check_database_supports_workload(self, capabilities: Capabilities, intent: JobToValidate) -> None:
-        may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
-        if may_lack_calls and (intent.loads_records or "keys" not in capabilities.supported_query_apis):
+    def check_database_supports_workload(self, database: Database, intent: JobToValidate) -> None:
+        may_lack_calls = database.keeps_data and not database.needs_tikv
+        if may_lack_calls and (intent.loads_records or "keys" not in database.supported_query_apis):
             self._workload.check_database_supports_loader()
 
-    def compatibility_warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
-        return scenario_warnings(self._scenario, self._config, database, capabilities)
+    def compatibility_warnings(self, name: str, database: Database) -> Iterable[str]:
+        return scenario_warnings(self._scenario, self._config, name, database)
 
     def properties_ignored_by_database(self, database: str, driver: DriverBase | None) -> Iterable[str]:
         if database == DATABASE_TIKV:
             return ()
         return tikv_settings_to_omit_from_report(
-            self._scenario, self._config, capabilities_of(driver or driver_class(database))
+            self._scenario, self._config, database_of(driver or driver_class(database))
         )
 
     def max_primary_key_by_table(self) -> Mapping[str, Sequence[int]]:
@@ -117,16 +116,16 @@ class ScenarioDataLifecycle(DataLifecycle):
         If the script has several tables, the object covers all of them. For example, ``is_empty`` then checks every
         table.
         """
-        table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
-        if table is None or capabilities.create_table_manager is None:
+        table, database = super().open_table(driver, config, name), database_of(driver)
+        if table is None or not database.has_scenario_tables:
             return table
         uses_metadata = table.uses_metadata
         table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
-        manager = capabilities.create_table_manager(driver)
+        manager = database.create_table_manager()
         inventory = ScenarioDbObjectInventory(
             driver, table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata
         )
-        has_keys = "keys" in capabilities.supported_query_apis and not self.tables_listed_in_script
+        has_keys = "keys" in database.supported_query_apis and not self.tables_listed_in_script
         kind = ScenarioKeyValueTable if has_keys else ScenarioTableGroup
         table.catalog = kind(inventory, ScenarioTableDropper(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
@@ -134,9 +133,8 @@ class ScenarioDataLifecycle(DataLifecycle):
         return table
 
     async def infer_config_from_table_contents(self, table: BenchmarkTable, config: Config) -> Config:
-        if (catalog := _get_scenario_table_group(table)) is None or "sql" not in capabilities_of(
-            table.driver
-        ).supported_query_apis:
+        catalog = _get_scenario_table_group(table)
+        if catalog is None or "sql" not in database_of(table.driver).supported_query_apis:
             return config
         await self._validate_configured_table_name(catalog, table)
         return await with_detected_table_size(self._config, table.driver)

@@ -20,8 +20,8 @@ from ycsbpy.config import make_config
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, names_with_role
 from ycsbpy.config.property_class import Role
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
+from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import run_in_thread_until_done
@@ -65,7 +65,7 @@ async def first_unused_record(
 ) -> int:
     """Return the first record number from ``start`` on after which the table has no record, or none among the next
     ``room`` numbers. Raises ``ClusterError`` if a read fails."""
-    can_look_up = capabilities_of(driver).reports_misses
+    can_look_up = database_of(driver).reports_misses
     # a stub server for tests returns every key, so the search would never end
     if can_look_up and await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):
         return start
@@ -111,7 +111,7 @@ async def first_existing_record(
     - ``size``: how many record numbers to search.
     - ``search_beyond``: also probe higher numbers, in larger steps, in case the whole range has been deleted.
     """
-    if not capabilities_of(driver).reports_misses:
+    if not database_of(driver).reports_misses:
         return start
     gaps = possibly_missing_records(workload).fully_unacknowledged_ranges()
 
@@ -185,12 +185,12 @@ async def estimate_missing_fraction(
 
 async def records_exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
     """Return whether each of the numbered records exists. Raises ``ClusterError`` if a read fails."""
-    if not capabilities_of(driver).reports_misses:
+    if not database_of(driver).reports_misses:
         raise NotSupportedError(f"{driver.name} cannot tell which records exist")
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):
         # An SQL table may have other fields than are configured so far.
-        fields = () if capabilities_of(driver).has_server else None
+        fields = () if driver.has_server else None
         with force_leader_reads():
             results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
     else:

@@ -1,0 +1,68 @@
+"""etcd's subclass of ``Database``."""
+
+from __future__ import annotations
+
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING
+
+import grpc
+
+from ycsbpy.databases.etcd.checks import check_job_allowed
+from ycsbpy.databases.etcd.native import EtcdAdapter
+from ycsbpy.databases.etcd.quota import stay_within_quota
+from ycsbpy.databases.etcd.watcher import MemberWatcher
+from ycsbpy.drivers.database import Database
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.databases.etcd.driver import EtcdDriver
+    from ycsbpy.drivers.database import JobToValidate
+    from ycsbpy.jobs.running_job import RunningJob
+
+
+class EtcdDatabase(Database):
+    driver: EtcdDriver
+    supports_pessimistic_locks = False
+
+    def is_login_refusal(self, error: BaseException) -> bool:
+        return isinstance(error, grpc.aio.AioRpcError) and error.code() is grpc.StatusCode.INVALID_ARGUMENT
+
+    def driver_config(self) -> Config:
+        return self.driver.config
+
+    def server_address(self) -> str:
+        return ",".join(member.address for member in self.driver.members.connectors)
+
+    def timeouts(self) -> dict[str, float]:
+        return {
+            "etcd.timeout": self.driver.config.number("etcd.timeout"),
+            "etcd.dial_timeout": self.driver.members.connector.connect_timeout_s,
+        }
+
+    def validate_job_before_connect(self, intent: JobToValidate) -> None:
+        self.driver.suggest_blind_updates(intent)
+
+    def create_engine_adapter(self) -> EtcdAdapter:
+        return EtcdAdapter(self.driver.members, self.driver.config)
+
+    def create_server_watcher(self) -> MemberWatcher:
+        return MemberWatcher(self.driver.members, self.driver.request)
+
+    def shard_term(self) -> str:
+        return ""
+
+    async def check_server_can_run_job(self, intent: JobToValidate) -> None:
+        await check_job_allowed(self.driver.request, intent)
+
+    async def may_read_stale_data(self) -> bool:
+        return self.driver.config.boolean("etcd.serializable_reads")
+
+    async def find_unavailable_servers(self) -> Sequence[str]:
+        return await self.driver.members.find_unavailable()
+
+    @asynccontextmanager
+    async def protect_server_during_job(self, running: RunningJob, intent: JobToValidate) -> AsyncIterator[None]:
+        async with stay_within_quota(running, self.driver.members, intent):
+            yield

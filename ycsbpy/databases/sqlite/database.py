@@ -1,0 +1,22 @@
+"""SQLite's subclass of ``Database``."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.database import Database, IngestBatches
+
+if TYPE_CHECKING:
+    from ycsbpy.databases.sqlite.driver import SqliteDriver
+    from ycsbpy.drivers.database import JobToValidate
+
+
+class SqliteDatabase(Database):
+    driver: SqliteDriver
+    skips_noop_updates = True
+
+    def batches_for_key_order(self) -> IngestBatches:
+        return IngestBatches(max_records=1000, max_bytes=2 << 20, clients=1)
+
+    async def check_server_can_run_job(self, intent: JobToValidate) -> None:
+        await self.driver.catalog().check_job(intent)
