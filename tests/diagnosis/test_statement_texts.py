@@ -9,6 +9,7 @@ import reportkit
 from planted_causes import recorded
 
 from ycsbpy.comparison.statement_changes import DatabaseCallTotals, describe_largest_change
+from ycsbpy.conclusion.missed_target import detect_missed_target_rate
 from ycsbpy.diagnosis.call_profiles import StatementProfile, choose_most_time_consuming_call
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
@@ -20,7 +21,6 @@ from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section, rend
 from ycsbpy.report.page.run_report import render_run_report
 from ycsbpy.report.storage.report_sources import read_runs
 from ycsbpy.runner.client_estimate import _may_have_expensive_operations
-from ycsbpy.runner.run_problems import _detect_missed_target_rate
 
 ONE_BRANCH = "one_branch-postgresql-untimed"
 
@@ -56,7 +56,7 @@ def test_on_redis_the_cause_is_named_and_not_its_victim():
 @pytest.mark.parametrize("name", ["no_index_with_a_target", "one_branch_with_a_target"])
 def test_a_missed_target_advises_no_clients_against_a_measured_cause(name):
     summary = diagnosed(f"{name}-postgresql-untimed")
-    assert _detect_missed_target_rate(summary).cause == ProblemCause.CLUSTER
+    assert detect_missed_target_rate(summary).cause == ProblemCause.CLUSTER
     assert _may_have_expensive_operations(summary)  # so there is no early warning either
 
 

@@ -23,13 +23,13 @@ from ycsbpy.fleet.merge import validate_and_merge_reports
 from ycsbpy.fleet.merge_concurrent import merge_concurrent_reports
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
+from ycsbpy.measure.client_cpu import is_client_bound
 from ycsbpy.measure.count_types import Accounting, Series
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.server_info import RegionCounts
 from ycsbpy.report.document import Document, from_json, to_json, write_document
 from ycsbpy.report.formatting.details import format_report_footer
-from ycsbpy.runner.run_problems import is_client_bound
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary

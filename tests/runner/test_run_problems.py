@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 from phasekit import MS, OK, SECOND, Numbered, go, taking
 
+from ycsbpy.conclusion.phase_problems import find_problems
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.call_counts import CallCounts
@@ -20,7 +21,7 @@ from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import _format_max_rate, has_stall_or_slowdown
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import PhaseMonitor
-from ycsbpy.runner.run_problems import commonest_error, describe_top_error, find_problems
+from ycsbpy.runner.run_problems import commonest_error, describe_top_error
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 

@@ -9,7 +9,9 @@ from phasekit import MS, OK, SECOND, go, taking
 from simulated_timelines import queue
 
 import ycsbpy
+from ycsbpy.conclusion.phase_problems import find_problems
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.client_cpu import advice_for_cpu_bound_client
 from ycsbpy.measure.count_types import ClientLoad, LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.outages.stalls import find_stalls, stall_warning
@@ -18,10 +20,6 @@ from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.formatting.diagnosis import format_diagnosis
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import (
-    advice_for_cpu_bound_client,
-    find_problems,
-)
 from ycsbpy.testing import VirtualClock
 
 PLAN = PhasePlan(Phase.RUN, None, clients=4, target_rate=50, time_limit_s=8)
@@ -166,7 +164,7 @@ def test_a_busy_machine_is_shown_instead_of_too_few_clients():
 @pytest.mark.parametrize(("engine", "more"), [("python", "processes"), ("native", "threads")])
 @pytest.mark.parametrize(("cores", "is_local", "helps"), [(2, True, False), (4, True, True), (2, False, True)])
 def test_more_workers_or_threads_need_free_cores(engine, more, cores, is_local, helps, monkeypatch):
-    monkeypatch.setattr("ycsbpy.runner.run_problems.usable_cores", lambda: cores)
+    monkeypatch.setattr("ycsbpy.measure.client_cpu.usable_cores", lambda: cores)
     load = ClientLoad(1, 0.95, 0.0)
     worker = LoadGenerator("0/2", platform.node() if is_local else "elsewhere", 1000, 1, load)
     summary = replace(frozen(99, 99), engine=engine, client_load=load, load_generators=(worker, worker))
@@ -174,7 +172,7 @@ def test_more_workers_or_threads_need_free_cores(engine, more, cores, is_local, 
 
 
 def test_only_clients_in_python_are_advised_to_use_workers(monkeypatch):
-    monkeypatch.setattr("ycsbpy.runner.run_problems.usable_cores", lambda: 4)
+    monkeypatch.setattr("ycsbpy.measure.client_cpu.usable_cores", lambda: 4)
     summary = frozen(99, 99)
     assert "--workers" in advice_for_cpu_bound_client(summary)
     for load, advice in ((ClientLoad(1, 0.95, 0.0), "native.threads"), (ClientLoad(2, 0.5, 0.5), "more cores")):

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.conclusion.phase_problems import find_script_errors, has_failed
 from ycsbpy.conclusion.report import with_later_problems, without_measurements
 from ycsbpy.config.config import Rank
 from ycsbpy.config.property_class import AUTO_CLIENTS
@@ -26,6 +27,7 @@ from ycsbpy.jobs.build import build_job_for_run_command
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS, CapacityLimitReason, CapacityPoint, CapacitySearchResult
+from ycsbpy.measure.client_cpu import advice_for_cpu_bound_client, is_client_bound
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.facts import facts_of, with_facts
 from ycsbpy.measure.histogram import percentiles
@@ -38,13 +40,7 @@ from ycsbpy.measure.summary import summary_from_counts, to_raw_phase_counts
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import clients_needed
-from ycsbpy.runner.run_problems import (
-    advice_for_cpu_bound_client,
-    describe_top_error,
-    find_script_errors,
-    has_failed,
-    is_client_bound,
-)
+from ycsbpy.runner.run_problems import describe_top_error
 from ycsbpy.runner.stop import BINDING_FAILED, StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.actions.record_range import workload_without_deleted_records

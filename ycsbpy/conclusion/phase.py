@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.conclusion.lost_writes import probe_problems
+from ycsbpy.conclusion.phase_problems import find_problems, find_script_errors
 from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.measure.diagnosis import FEW_CLIENTS
 from ycsbpy.measure.facts import facts_of
@@ -14,7 +15,6 @@ from ycsbpy.measure.outages.stalls import total_stall_ns
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.ops import Outcome, is_error_from_python_exception
 from ycsbpy.report.document import job_facts_of
-from ycsbpy.runner.run_problems import find_problems, find_script_errors
 from ycsbpy.runner.stop import KILLED
 
 if TYPE_CHECKING:

@@ -16,12 +16,13 @@ from ycsbpy.diagnosis.common_findings import (
     SLOW_ROUND_TRIP_NS,
 )
 from ycsbpy.measure.call_counts import CallCounts
+from ycsbpy.measure.client_cpu import advice_for_cpu_bound_client, is_client_bound
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.problems import ProblemKind
+from ycsbpy.measure.target_rate.target_lag import has_missed_target
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
-from ycsbpy.runner.run_problems import advice_for_cpu_bound_client, has_missed_target, is_client_bound
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:

@@ -11,11 +11,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
+from ycsbpy.measure.client_cpu import is_client_bound
 from ycsbpy.measure.count_types import ClientLoad
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.runner.run_problems import has_missed_target, is_client_bound
+from ycsbpy.measure.target_rate.target_lag import has_missed_target
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

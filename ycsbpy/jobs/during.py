@@ -8,6 +8,7 @@ from statistics import median_high
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.conclusion.phase_problems import find_script_errors
 from ycsbpy.jobs.user_command import UserCommand, describe_action
 from ycsbpy.measure.facts import CommandFacts, with_facts, with_observed
 from ycsbpy.measure.impacts import Impact
@@ -24,7 +25,6 @@ from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.window_index import TimeSeriesCache
 from ycsbpy.ops import TOTAL
-from ycsbpy.runner.run_problems import find_script_errors
 from ycsbpy.runner.stop import MEASURED, TABLE_LOST, clear_stop_after_measurement
 from ycsbpy.wording import format_seconds
 

@@ -10,6 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
+from ycsbpy.conclusion.phase_problems import find_script_errors
 from ycsbpy.config.origins import Origin
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.registry import database_of
@@ -28,7 +29,7 @@ from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.script_errors import ScriptError
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process, run_watched
-from ycsbpy.runner.run_problems import commonest_error, find_script_errors
+from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.scenarios.recovery import ScenarioCheckpointer

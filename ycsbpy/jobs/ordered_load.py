@@ -10,10 +10,10 @@ import asyncio
 from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING
 
+from ycsbpy.conclusion.phase_problems import has_failed
 from ycsbpy.config.outages import retry_delays_for_load
 from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.runner.run_problems import has_failed
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.progress.outage import retry_after_outage

@@ -35,13 +35,13 @@ from ycsbpy.diagnosis.common_findings import (
     other_traffic_finding,
     slow_disk_finding,
 )
+from ycsbpy.measure.client_cpu import is_client_bound
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.outages.stalls import has_outage
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE
 from ycsbpy.measure.store_info import SLOW_FSYNC_THRESHOLD_S
 from ycsbpy.observe.health import ACCEPTED_LEADER_DIFFERENCE
 from ycsbpy.runner.contention import count_conflict_failures, count_conflicts, time_lost_to_conflicts
-from ycsbpy.runner.run_problems import is_client_bound
 from ycsbpy.wording import format_count, format_latency, format_seconds
 
 if TYPE_CHECKING:
