@@ -38,6 +38,7 @@ from ycsbpy.wording import format_count, format_rate, format_seconds
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
+
 _KINDS_THAT_STORE_NOTHING = READING_KINDS | {OpKind.DELETE.name, OpKind.BATCH_DELETE.name}
 _MISSING_ROWS_TO_WARN_FRACTION = 0.01
 

@@ -13,16 +13,8 @@ from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.facts import count_misses
-from ycsbpy.measure.problems import (
-    Problem,
-    ProblemKind,
-    make_problem,
-)
-from ycsbpy.measure.script_errors import (
-    always_failing_operations,
-    format_rejected_statements,
-    source_location,
-)
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.measure.script_errors import always_failing_operations, format_rejected_statements, source_location
 from ycsbpy.ops import is_error_from_python_exception
 from ycsbpy.runner.driver_calls import INTERRUPTED_ERROR_NAME
 
