@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from ycsbpy.webguard import rejection_reason
+from ycsbpy.webserver import rejection_reason
 
 
 @pytest.mark.parametrize(

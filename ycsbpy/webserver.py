@@ -2,11 +2,20 @@
 
 A handler is a plain or async function that takes a ``Request`` and returns a ``Response``. ``page_router`` and
 ``make_router`` choose among several handlers by the request's path.
+
+Any web page can make the user's browser send requests to 127.0.0.1. Two headers reveal such a request:
+
+- ``Origin`` names the foreign site in an ordinary cross-site request.
+- ``Host`` names the foreign site if its domain was pointed at 127.0.0.1 (DNS rebinding).
+
+Curl, Prometheus, Grafana and ``pd-ctl`` pass both checks, because they send no ``Origin`` and use an IP address or a
+local host name.
 """
 
 from __future__ import annotations
 
 import asyncio
+import ipaddress
 import json
 import logging
 import re
@@ -17,19 +26,23 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 from email.utils import formatdate
 from http import HTTPStatus
-from typing import Any, TypeAlias
-from urllib.parse import parse_qsl, unquote
+from typing import TYPE_CHECKING, Any, TypeAlias
+from urllib.parse import parse_qsl, unquote, urlsplit
 
 from tornado import httputil
 from tornado.httpserver import HTTPServer
 from tornado.iostream import IOStream
 from tornado.netutil import add_accept_handler
 
-from ycsbpy.webguard import rejection_reason
+if TYPE_CHECKING:
+    from collections.abc import Collection
 
 log = logging.getLogger(__name__)
 
 MAX_BODY_BYTES = 8 << 20
+
+_LOCAL_DOMAIN_SUFFIXES = (".localhost", ".internal")
+"""Domain suffixes that are trusted in an HTTP ``Host`` header, because no attacker can register such a domain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -197,3 +210,31 @@ class _RequestDelegate(httputil.HTTPMessageDelegate):
         except Exception:
             log.exception("%s %s failed", self._method, self._path)
             return Response("500: Internal Server Error", status=500)
+
+
+def rejection_reason(host: str, origin: str, server_names: Collection[str] = ()) -> str:
+    """Return why a request with these ``Host`` and ``Origin`` headers must be rejected, or an empty string."""
+    if host and not _is_local_host(host, server_names):
+        return f"Host {host[:80]} is refused: use this machine's IP address or localhost"
+    if origin and (not host or origin.partition("://")[2].lower() != host.lower()):
+        return f"Origin {origin[:80]} is refused: pages of other sites cannot use this server"
+    return ""
+
+
+def _is_local_host(host: str, server_names: Collection[str]) -> bool:
+    """Return whether a ``Host`` header is an IP address, or a name that no public web site can have."""
+    try:
+        name = urlsplit(f"//{host}").hostname or ""
+    except ValueError:
+        return False
+    if (
+        name in {own_name.lower() for own_name in server_names}
+        or "." not in name.rstrip(".")
+        or name.endswith(_LOCAL_DOMAIN_SUFFIXES)
+    ):
+        return bool(name)
+    try:
+        ipaddress.ip_address(name)
+    except ValueError:
+        return False
+    return True

@@ -15,7 +15,7 @@ from ycsbpy._native import engine
 from ycsbpy.cli.app import app
 from ycsbpy.config import Kind, Property
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.function_names import function_name, function_owner
+from ycsbpy.experiment.function_sampling import function_name, function_owner
 from ycsbpy.processes import perf
 from ycsbpy.processes.perf import Location
 from ycsbpy.report.sweep.function_changes import compare_functions

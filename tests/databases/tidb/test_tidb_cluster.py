@@ -8,8 +8,7 @@ import pytest
 from tidb_recordings import answers
 
 from ycsbpy.databases.tidb import nodes
-from ycsbpy.databases.tidb.cluster import check_same_cluster
-from ycsbpy.databases.tidb.regions import count_regions
+from ycsbpy.databases.tidb.cluster import check_same_cluster, count_regions
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.observe.pd_http import PdHttp
 

@@ -1,26 +1,34 @@
-"""Observes the TiKV cluster behind TiDB, through the PD that the user has specified. It only reads."""
+"""Observes the TiKV cluster behind TiDB, through the PD that the user has specified. It only reads.
+
+The Regions of the workload's tables are counted by PD's totals for each table's key range, which avoids listing them.
+"""
 
 from __future__ import annotations
 
 import asyncio
+import threading
+import time
+from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
+from urllib.parse import quote
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.databases.tidb.nodes import node_metric_deltas, read_node_metrics, registered_nodes, with_tidb_request_times
-from ycsbpy.databases.tidb.regions import RegionWatcher
 from ycsbpy.databases.tikv.diagnosis.phases import ScrapeResult, StoreWatcher
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.server_info import DatabaseSetup
+from ycsbpy.measure.server_info import DatabaseSetup, RegionCounts
 from ycsbpy.measure.store_info import shift_timestamps
+from ycsbpy.observe.downsampled import DownsampledList
 from ycsbpy.observe.pd_http import PdHttp
+from ycsbpy.proto.memcomparable import memcomparable
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.mysql.driver import MysqlDriver
@@ -33,6 +41,10 @@ _QUERY_TIMEOUT_S = 10.0
 _TABLE_IDS_QUERY = """SELECT table_name, tidb_table_id FROM information_schema.tables WHERE table_schema = {schema}
 AND create_options NOT LIKE '%partitioned%' UNION ALL SELECT table_name, tidb_partition_id
 FROM information_schema.partitions WHERE table_schema = {schema} AND tidb_partition_id IS NOT NULL"""
+
+_POLL_INTERVAL_S, _MAX_TABLE_POLLS_PER_SECOND = 2.0, 5
+_THREAD_JOIN_TIMEOUT_S = 1.0
+_MAX_REGION_SAMPLES = 240
 
 
 async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
@@ -59,7 +71,7 @@ class ClusterWatcher(NullObserver):
     def __init__(self, sql: ServerStatsWatcher, driver: MysqlDriver, tikv: TikvSettings, tables: Sequence[str]) -> None:
         self._sql, self._driver, self._tikv, self._tables = sql, driver, tikv, tables
         self._stores: StoreWatcher | None = None
-        self._regions: RegionWatcher | None = None
+        self._regions: _RegionWatcher | None = None
         self._scraped = ScrapeResult()
         self._metrics_before: Mapping[str, NodeMetrics] = {}
         self._metrics_after: Mapping[str, NodeMetrics] = {}
@@ -82,7 +94,7 @@ class ClusterWatcher(NullObserver):
             with suppress(ClusterError):  # the scraper reports why PD does not respond
                 addresses = [*(await asyncio.to_thread(registered_nodes, self._create_pd_client())).values()]
                 self._metrics_before = await asyncio.to_thread(read_node_metrics, addresses, self._create_pd_client())
-            self._regions = RegionWatcher(self._create_pd_client(), table_ids)
+            self._regions = _RegionWatcher(self._create_pd_client(), table_ids)
             self._stores = StoreWatcher(self._tikv.pd, self._tikv.tls_files)
 
     async def stop(self) -> None:
@@ -138,3 +150,56 @@ class ClusterWatcher(NullObserver):
                     rows = await self._driver.execute_then_query([], _TABLE_IDS_QUERY.format(schema=schema))
                     ids += [int(number) for name, number in rows if name.lower() in wanted]
         return ids
+
+
+def _table_start_key(table_id: int) -> str:
+    """Return the URL-encoded start key of a table."""
+    return quote(memcomparable(b"t" + (table_id + 2**63).to_bytes(8, "big")), safe="")
+
+
+def count_regions(pd: PdHttp, table_ids: Collection[int]) -> RegionCounts:
+    """Fetch the tables' replica and leader counts per store, with the current Unix time. Raises ``ClusterError``."""
+    replicas, leaders = Counter[int](), Counter[int]()
+    for table_id in table_ids:
+        response = pd.get(
+            f"/stats/region?start_key={_table_start_key(table_id)}&end_key={_table_start_key(table_id + 1)}"
+        )
+        try:
+            for counts, name in ((replicas, "store_peer_count"), (leaders, "store_leader_count")):
+                counts.update({int(store): int(count) for store, count in (response[name] or {}).items()})
+        except (AttributeError, KeyError, TypeError, ValueError):
+            raise ClusterError("PD sent an unexpected response: /stats/region") from None
+    return RegionCounts(time.time(), dict(sorted(replicas.items())), dict(sorted(leaders.items())))
+
+
+class _RegionWatcher:
+    """Polls PD for Region counts in a background thread until ``finish_polling``, and records each change."""
+
+    def __init__(self, pd: PdHttp, table_ids: Collection[int]) -> None:
+        self._counts: DownsampledList[RegionCounts] = DownsampledList(_MAX_REGION_SAMPLES)
+        self._ended = threading.Event()
+        self._thread = threading.Thread(target=self._poll_loop, args=(pd, table_ids), name="regions", daemon=True)
+        self._thread.start()
+
+    def close(self) -> None:
+        self._ended.set()
+
+    def finish_polling(self) -> None:
+        """Poll one last time, and stop the thread."""
+        self.close()
+        self._thread.join(_THREAD_JOIN_TIMEOUT_S)
+
+    def region_count_history(self, origin_s: float) -> tuple[RegionCounts, ...]:
+        """Return the recorded Region counts, with times relative to the phase start ``origin_s``."""
+        return tuple(replace(each, second=round(max(0.0, each.second - origin_s), 1)) for each in [*self._counts])
+
+    def _poll_loop(self, pd: PdHttp, table_ids: Collection[int]) -> None:
+        is_last = False
+        while table_ids:
+            with suppress(ClusterError):  # PD outages are reported as events
+                now = count_regions(pd, table_ids)
+                if not self._counts or replace(self._counts[-1], second=now.second) != now:
+                    self._counts.add(now)
+            if is_last:
+                return
+            is_last = self._ended.wait(max(_POLL_INTERVAL_S, len(table_ids) / _MAX_TABLE_POLLS_PER_SECOND))
