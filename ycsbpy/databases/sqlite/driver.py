@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import sqlite3
 from functools import lru_cache
-from itertools import groupby
 from typing import TYPE_CHECKING, Any, Self
 
 from ycsbpy.databases.sqlite.catalog import SqliteCatalog, error_name, quote
@@ -85,7 +84,7 @@ class SqliteDriver(SyncDriver):
         return self._transaction(self._select, _READ, table, [(row.fields, row.key) for row in rows])
 
     def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return self._transaction(_insert_all, _INSERT, table, [(rows,)]) * len(rows)
+        return self._transaction(_write, _INSERT, table, [(row.values, row.key) for row in rows])
 
     def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         return self._transaction(_write, _UPDATE, table, [(row.values, row.key) for row in rows])
@@ -100,13 +99,12 @@ class SqliteDriver(SyncDriver):
         connection = self._pool.acquire()
         try:
             with connection:  # commits, or rolls back
-                if len(rows) > 1 or execute is _insert_all:
+                if len(rows) > 1:
                     connection.execute("BEGIN")
                 return [execute(connection, template, table, *row) for row in rows]
         except sqlite3.Error as error:
             name = error_name(error)
-            is_write = execute in (_write, _insert_all)
-            may_be_written = is_write and name.startswith("sqlite_ioerr")  # such as a commit's failed fsync
+            may_be_written = execute is _write and name.startswith("sqlite_ioerr")  # such as a commit's failed fsync
             outcome = Outcome.UNKNOWN if may_be_written else Outcome.FAILED
             return [Result(outcome, error=name, detail=str(error))] * len(rows)
         finally:
@@ -131,15 +129,6 @@ class SqliteDriver(SyncDriver):
 def _write(connection: sqlite3.Connection, template: str, table: str, values: Row, key: bytes) -> Result:
     cursor = connection.execute(_statement(template, table, *values), (*values.values(), key))
     return _OK if cursor.rowcount else _NOT_FOUND
-
-
-def _insert_all(connection: sqlite3.Connection, template: str, table: str, rows: Sequence[Any]) -> Result:
-    """Insert the rows of a batch, with one call for all neighbours that have the same fields."""
-    inserted = 0
-    for fields, neighbours in groupby(rows, key=lambda row: tuple(row.values)):
-        arguments = [(*row.values.values(), row.key) for row in neighbours]
-        inserted += connection.executemany(_statement(template, table, *fields), arguments).rowcount
-    return _OK if inserted == len(rows) else _NOT_FOUND  # a trigger can ignore a row
 
 
 @lru_cache(maxsize=1024)
