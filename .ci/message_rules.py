@@ -18,7 +18,7 @@ _UNCHECKED = (
     *("observe/health.py", "observe/verification.py", "observe/timeline.py", "observe/region_panel.py"),
 )
 """This code has no part in the result of a job."""
-_CONCLUDING = ("conclusion/", "diagnosis/")
+_CONCLUDING = ("conclusion/", "diagnosis/", "databases/tikv/diagnosis/", "databases/tidb/diagnosis.py")
 _MESSAGE_FIELDS = {"text", "title", "heading", "example", "evidence", "advice", "notes"}
 _OWNERS_OF_OTHER_TEXT = {"FAILURES", "call", "check", "row", "script_statement", "step"}
 """Variables whose ``text`` is a statement or the name of a counter."""
@@ -47,7 +47,6 @@ _EXCEPTIONS = {
     "measure/script_errors.py:_auto_increment_hint": "reads the server's message, which alone has the duplicate key",
     "measure/script_errors.py:describe_script_errors": "reports each error once",
     "measure/summary.py:merged": "is public, and keeps the verdicts of both summaries",
-    "observe/events.py:with_recovery_stats": "is a step of the conclusion",
     "report/document.py:_redact_phase_errors": "masks secrets",
     "report/document.py:_sanitize_fields": "masks secrets",
     "report/page/sweep_report.py:sweep_report": "finds the short form of a sentence",

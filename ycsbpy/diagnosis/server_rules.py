@@ -254,6 +254,8 @@ def _explain_long_held_locks(locks: _LatencyContribution, server: ServerMetrics)
         components = [component for component in components if part in component.component_names]
     else:
         components = [component for component in components if component.latency_breakdown is locks.latency_breakdown]
+    if not components:  # TiDB's sessions were sampled, but its counters could not be read
+        return []
     largest = components[0]
     if largest.component_names in (
         CLIENT_LATENCY_COMPONENTS,
