@@ -168,7 +168,7 @@ cdef class ClientLoop:
         cdef uint64_t operations_begun
         cdef bint is_cancelled = False
         cdef int64_t origin_ns = self._shared.origin_ns
-        cdef bint draws_late = self._shared.workload._ycsbpy_generates_ops_lazily
+        cdef bint draws_late = self._shared.generates_ops_lazily
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
         draw, checks, now_ns, record = workload.draw, workload.checks, clock.now_ns, self._shared.recorder.record
         task, result_type, intended = current_task(), type(self._not_started), 0

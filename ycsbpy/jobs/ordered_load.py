@@ -61,7 +61,7 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
 async def _start_load_steps_in_order(running: RunningJob, load: ScenarioDataLoader, order: LoadStepBarrier) -> None:
     await order.wait_for_clients()
     try:
-        for kind, size in zip(load.operation_type_ids, load.sizes, strict=True):
+        for kind, size in zip(load.operation_type_ids, load.load_step_sizes, strict=True):
             if running.job.command == "load":
                 running.notify(f"{size.name}: {format_count(size.records, 'record')} …")
             is_complete = await order.start_step_and_wait_until_done(kind)

@@ -18,6 +18,7 @@ from ycsbpy.jobs.worker_limits import error_if_job_cannot_use_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
+from ycsbpy.workload.base import hooks_of
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
@@ -111,7 +112,7 @@ def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
 
     The copy's record count is the sum over all steps. If the workload has no steps, return ``plan`` itself.
     """
-    if (steps := workload._ycsbpy_sizes_of_load_steps) is None:  # noqa: SLF001  ours
+    if (steps := hooks_of(workload).load_step_sizes) is None:
         return plan
     return replace(plan, load_step_sizes=steps, max_operations=sum(step.records for step in steps))
 

@@ -68,7 +68,6 @@ class BatchedWorkload(Workload):
         self.table = workload.table
         self.checks = workload.checks
         self.blind_updates = workload.blind_updates
-        self._ycsbpy_generates_ops_lazily = workload._ycsbpy_generates_ops_lazily  # noqa: SLF001
 
     def draw(self, phase: Phase, number: int) -> Operation:
         rows = self._rows[number] = generate_batch(self._workload, phase, number, self._size, self._count)

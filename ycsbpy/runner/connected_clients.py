@@ -14,6 +14,7 @@ from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.runner.blocking import call_lifecycle_method
 from ycsbpy.runner.engine_choice import check_python_fallback_allowed, why_native_engine_cannot_run
 from ycsbpy.wording import format_count
+from ycsbpy.workload.base import hooks_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -53,7 +54,7 @@ class ConnectedClients:
         if self.operation_pregenerator is not None:
             self.workload = self.operation_pregenerator.workload_for_rest_of_phase()
         driver = self.driver.unwrapped
-        connect = self.workload._ycsbpy_try_open_client_sessions(  # noqa: SLF001
+        connect = hooks_of(self.workload).try_open_client_sessions(
             self.driver, self.plan.phase, self.plan.expected_client_count
         )
         if not await self.stop_signal.unless_requested(connect) and database_of(driver).can_preconnect_clients:
@@ -118,10 +119,11 @@ async def _try_connect_native_engine(
     from ycsbpy.runner.engine import connect_native_engine
 
     plan, workload, ahead, planner = clients.plan, clients.workload, None, None
-    if workload._ycsbpy_reads_no_sql_values(clients.driver, plan.phase):  # noqa: SLF001  ours
-        await clients.stop_signal.unless_requested(workload._ycsbpy_before_phase(clients.driver, plan.phase))  # noqa: SLF001
+    hooks = hooks_of(workload)
+    if hooks.reads_no_sql_values(clients.driver, plan.phase):
+        await clients.stop_signal.unless_requested(hooks.before_phase(clients.driver, plan.phase))
         try:
-            planner = workload._ycsbpy_create_sql_planner(clients.driver, plan.phase)  # noqa: SLF001
+            planner = hooks.create_sql_planner(clients.driver, plan.phase)
         except UnsupportedByNativeEngineError as error:
             return str(error)
         adapter = clients.engine_adapter = adapter.create_adapter_for_custom_sql(planner)

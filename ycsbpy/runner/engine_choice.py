@@ -8,7 +8,7 @@ from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
-from ycsbpy.workload.base import Workload
+from ycsbpy.workload.base import Workload, hooks_of
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
@@ -19,7 +19,7 @@ def why_native_engine_cannot_run(driver: DriverBase, workload: Workload, plan: P
     """Return why the native engine cannot run a phase, or an empty string if it can. The driver need not be open."""
     if plan.engine == "python":
         return "engine=python is set"
-    is_planned = workload._ycsbpy_reads_no_sql_values(driver, plan.phase)  # noqa: SLF001  ours
+    is_planned = hooks_of(workload).reads_no_sql_values(driver, plan.phase)
     is_generated_in_python = workload.native_source is None and not is_planned
     if is_generated_in_python and (
         reason := _why_workload_needs_db_results(workload) or _why_cannot_pregenerate_ops(workload, plan)

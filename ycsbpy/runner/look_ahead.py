@@ -25,7 +25,7 @@ from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import generate_batch
 from ycsbpy.runner.pacing import count_due_operations, make_send_schedule
 from ycsbpy.runner.python_delays import SlowOpGenerationDetector
-from ycsbpy.workload.base import Workload
+from ycsbpy.workload.base import PhaseHooks, Workload
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping
@@ -253,7 +253,7 @@ class OperationPregenerator:
         )
 
 
-class _PartlyPregeneratedWorkload(Workload):
+class _PartlyPregeneratedWorkload(Workload, PhaseHooks):
     """A workload that first produces a list of already generated operations, and then continues with the wrapped
     workload. This way, no operation is lost when a run switches from the C++ engine to the Python driver."""
 
@@ -261,7 +261,7 @@ class _PartlyPregeneratedWorkload(Workload):
         self._workload, self._generated = workload, deque(generated)
         self.table, self.kind_names, self.key_order = workload.table, workload.kind_names, workload.key_order
         self.batches, self.blind_updates = workload.batches, workload.blind_updates
-        self._ycsbpy_generates_ops_lazily = generates_on_demand
+        self.generates_ops_lazily = generates_on_demand
 
     def draw(self, phase: Phase, number: int) -> Operation:
         """Return the next pregenerated operation, or generate a new one if none is left."""

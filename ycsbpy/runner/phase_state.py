@@ -22,6 +22,7 @@ from ycsbpy.runner.empty_reads import EmptyReads
 from ycsbpy.runner.pacing import Schedule, make_send_schedule
 from ycsbpy.runner.python_delays import ThreadStopwatch
 from ycsbpy.runner.retries import InsertRetrier
+from ycsbpy.workload.base import hooks_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -123,7 +124,9 @@ class PhaseState:
     def set_python_workload(self, workload: Workload) -> None:
         """Set the workload that the Python clients run. If batching is on, the workload's operations are grouped into
         batches."""
-        if self.plan.batch_size > 1 and workload._ycsbpy_sizes_of_load_steps is None:  # noqa: SLF001  steps form their own blocks
+        hooks = hooks_of(workload)
+        self.generates_ops_lazily = hooks.generates_ops_lazily
+        if self.plan.batch_size > 1 and hooks.load_step_sizes is None:  # steps form their own blocks
             check_batch_support(self.driver, workload)
             workload = BatchedWorkload(workload, self.plan.batch_size, self.plan.max_operations)
         self.workload = workload

@@ -38,6 +38,7 @@ from ycsbpy.runner.run_problems import late_start_problem
 from ycsbpy.runner.slo_monitor import SloMonitor
 from ycsbpy.runner.stop import StopSignal, monitored_by
 from ycsbpy.runner.threads import run_clients_on_threads
+from ycsbpy.workload.base import hooks_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -77,7 +78,7 @@ async def run_phase(
     """
     stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or MeasurementSinks()
     database = database_of(driver.unwrapped)
-    is_scenario_load = bool(workload._ycsbpy_sizes_of_load_steps)  # noqa: SLF001  it decides itself what is safe to retry
+    is_scenario_load = bool(hooks_of(workload).load_step_sizes)  # it decides itself what is safe to retry
     if not is_scenario_load and not database.does_insert_overwrite(workload.table):
         # a retry could duplicate a record
         plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff_delays_s=()))
@@ -350,7 +351,7 @@ class _BenchmarkPhaseExecutor:
         return not self._state.stop.reason and (not planned or self._dispenser.operations_begun < planned or is_due)
 
     def _record_counts_by_load_function(self) -> Mapping[str, int]:
-        return self._state.workload._ycsbpy_loaded_record_counts()  # noqa: SLF001  ours
+        return hooks_of(self._state.workload).loaded_record_counts()
 
     def _target_rate_at(self, offset_ns: int) -> float | None:
         """Return this shard's target rate at a time since the start of the phase."""
@@ -425,8 +426,8 @@ class _BenchmarkPhaseExecutor:
             times={kind: dict(sums) for kind, sums in self._latency_breakdown.items()},
             calls=added((self._calls_in_engine, state.call_counts())),
             records_by_kind=self._record_counts_by_load_function(),
-            sql_scenario=state.workload._ycsbpy_sql_scenario_name,  # noqa: SLF001  ours
-            tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
+            sql_scenario=hooks_of(state.workload).sql_scenario_name,
+            tpmc_operation=hooks_of(state.workload).tpmc_operation,
             engine=self._engine_name,
             ingest_method=self._plan.ingest_method,
             why_python=self._connected.python_fallback_reason if adapter else "",

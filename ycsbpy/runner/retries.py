@@ -23,6 +23,7 @@ from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.measure.count_types import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.driver_calls import check_driver_return_type
+from ycsbpy.workload.base import hooks_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -127,7 +128,7 @@ class InsertRetrier:
 
     def _is_safe_to_retry(self, op: Operation, result: Result) -> bool:
         if op.kind in self._custom_kinds:
-            return self._workload._ycsbpy_is_safe_to_retry(op, result)  # noqa: SLF001  ours
+            return hooks_of(self._workload).is_safe_to_retry(op, result)
         return result.outcome is Outcome.FAILED or op.kind in _INSERT_KINDS
 
     def _count_retry(self) -> None:

@@ -63,6 +63,7 @@ class _LoadStepTask:
 class ScenarioDataLoader(ScenarioWorkload):
     """The workload that writes the initial data, by calling the ``@scenario.load`` functions in the user's script."""
 
+    load_step_sizes: tuple[DataLoadStepPlan, ...]
     _committed_batch_log: CommittedBatchLog | None = None
     _can_roll_back = True
     """False if a failed transaction may leave rows behind, as it does in MyISAM."""
@@ -73,7 +74,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         self._tasks = self._plan_load_steps()
         self._first_operations = [task.operation_numbers.start for task in self._tasks]
         self._by_kind = {task.operation_kind: task for task in self._tasks}
-        self.sizes = self._ycsbpy_sizes_of_load_steps = tuple(
+        self.load_step_sizes = tuple(
             DataLoadStepPlan(task.step.name, len(task.records_to_load), task.batch_size) for task in self._tasks
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED
@@ -160,7 +161,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         if self.order is not None:
             self.order.record_completion(task.operation_kind, is_ok=not result.outcome)
 
-    def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
+    def is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
         """Whether a failed load operation can be retried without writing records twice.
 
         If it is unknown whether the write took effect:
@@ -181,7 +182,10 @@ class ScenarioDataLoader(ScenarioWorkload):
         """
         if start < self.records_to_load.start or len(self._repeaters) < len(self._tasks):
             return False
-        first, shard = record_count_to_batch_count(self.sizes, start - self.records_to_load.start), self._shard
+        first, shard = (
+            record_count_to_batch_count(self.load_step_sizes, start - self.records_to_load.start),
+            self._shard,
+        )
         begun = [task for task in self._tasks if self._repeaters[task.operation_kind].first_operation is not None]
         for task in begun:
             end = min(task.operation_numbers.stop, self._next_operation)
@@ -258,7 +262,7 @@ class ScenarioDataLoader(ScenarioWorkload):
         consecutively across all ``@scenario.load`` functions.
         """
         return self.records_to_load.start + batch_count_to_record_count(
-            self.sizes, self._ops_to_skip_on_resume(self._first_unfinished_operation() - self._shard.index)
+            self.load_step_sizes, self._ops_to_skip_on_resume(self._first_unfinished_operation() - self._shard.index)
         )
 
     def _count_leading_successful_operations(self) -> int:
@@ -279,18 +283,18 @@ class ScenarioDataLoader(ScenarioWorkload):
         striped = (task.operation_numbers for task in self._tasks if task.batch_order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)
 
-    def _ycsbpy_loaded_record_counts(self) -> Mapping[str, int]:
+    def loaded_record_counts(self) -> Mapping[str, int]:
         if self.config.integer("batch.size") == 1:
             return {}
         return {task.step.name: task.loaded_records for task in self._tasks}
 
-    async def _ycsbpy_try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+    async def try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         if (database := database_of(driver)).has_scenario_tables:
             if self.scenario.loads_in_blocks:
                 await self._read_progress_and_order_batches(database.create_table_manager())
             with suppress(ClusterError):  # then no statement is repeated
                 self._is_statement_idempotent = await database.create_table_manager().make_is_idempotent_predicate()
-        return await super()._ycsbpy_try_open_client_sessions(driver, phase, clients)
+        return await super().try_open_client_sessions(driver, phase, clients)
 
     async def _read_progress_and_order_batches(self, scenario_tables: ScenarioTableManager) -> None:
         """Read the log of already committed batches, and choose the order in which to send the batches."""

@@ -22,7 +22,7 @@ from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRunSimulator
 from ycsbpy.scenario.statement_discovery import find_statements
 from ycsbpy.scenario.step_executor import ScriptedOperationExecutor, bind_parameters, make_table_handle, table_names
 from ycsbpy.scenario.unread_rows import UNREAD_ROW
-from ycsbpy.workload.base import Workload
+from ycsbpy.workload.base import PhaseHooks, Workload
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
@@ -41,7 +41,7 @@ _RECORDS_SAMPLED_FOR_PRESPLIT = 20_000
 _RECORDS_SAMPLED_FOR_DATA_SIZE = 200
 
 
-class ScenarioWorkload(OperationChooser, Workload):
+class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
     """Adapts a scenario (a workload scripted in Python) to the ``Workload`` interface, so that the runner can execute
     it.
 
@@ -106,13 +106,13 @@ class ScenarioWorkload(OperationChooser, Workload):
             notify(f"creating the schema: {name} …")
             await call_hook(step, self.scenario, self.config, driver, only_reads=False)
 
-    def _ycsbpy_reads_no_sql_values(self, driver: DriverBase, phase: Phase) -> bool:
+    def reads_no_sql_values(self, driver: DriverBase, phase: Phase) -> bool:
         if phase == Phase.LOAD or "sql" not in database_of(driver).supported_query_apis:
             return False
         steps = [self.scenario.operations[name] for name in self.operation_names(phase)]
         return bool(steps) and not any(step.reads_values for step in steps)
 
-    def _ycsbpy_create_sql_planner(self, driver: DriverBase, phase: Phase) -> SqlPlanner:
+    def create_sql_planner(self, driver: DriverBase, phase: Phase) -> SqlPlanner:
         from ycsbpy._native.engine import NeedsPython
         from ycsbpy.scenario.sql_plans import ScenarioPlanner
 
@@ -125,20 +125,20 @@ class ScenarioWorkload(OperationChooser, Workload):
         source = OperationRngFactory(self.seed, phase, unknown_time_error=NeedsPython)
         return ScenarioPlanner(self.scenario, functions, self, table, source)
 
-    async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
+    async def before_phase(self, driver: DriverBase, phase: Phase) -> None:
         if phase == Phase.LOAD:
             return
         if "sql" in database_of(driver).supported_query_apis:
-            self._ycsbpy_sql_scenario_name = self.scenario.name
-            self._ycsbpy_tpmc_operation = self.scenario._traits.operation_counted_for_tpmc  # noqa: SLF001  ours
+            self.sql_scenario_name = self.scenario.name
+            self.tpmc_operation = self.scenario._traits.operation_counted_for_tpmc  # noqa: SLF001  ours
         for name, step in self.scenario.lookups.items():
             if name not in self._before_run_results:
                 self._before_run_results[name] = await call_hook(
                     step, self.scenario, self.config, driver, only_reads=True
                 )
 
-    async def _ycsbpy_try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
-        await self._ycsbpy_before_phase(driver, phase)
+    async def try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+        await self.before_phase(driver, phase)
         table = make_table_handle(self.scenario, self.config, driver)
         if table.has_session_per_client:
             await connect_clients(self.scenario, self.config, table, clients)

@@ -105,19 +105,6 @@ class Workload(ABC):
     strict_data: IntegrityChecker | None = None
     """The verifier for ``dataintegrity=strict``. It tags and logs each value that the native engine writes, and checks
     reads against that log."""
-    _ycsbpy_sizes_of_load_steps: tuple[DataLoadStepPlan, ...] | None = None
-    """The record count and batch size of each data-loading function in a scenario script; ``None`` for other
-    workloads."""
-    _ycsbpy_sql_scenario_name: str = ""
-    """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""
-    _ycsbpy_tpmc_operation: str = ""
-    """The operation whose rate per minute is reported as tpmC."""
-    _ycsbpy_generates_ops_lazily: bool = False
-    """Whether each operation is generated just before it is sent, rather than in advance.
-
-    Set this if every generated operation must be sent: pregenerated operations are discarded when the phase ends. Not
-    supported for workloads that preserve the order of operations on each key.
-    """
 
     @classmethod
     def from_config(cls, config: Config, seed: int) -> Self:
@@ -223,37 +210,59 @@ class Workload(ABC):
         """Return the object that generates the load phase's inserts; by default, ``self``."""
         return self
 
-    def _ycsbpy_loaded_record_counts(self) -> Mapping[str, int]:
-        """Return how many records each user-defined ``@scenario.load`` function has written so far, by function name.
-        Empty unless such functions are loading data in batches."""
-        return {}
-
-    def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
-        """Whether a load may retry a custom operation after a transient error. Even a failed call may have been partly
-        applied."""
-        return False
-
     def _ycsbpy_set_value_seed(self, seed: int) -> None:  # noqa: B027  optional
         """Set the random seed for the bytes of written values, so that each job writes different data. Keys and
         operation types are unaffected. The initial seed is 0."""
 
-    def _ycsbpy_reads_no_sql_values(self, driver: DriverBase, phase: Phase) -> bool:
+    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional
+        """Raise an error if the driver cannot run the workload's custom operations. The driver need not be open."""
+
+
+class PhaseHooks:
+    """What a phase asks of ycsbpy's own workloads, such as scenarios, beyond the public ``Workload``."""
+
+    load_step_sizes: tuple[DataLoadStepPlan, ...] | None = None
+    """The record count and batch size of each step, if this is a scenario's load."""
+    sql_scenario_name: str = ""
+    """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""
+    tpmc_operation: str = ""
+    """The operation whose rate per minute is reported as tpmC."""
+    generates_ops_lazily: bool = False
+    """Whether each operation is generated just before it is sent, rather than in advance.
+
+    Set this if every generated operation must be sent: pregenerated operations are discarded when the phase ends. Not
+    supported for workloads that preserve the order of operations on each key.
+    """
+
+    def loaded_record_counts(self) -> Mapping[str, int]:
+        """Return how many records each user-defined ``@scenario.load`` function has written so far, by function name.
+        Empty unless such functions are loading data in batches."""
+        return {}
+
+    def is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
+        """Whether a load may retry a custom operation after a transient error. Even a failed call may have been partly
+        applied."""
+        return False
+
+    def reads_no_sql_values(self, driver: DriverBase, phase: Phase) -> bool:
         """Whether all of the phase's operations declare that they read no values, on a database with SQL. The driver
         need not be open."""
         return False
 
-    def _ycsbpy_create_sql_planner(self, driver: DriverBase, phase: Phase) -> SqlPlanner:
+    def create_sql_planner(self, driver: DriverBase, phase: Phase) -> SqlPlanner:
         """Return the planner for such a phase. Raises ``UnsupportedByNativeEngineError`` if an operation needs Python
         for another reason."""
         raise NotImplementedError
 
-    async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:  # noqa: B027  optional
+    async def before_phase(self, driver: DriverBase, phase: Phase) -> None:
         """Called before a phase's clients connect, so that the workload can fetch data that its operations need."""
 
-    async def _ycsbpy_try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
+    async def try_open_client_sessions(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         """Called before a phase is timed, so that the workload can connect its own clients. Return True if it did, or
         False to leave connecting to the driver."""
         return False
 
-    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional
-        """Raise an error if the driver cannot run the workload's custom operations. The driver need not be open."""
+
+def hooks_of(workload: Workload) -> PhaseHooks:
+    """Return a workload's hooks, or the defaults if it has none."""
+    return workload if isinstance(workload, PhaseHooks) else PhaseHooks()
