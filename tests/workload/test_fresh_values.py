@@ -4,6 +4,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.ops import Phase
+from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.workload.registry import make_workload
 
 SMALL = {"seed": 5, "recordcount": 10, "fieldlengthdistribution": "uniform", "minfieldlength": 20}
@@ -54,7 +55,7 @@ def test_so_does_a_replay_of_sizes(tmp_path):
 
 def test_the_steps_of_a_search_keep_the_seed_of_values():
     plain, seeded = (make_workload(ycsbpy.make_config(SMALL), 5) for _ in range(2))
-    seeded._ycsbpy_set_value_seed(1)
+    adapt(seeded).set_value_seed(1)
     for copy in (lambda one: one.with_seed(6), lambda one: one.with_inserts_from(20), lambda one: one.for_thread()):
         assert copy(plain).draw(Phase.LOAD, 0).values != copy(seeded).draw(Phase.LOAD, 0).values
 

@@ -130,7 +130,6 @@ def prepare_trace_replay(
         yield replace(
             job,
             preload_record_count=records,
-            replays_trace=True,
             watchers=(watcher,),
             extra_input_files=tuple(attach_description_to_paths("the trace", *files)),
         )

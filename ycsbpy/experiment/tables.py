@@ -26,7 +26,6 @@ from ycsbpy.report.sweep.state import SweepOwnedTable
 from ycsbpy.report.sweep.variants import variant_name
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.wording import WarningLine
-from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.registry import make_workload
 from ycsbpy.workload.table_override import with_default_table
 
@@ -168,7 +167,7 @@ class SweepTableManager:
         table = make_workload(config, 0).table  # a class may add a suffix to the name
         config = with_default_table(config_with_writes_enabled(config), table, _SWEEP_NAME_IN_MESSAGES)
         self._notify(f"dropping the {_describe_tables(case, table)}")
-        has_any_keys = not isinstance(case.job.workload, CoreWorkload)
+        has_any_keys = case.job.adapter.core is None
         notify = (lambda _: None) if isinstance(case.database, IsolatedPlugin) else self._notify
         dropping = partial(drop, case.database, config, all_keys=has_any_keys, notify=notify)
         dropped = await asyncio.to_thread(call_where_driver_runs, case.database, dropping)

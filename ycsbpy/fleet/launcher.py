@@ -264,7 +264,6 @@ def _pack_job(job: Job) -> bytes:
         for text in named
         if text.startswith(_MAIN_MODULE_PREFIX) and (name := text[len(_MAIN_MODULE_PREFIX) :]) in main
     }
-    workload = job.workload if job.is_workload_user_supplied else None
     is_search = job.capacity_search is not None
     is_isolated = job.declared_database.needs_isolated_worker
     try:
@@ -273,7 +272,7 @@ def _pack_job(job: Job) -> bytes:
                 job.command,
                 job.database,
                 config,
-                workload,
+                job.adapter.ready_made,
                 classes,
                 {text: unimportable_classes[text] for text in named if text in unimportable_classes},
                 job.needs_existing_data,
@@ -284,9 +283,7 @@ def _pack_job(job: Job) -> bytes:
             )
         )
     except Exception as error:  # pickling a user's object can raise anything
-        advice = (
-            "name it as workload=MODULE:CLASS" if job.is_workload_user_supplied else "pass the scenario's file instead"
-        )
+        advice = "pass the scenario's file instead" if job.can_remake_workload else "name it as workload=MODULE:CLASS"
         problem = "workers: the workload cannot be sent to them"
         if is_isolated:
             problem = f"{job.database} runs in a worker process, to which the workload cannot be sent"
@@ -305,9 +302,7 @@ async def _load_data_into_new_cluster(job: Job, running: RunningJob) -> None:
     config = _config_for_workers(job).without("target", "stages", "maxexecutiontime", "warmuptime", "allowerrors")
     if job.has_auto_clients:  # they need a rate
         config = config.with_value("threadcount", str(config.integer("threadcount")), Origin.WORKERS_FLAG)
-    load = Job.from_config(
-        "load", job.database, config, workload=job.workload if job.is_workload_user_supplied else None
-    )
+    load = Job.from_config("load", job.database, config, workload=job.adapter.ready_made)
     load = replace(load, settings=replace(load.settings, report_interval_s=0.0))
     if (error := most_severe_error(await run_job_async(load, observer=running.observer))) is not None:
         raise ClusterError(f"the load has failed: {error}")

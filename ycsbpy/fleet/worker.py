@@ -30,8 +30,9 @@ from ycsbpy.processes.shared_limits import WORKER_COUNT, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import PhaseStartBarrier
 from ycsbpy.runner.stop import INTERRUPT, StopSignal, clear_stop_after_measurement
 from ycsbpy.tables.actions.record_range import workload_without_deleted_records
+from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.tables.records.lookup import first_unused_record
-from ycsbpy.workload.core import CoreWorkload, get_insert_tracker
+from ycsbpy.workload.core import get_insert_tracker
 from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
@@ -188,8 +189,8 @@ class Worker:
         if workload.appends_from:
             local_free = await first_unused_record(request.driver, last, workload.appends_from)
             free = max(filter(None, await self._barrier.all_gather(local_free)))
-            if isinstance(last, CoreWorkload):
-                get_insert_tracker(last).mark_unsent_records_missing(free)
+            if (core := adapt(last).core) is not None:
+                get_insert_tracker(core).mark_unsent_records_missing(free)
         fresh = workload if step.seed is None else inherit_table_override(workload, workload.with_seed(step.seed))
         fresh = await workload_without_deleted_records(request.driver, fresh, last)
         return inherit_table_override(workload, fresh.with_inserts_from(free)) if free else fresh

@@ -17,7 +17,6 @@ from ycsbpy.report.document import write_document
 from ycsbpy.report.export.measurement_writers import check_outputs_writable
 from ycsbpy.report.files import OutputPathUnwritableError, check_writable, write_or_save_elsewhere
 from ycsbpy.report.storage.overwrite_checks import check_no_overwrites, list_report_files
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.manifest import hint_to_repeat_size
 
 if TYPE_CHECKING:
@@ -123,7 +122,7 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     )
     if must_start_over or not is_dataset_metadata_enabled(job.database, job.config, job.driver):
         return document
-    advice = _SCENARIO_RESUME_ADVICE if make_data_lifecycle(job.workload).are_record_keys_unknown else _RESUME_ADVICE
+    advice = _SCENARIO_RESUME_ADVICE if job.adapter.are_record_keys_unknown else _RESUME_ADVICE
     advice += hint_to_repeat_size(job.config, document.everything)
     if any(error.is_mistake for phase in document.phases for error in phase.errors):
         advice = _SCRIPT_ERROR_ADVICE

@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.workload.base import Workload
+from ycsbpy.tables.lifecycle.factory import adapt
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Job
+    from ycsbpy.workload.base import Workload
 
 _UPDATE_OPERATION_NAMES = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 
@@ -26,7 +27,7 @@ def set_seed_for_field_values(job: Job, workload: Workload) -> None:
     One call per job is enough, because the warm-up and the run derive separate random streams from the seed.
     """
     chosen = job.config.optional_integer("valueseed")
-    workload._ycsbpy_set_value_seed(secrets.randbits(64) if chosen is None else chosen)  # noqa: SLF001
+    adapt(workload).set_value_seed(secrets.randbits(64) if chosen is None else chosen)
 
 
 def noop_update_warning(job: Job, driver: DriverBase) -> Problem | None:
@@ -43,7 +44,7 @@ def noop_update_warning(job: Job, driver: DriverBase) -> Problem | None:
         return None
     elif job.config.value("valueseed") is not None:
         why = "with seed and valueseed, a repeated run stores the values that the records already have"
-    elif type(workload)._ycsbpy_set_value_seed is Workload._ycsbpy_set_value_seed:  # noqa: SLF001
+    elif not job.adapter.has_value_seed:
         why = "with the same seed, a repeated run of this workload may store the values that the records already have"
     else:
         return None

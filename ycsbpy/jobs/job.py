@@ -24,11 +24,11 @@ from ycsbpy.measure.objectives import Objective, PeriodObjective, parse_slos, re
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
-from ycsbpy.workload.core import CoreWorkload, with_records_of_original_run
+from ycsbpy.tables.lifecycle.factory import adapt
+from ycsbpy.tables.lifecycle.records import IngestAdapter
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.originals import name_distributions
-from ycsbpy.workload.registry import ConfigWithWorkload, make_workload, settings_of, workload_property_names
+from ycsbpy.workload.registry import ConfigWithWorkload, make_workload, settings_of
 from ycsbpy.workload.table_override import warnings_if_table_option_ignored
 from ycsbpy.workload.user_errors import check_draw_method
 
@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.storage.overwrite_checks import PathWithDescription
     from ycsbpy.runner.phase_runner import CapacitySearchFunction, PhaseWatcher
+    from ycsbpy.tables.lifecycle.adapter import WorkloadAdapter
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -56,7 +57,7 @@ JobExecutor = Callable[..., Coroutine[Any, Any, "Document"]]
 
 _RECORD_FORMAT_NAMES = {"table", "insertstart", "insertcount", "fieldnames", *names_with_role(Role.KEYS, Role.RECORDS)}
 _get_record_format_settings = attrgetter(*_RECORD_FORMAT_NAMES & {each.name for each in fields(WorkloadSettings)})
-_CONFIG_DERIVED_JOB_FIELDS = ("config", "settings", "seed", "workload", "outputs", "warnings")
+_CONFIG_DERIVED_JOB_FIELDS = ("config", "settings", "seed", "adapter", "outputs", "warnings")
 _SEED_BITS = 53
 """The size of a random seed. Tools like jq round larger numbers in JSON."""
 
@@ -97,7 +98,7 @@ class Job:
     config: Config
     settings: RunSettings
     seed: int
-    workload: Workload
+    adapter: WorkloadAdapter
     driver: DriverBase | None = None
     outputs: OutputSettings = field(default_factory=OutputSettings)
     warnings: tuple[str, ...] = ()
@@ -114,14 +115,11 @@ class Job:
     junit_file: str = ""
     recovery_journal: PartialResultsJournal = field(default_factory=PartialResultsJournal)
     baseline: Baseline | None = None
-    is_workload_user_supplied: bool = False
-    """Whether the user passed a ready-made ``Workload`` object. Its settings may then differ from ``config``."""
     preload_record_count: int | None = None
     """The number of records to insert before a run is measured.
 
     ``None`` selects the default: load all records if the database was started for this job, and none otherwise.
     """
-    replays_trace: bool = False
     extra_input_files: tuple[PathWithDescription, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     config_to_complete_from_db: IncompleteJobConfig | None = None
@@ -166,7 +164,7 @@ class Job:
         is_object = workload is not None
         if workload is None:
             workload = make_workload(config, seed)
-            workload = with_records_of_original_run(workload) if command == "run" else workload
+            workload = adapt(workload).workload_for_run() if command == "run" else workload
         else:
             check_draw_method(type(workload))
         if is_auto:
@@ -191,12 +189,11 @@ class Job:
             config=config,
             settings=settings,
             seed=seed,
-            workload=workload,
+            adapter=adapt(workload, is_ready_made=is_object),
             driver=driver,
             outputs=outputs,
             warnings=tuple(warnings),
             slos=slos,
-            is_workload_user_supplied=is_object,
         )
         if job.ingests:
             # The job is checked, and its driver opened, for these defaults, until the server is known.
@@ -207,13 +204,14 @@ class Job:
         """Return the ingest with these batches and clients, unless the user has chosen others."""
         from ycsbpy.jobs.ingest_batches import config_with_batches
 
-        if type(self.workload) is not CoreWorkload or self.is_workload_user_supplied:
+        if (core := self.adapter.core) is None or not self.adapter.can_be_ingested:
             return self  # it will be refused
-        config = config_with_batches(self.config, self.workload.settings, batches, can_batch=can_batch)
+        config = config_with_batches(self.config, core.settings, batches, can_batch=can_batch)
         settings = replace(
             self.settings, batch_size=config.integer("batch.size"), clients=config.integer("threadcount")
         )
-        return replace(self, config=config, settings=settings, workload=make_workload(config, self.seed))
+        adapter = IngestAdapter(core.from_config(config, self.seed))
+        return replace(self, config=config, settings=settings, adapter=adapter)
 
     def with_resolved_config(self, config: Config) -> Job:
         """Rebuild the job with a ``config`` that has been completed from the table's stored metadata.
@@ -227,6 +225,15 @@ class Job:
             job = replace(job, **{name: getattr(new, name) for name in _CONFIG_DERIVED_JOB_FIELDS})
         deferred.on_config_completed(job)
         return job
+
+    @property
+    def workload(self) -> Workload:
+        return self.adapter.workload
+
+    @property
+    def can_remake_workload(self) -> bool:
+        """Whether ``config`` is enough to create the workload again."""
+        return self.adapter.ready_made is None
 
     @property
     def whole_phase_slos(self) -> tuple[Objective, ...]:
@@ -303,7 +310,7 @@ class Job:
         This can be false for a custom ``Workload``, which may ignore ``config``. Values that do not match are never
         saved as table metadata, because they would mislead later runs.
         """
-        if self.is_workload_user_supplied and (own := settings_of(self.workload)):
+        if not self.can_remake_workload and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
             return self.workload.describes_table and _get_record_format_settings(own) == _get_record_format_settings(
                 named
@@ -318,7 +325,7 @@ class Job:
         chosen = self.config.non_default()
         if self.command == "run" and self.settings.max_operations is None:
             chosen.pop("operationcount", None)
-        for name in make_data_lifecycle(self.workload).properties_ignored_by_database(self.database, self.driver):
+        for name in self.adapter.properties_ignored_by_database(self.database, self.driver):
             chosen.pop(name, None)
         return chosen
 
@@ -347,12 +354,9 @@ class Job:
     ) -> Document:
         """Build the job's report from the summaries of its phases. It has only facts, until ``conclude`` reads it."""
         context = environment(self.config.secret_names())
-        if self.is_workload_user_supplied:  # then the properties do not say what was measured
+        if not self.can_remake_workload:  # then the properties do not say what was measured
             context["workload_class"] = type(self.workload).__name__
-        if isinstance(self.config, ConfigWithWorkload):
-            context |= self.config.list_load_and_unused_params()
-        elif own := workload_property_names(self.config):
-            context["load_parameters"] = own
+        context |= self.adapter.list_parameters(self.config)
         settings = settings_of(self.workload)
         if settings and (original := name_distributions(settings, self.command, self.config)):
             context["distributions"] = original

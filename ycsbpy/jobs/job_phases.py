@@ -31,7 +31,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import RunPhaseArguments, run_in_process, run_watched
 from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.tables.scenarios.recovery import ScenarioCheckpointer
 from ycsbpy.tables.scenarios.resume_point import NonIdempotentWriteGuard
 from ycsbpy.wording import format_count
@@ -83,9 +83,7 @@ async def run_phases(
                 if running.is_worker and running.start_barrier is not None
                 else None
             )
-            await stop.unless_requested(
-                make_data_lifecycle(workload).begin_run(job, driver, table, running.notify, broadcast)
-            )
+            await stop.unless_requested(adapt(workload).begin_run(job, driver, table, running.notify, broadcast))
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
                 await _run_unmeasured_phase(running, plan, workload, driver, clock)
@@ -155,13 +153,13 @@ async def _load_records_before_run(
 ) -> None:
     """Load the records that a run needs, without measuring the load."""
     driver = database_of(driver).driver_for_preload()
-    load = workload._ycsbpy_workload_for_load_phase()  # noqa: SLF001  ours
+    load = adapt(workload).workload_for_preload()
     plan = with_load_steps(plan, load)
     running.notify(f"loading {format_count(plan.max_operations or 0, 'record')} first, unmeasured")
     async with enforce_load_step_order(running, load):
         await _run_unmeasured_phase(running, plan, load, driver, clock)
     if not running.stop.reason:
-        await running.stop.unless_requested(make_data_lifecycle(load).finish_load(driver, None, running.notify))
+        await running.stop.unless_requested(adapt(load).finish_load(driver, None, running.notify))
 
 
 async def _run_unmeasured_phase(
@@ -206,7 +204,7 @@ async def _start_checkpointing(
         return None
     from ycsbpy.tables.progress.repair import can_detect_lost_records
 
-    checkpointer = running.checkpointer = make_data_lifecycle(workload).make_checkpointer(job, table)
+    checkpointer = running.checkpointer = adapt(workload).make_checkpointer(job, table)
     current_connection_log().listeners.append(checkpointer.failover_watch.record_possible_failover)
     if isinstance(checkpointer, ScenarioCheckpointer):
         await checkpointer.prepare(running.notify, partial(stop_after_lost_writes, running))
@@ -228,10 +226,17 @@ async def _rewrite_lost_records(
     clock: SystemClock,
 ) -> None:
     """Rewrite previously loaded records that the database has lost, before a load resumes."""
-    from ycsbpy.tables.progress.repair import plan_repair
+    from ycsbpy.tables.progress.repair import can_detect_lost_records, plan_repair
 
     job = running.job
-    repair = await running.stop.unless_requested(plan_repair(job, driver, table, checkpointer, running.notify))
+    if not can_detect_lost_records(job.config, job.workload):
+        return
+    kept = await running.stop.unless_requested(
+        job.adapter.undeleted_ranges(driver, table, checkpointer.previously_loaded)
+    )
+    if kept is None:
+        return
+    repair = await running.stop.unless_requested(plan_repair(job, driver, checkpointer, kept, running.notify))
     if repair is None:
         return
     running.warn(

@@ -24,7 +24,6 @@ from ycsbpy.runner.engine_choice import (
     phase_operation_names,
     why_native_engine_cannot_run,
 )
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.wording import format_count
 from ycsbpy.workload.registry import ConfigWithWorkload, settings_of
 
@@ -75,7 +74,7 @@ def validate_job_without_connecting(
     ensure_consistency_checks_can_run(job, is_worker=is_worker)
     if not is_worker:
         ensure_writes_can_be_checked(job, warn, keeps_data=database.keeps_data)
-    for warning in make_data_lifecycle(job.workload).compatibility_warnings(job.database, database):
+    for warning in job.adapter.compatibility_warnings(job.database, database):
         warn(warning)
     may_use_pd = database.needs_tikv or database.may_use_pd
     if database.has_server and not may_use_pd and job.config.rank("tikv.pd") >= Rank.OPTION:
@@ -95,8 +94,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
     """
     database, workload = database_of(driver), job.workload
     _check_data_limits(job, database.data_limits)
-    workload._ycsbpy_reject_incompatible_driver(driver)  # noqa: SLF001  ours
-    make_data_lifecycle(workload).check_database_supports_workload(database, intent)
+    job.adapter.check_driver_supports_workload(driver, intent)
     if job.outputs.history:
         require_async_driver(driver)
     plan = phase_plans(job, load_first=False)[-1]
@@ -138,7 +136,7 @@ def to_job_to_validate(job: Job, warn: Notify, *, is_new: bool) -> JobToValidate
         verifies_data=job.needs_existing_data,
         database=job.database,
     )
-    return make_data_lifecycle(job.workload).add_workload_info_to_job_plan(intent)
+    return job.adapter.add_workload_info_to_job_plan(intent)
 
 
 def _check_ingest(job: Job) -> None:

@@ -15,7 +15,7 @@ from ycsbpy.config.outages import retry_delays_for_load
 from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.scenarios.recovery import ScenarioCheckpointer
 from ycsbpy.tables.scenarios.step_checkpoints import MultiStepLoadCheckpointer
@@ -43,7 +43,7 @@ async def enforce_load_step_order(running: RunningJob, workload: Workload) -> As
 
     A step starts only after all worker processes have completed the previous step.
     """
-    load = make_data_lifecycle(workload).multi_step_loader
+    load = adapt(workload).multi_step_loader
     if load is None or load.order is None:
         yield
         return
@@ -115,7 +115,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: BenchmarkT
     Only the first worker runs the hooks, and only after all workers have written all their records.
     """
     job, checkpointer = running.job, running.checkpointer
-    load = make_data_lifecycle(job.workload).multi_step_loader
+    load = job.adapter.multi_step_loader
     if load is None:
         return
     is_failure = any(problem.exit_code for problem in running.problems)
@@ -145,7 +145,8 @@ async def _run_after_load_hooks(
 
     Return a problem for the report if rows are missing or the hooks did not finish, and ``None`` on success.
     """
-    checkpointer, lifecycle = running.checkpointer, make_data_lifecycle(running.job.workload)
+    checkpointer = running.checkpointer
+    adapter = adapt(running.job.workload)  # a new one, because it remembers the attempts
     has_log = checkpointer is not None and checkpointer.has_batch_log
 
     def advice(what_resume_does: str = "calls it again") -> str:
@@ -161,14 +162,14 @@ async def _run_after_load_hooks(
             text = f"{format_count(gone, 'acknowledged record')} of the load cannot be found; {advice('continues it')}"
             return _incomplete_load_problem(running, text)
         try:
-            await lifecycle.finish_load(driver, table, running.notify)
+            await adapter.finish_load(driver, table, running.notify)
         except ClusterError as error:
-            if not lifecycle.is_post_load_ddl_retryable():
+            if not adapter.is_post_load_ddl_retryable():
                 return failure(error)
             raise
         if checkpointer is None or checkpointer.failover_watch.server_loss_count == servers_lost:
             return None
-        if has_log and lifecycle.is_post_load_ddl_retryable() and retry_delays_for_load(running.job.config):
+        if has_log and adapter.is_post_load_ddl_retryable() and retry_delays_for_load(running.job.config):
             raise ClusterError(_CONNECTION_LOSS_MESSAGE)  # a failover may have lost batches or indexes
         await checkpointer.rewind_to(checkpointer.load_range.end - 1)
         return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; {advice('continues it')}")

@@ -13,13 +13,12 @@ from ycsbpy.config.outages import (
     retry_delays_for_load,
     stops_on_permanent_errors,
 )
-from ycsbpy.config.settings import RunSettings, allowed_misses, database_may_evict_records
+from ycsbpy.config.settings import allowed_misses, database_may_evict_records
 from ycsbpy.jobs.worker_limits import error_if_job_cannot_use_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import make_send_schedule
 from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 from ycsbpy.workload.base import hooks_of
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
@@ -120,8 +119,4 @@ def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
 def _count_records_to_preload(job: Job, *, is_needed: bool) -> int | None:
     if job.preload_record_count is not None:
         return job.preload_record_count
-    if is_needed and type(job.workload) is CoreWorkload and job.workload.settings.original:
-        return job.workload.settings.insertcount  # its run may request more records than a load writes
-    if is_needed and job.workload.operation_names(Phase.LOAD):
-        return RunSettings.from_config(job.config, "load").max_operations
-    return 0
+    return job.adapter.count_records_to_preload(job.config) if is_needed else 0

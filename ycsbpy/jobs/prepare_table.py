@@ -14,9 +14,7 @@ from ycsbpy.jobs.server_checks import make_heartbeat_info
 from ycsbpy.jobs.workload_checks import run_workload_checks
 from ycsbpy.tables.checks.after_phase import detect_data_loss
 from ycsbpy.tables.heartbeat import Heartbeat, send_periodic_heartbeats
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
-from ycsbpy.tables.progress.deletes import track_deletes
-from ycsbpy.tables.progress.inserts import track_inserts
+from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.tables.table import BenchmarkTable
 
 if TYPE_CHECKING:
@@ -49,25 +47,24 @@ async def _prepare_table(
     running: RunningJob, database: Database, resources: JobConnection, stack: AsyncExitStack
 ) -> Heartbeat | None:
     job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
-    lifecycle = make_data_lifecycle(job.workload)
+    adapter = adapt(resources.workload)
     if table is not None and job.drops_table:
         await drop_data(running, table)
     if table is not None and job.may_write:
-        stack.push_async_callback(lifecycle.save_table_metadata_at_job_end, table)
+        stack.push_async_callback(adapter.save_table_metadata_at_job_end, table)
         heartbeat = await stack.enter_async_context(
             send_periodic_heartbeats(table, make_heartbeat_info(job), running.report_problem, running.stop)
         )
-        await lifecycle.create_table(table)
+        await adapter.create_table(table)
         if running.columns is not None:
             await running.columns.alter_table(running.start_barrier, running.notify, running.warn)
         if job.loads_table and not (job.command == "load" and job.config_matches_workload):  # it stores no manifest
             from ycsbpy.tables.lifecycle.ownership import claim_table
 
             await claim_table(table)
-        await stack.enter_async_context(track_deletes(job, driver, table, resources.workload))
-        await stack.enter_async_context(track_inserts(job, driver, table, resources.workload))
+        await stack.enter_async_context(adapter.track_inserts_and_deletes(job, driver, table))
     if job.command == "load" or resources.database_starts_empty:
-        await lifecycle.begin_load(job, driver, table, running.notify)
+        await adapter.begin_load(job, driver, table, running.notify)
     await database.prepare_table_for_load(running)
     return heartbeat
 

@@ -151,7 +151,7 @@ class RunningJob:
             facts=facts,
             events=with_ddl_job_events(self.events, phases),
         )
-        left = self.records_left or getattr(self.job.workload, "_ycsbpy_records_left", ())
+        left = self.records_left or self.job.adapter.records_left
         environment = {**document.environment, "records_left": list(left)} if left else document.environment
         if job.command == "run" and self.table_size:
             environment = {**environment, "table_size": self.table_size}

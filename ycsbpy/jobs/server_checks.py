@@ -30,16 +30,13 @@ from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.tables.actions.record_range import limit_run_to_existing_records
 from ycsbpy.tables.checks.before_run import are_all_records_missing, check_expected_records_exist
 from ycsbpy.tables.heartbeat import WriterProcessInfo, check_no_conflicting_writer, check_not_dropped
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
-from ycsbpy.tables.metadata.load_parts import ShardLoadRange
+from ycsbpy.tables.lifecycle.factory import adapt, open_table
 from ycsbpy.tables.metadata.manifest import Manifest
-from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.wording import format_truncated_list
-from ycsbpy.workload.core import CoreWorkload, initial_record_range, with_record_range
+from ycsbpy.workload.core import initial_record_range, with_record_range
 from ycsbpy.workload.registry import settings_of
 from ycsbpy.workload.table_override import inherit_table_override
-from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -154,8 +151,11 @@ async def _build_job_connection(running: RunningJob, database: Database) -> JobC
         )
         if (manifest := table.dataset_manifest) is not None:
             running.table_size, running.is_table_ingested = manifest.total_records, manifest.is_ingested
-        may_have_own_fields = job.replays_trace or not is_defined_by_ycsbpy(job.workload.draw)
-        if may_have_own_fields and database.user_driver is None and isinstance(table.catalog, ColumnCatalog):
+        if (
+            job.adapter.may_have_own_fields
+            and database.user_driver is None
+            and isinstance(table.catalog, ColumnCatalog)
+        ):
             from ycsbpy.jobs.workload_columns import JobColumns
 
             running.columns = JobColumns(job, table, table.catalog)
@@ -194,7 +194,7 @@ async def validate_job_against_server(
             schema, dot, _ = table.name.rpartition(".")
             table.why_metadata_may_vanish = await database.why_not_replicated(schema + dot + NOTES)
     if table is not None and job.loads_table:
-        await make_data_lifecycle(job.workload).check_safe_to_load(job, table, running.report_problem)
+        await job.adapter.check_safe_to_load(job, table, running.report_problem)
     if table is not None and job.command == "load" and database.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
@@ -239,23 +239,19 @@ async def _refresh_table_metadata(table: BenchmarkTable, *, is_needed: bool) -> 
 async def _workload_for_existing_records(
     running: RunningJob, driver: Driver | SyncDriver, table: BenchmarkTable | None
 ) -> Workload:
-    job, workload = running.job, running.job.workload
+    job, workload, core = running.job, running.job.workload, running.job.adapter.core
     if table is not None:
         await check_not_dropped(table)
-    if not job.needs_existing_data:  # a verification has chosen its records
-        workload, line = await limit_run_to_existing_records(job, running.report_problem, driver, table)
-        if isinstance(workload, CoreWorkload) and isinstance(job.workload, CoreWorkload):
-            loaded = job.workload.settings.insertcount
-            running.records_left = min(workload.settings.insertcount, loaded), loaded
+    if core is not None and not job.needs_existing_data:  # a verification has chosen its records
+        left, line = await limit_run_to_existing_records(job, core, running.report_problem, driver, table)
+        loaded = core.settings.insertcount
+        workload, running.records_left = left, (min(left.settings.insertcount, loaded), loaded)
         if line:
             running.warn(line)
-    elif job.skipped_records and isinstance(workload, CoreWorkload):
-        workload = with_record_range(workload, initial_record_range(workload), job.skipped_records)
+    elif core is not None and job.skipped_records:
+        workload = with_record_range(core, initial_record_range(core), job.skipped_records)
     if job.config_matches_workload and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
-        wanted = ShardLoadRange.from_config(job.config)
-        records = (
-            initial_record_range(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
-        )
+        records = adapt(workload).initial_records(job.config)
         await check_expected_records_exist(job, running.report_problem, driver, table, records)
         if table is not None and table.dataset_manifest is None:
             running.table_starts_empty = await are_all_records_missing(job, driver, records)
@@ -310,7 +306,9 @@ def make_heartbeat_info(job: Job) -> WriterProcessInfo:
             del records["workload"]
         if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
             records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}
-    inserts_or_deletes = job.command == "run" and (bool(job.workload.appends_from) or has_deletes(job.workload))
+    inserts_or_deletes = job.command == "run" and (
+        bool(job.workload.appends_from) or job.adapter.deletes_oldest_records
+    )
     shard = job.settings.shard
     group = f"{shard.count} shards, seed {job.seed}"
     return WriterProcessInfo(

@@ -14,7 +14,6 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.probes import LivenessProber
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
-from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -114,7 +113,7 @@ async def _watch_server(job: Job, database: Database, run: PhaseRunner, request:
     summary = await watcher.add_stats_to_summary(summary)
     if summary.diagnosis is None or (counters := get_server_counters(summary.diagnosis)) is None:
         return summary
-    if type(job.workload).own_calls is not Workload.own_calls:
+    if job.adapter.makes_own_calls:
         counters = replace(counters, requests_per_record={})  # unknown for custom operations
     elif job.config.text("fieldlengthdistribution") == "constant":
         counters = replace(counters, record_bytes=job.config.integer("fieldcount") * job.config.integer("fieldlength"))

@@ -114,11 +114,7 @@ def _build_verify_command(job: Job, document: Document) -> str:
     Return an empty string if the data do not outlive the job, or if the workload is not defined in a file.
     """
     config = job.config
-    if (
-        job.driver is not None
-        or job.is_workload_user_supplied
-        or not any(file.endswith(".py") for file in config.files)
-    ):
+    if job.driver is not None or not job.can_remake_workload or not any(file.endswith(".py") for file in config.files):
         return ""
     keeps_data = job.database == DATABASE_TIKV or database_of(driver_class(job.database)).keeps_data
     if not keeps_data or document.cluster.get("kind") == "embedded":

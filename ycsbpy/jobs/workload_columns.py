@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
-    from ycsbpy.workload.trace import ReplayWorkload
 
 _ADVICE_FOR_STREAMED_TRACE = (
     "only the beginning of the trace was read before the run; pass it through a pipe, which is read at once"
@@ -36,13 +35,13 @@ class JobColumns:
     def __init__(self, job: Job, table: BenchmarkTable, catalog: ColumnCatalog) -> None:
         self._job = job
         self._table = table
-        self._trace = cast("ReplayWorkload", job.workload) if job.replays_trace else None
+        self._trace = job.adapter.trace
         if self._trace is None:
             self._declared = lengths_of(declared_fields(job.workload))
         else:
             self._declared = self._trace.find_field_lengths()
         self._manager = ColumnManager(
-            table, catalog, job.config, self._declared, is_run=job.command == "run", is_trace=job.replays_trace
+            table, catalog, job.config, self._declared, is_run=job.command == "run", is_trace=self._trace is not None
         )
         self._loaded_fields: list[str] = []
         """The fields of the records that a run finds, which its class must declare too."""

@@ -39,6 +39,7 @@ if TYPE_CHECKING:
 _FIRST_CUSTOM_OPERATION_KIND = len(KIND_NAMES)
 _RECORDS_SAMPLED_FOR_PRESPLIT = 20_000
 _RECORDS_SAMPLED_FOR_DATA_SIZE = 200
+_SAMPLING_HOOK = "loaded_rows_left"
 
 
 class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
@@ -73,15 +74,17 @@ class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
         self.batches = scenario.loads_in_blocks
 
     @property
-    def _ycsbpy_records_left(self) -> tuple[int, ...]:
-        """How many of how many rows the hook ``loaded_rows_left`` of ``oltp``, or of a copy of it, has found."""
-        match self._before_run_results.get("loaded_rows_left"):
+    def samples_loaded_rows(self) -> bool:
+        """Whether the scenario looks up a sample of its loaded keys before a run, as ``oltp`` and its copies do."""
+        return _SAMPLING_HOOK in self.scenario.lookups
+
+    @property
+    def records_left(self) -> tuple[int, ...]:
+        """How many of how many rows that lookup has found."""
+        match self._before_run_results.get(_SAMPLING_HOOK):
             case (int(found), int(sampled)):
                 return found, sampled
         return ()
-
-    def _ycsbpy_workload_for_load_phase(self) -> Workload:
-        return replace(self.config, is_load_command=True).make_workload(self.seed)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
         if phase == Phase.LOAD:
@@ -167,7 +170,8 @@ class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
                 "schema; choose the schema or the database in the URL, or write it before the name everywhere"
             )
 
-    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:
+    def reject_incompatible_driver(self, driver: DriverBase) -> None:
+        """Raise an error if the driver cannot run the scenario. The driver need not be open."""
         database = database_of(driver)
         if not isinstance(driver, Driver) or not database.has_key_value_api:
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")

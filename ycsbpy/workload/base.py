@@ -206,17 +206,6 @@ class Workload(ABC):
         """Whether a phase is known to set TTLs on its writes. If so, a cluster without TTL support is rejected."""
         return False
 
-    def _ycsbpy_workload_for_load_phase(self) -> Workload:
-        """Return the object that generates the load phase's inserts; by default, ``self``."""
-        return self
-
-    def _ycsbpy_set_value_seed(self, seed: int) -> None:  # noqa: B027  optional
-        """Set the random seed for the bytes of written values, so that each job writes different data. Keys and
-        operation types are unaffected. The initial seed is 0."""
-
-    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:  # noqa: B027  optional
-        """Raise an error if the driver cannot run the workload's custom operations. The driver need not be open."""
-
 
 class PhaseHooks:
     """What a phase asks of ycsbpy's own workloads, such as scenarios, beyond the public ``Workload``."""

@@ -14,7 +14,7 @@ from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError, PropertyError, UsageError
 from ycsbpy.ops import Operation, OpKind, Phase
-from ycsbpy.workload.core import CoreWorkload, initial_record_range
+from ycsbpy.workload.core import CoreWorkload, enabled_operation_names, initial_record_range
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -59,7 +59,7 @@ class BankTransferWorkload(CoreWorkload):
         )
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
-        return self._ycsbpy_enabled_operation_names(phase)
+        return enabled_operation_names(self, phase)
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         """Return a handler that executes each read-modify-write as a transfer between two accounts."""
@@ -68,9 +68,6 @@ class BankTransferWorkload(CoreWorkload):
                 f"closedeconomy: {driver.name} cannot change two records together; choose another workload or database"
             )
         return {OpKind.READ_MODIFY_WRITE: lambda operation: driver.change(self.table, *self.plan_transfer(operation))}
-
-    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:
-        self.own_calls(driver, Phase.RUN)
 
     def plan_transfer(self, operation: Operation) -> tuple[Sequence[bytes], Callable[[Sequence[Row]], Sequence[Row]]]:
         """Return the two account keys of a transfer, and a function that maps their old rows to the new ones.

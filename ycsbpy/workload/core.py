@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from copy import copy
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from secrets import randbits
 from time import monotonic_ns
 from typing import TYPE_CHECKING
@@ -15,7 +15,7 @@ from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.insert_tracker import InsertSequenceSettings, InsertTracker
-from ycsbpy.workload.originals import imitate_original, records_of_original_run
+from ycsbpy.workload.originals import imitate_original
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,6 +35,17 @@ overrides one, its operations must be generated in Python."""
 _PRESPLIT_KEY_SAMPLE_SIZE = 100_000
 _MAX_ROWS_FOR_ROW_SIZE_ESTIMATE = 1000
 _MAX_BYTES_FOR_ROW_SIZE_ESTIMATE = 1 << 24
+
+
+@dataclass(frozen=True, slots=True)
+class _RecordState:
+    """What ycsbpy tracks for a ``CoreWorkload``. It takes one attribute, to leave other names to users' subclasses."""
+
+    numbering: InsertSequenceSettings
+    inserts: InsertTracker
+    skipped: MissingRecordRanges
+    """Records within the configured range that a run skips."""
+    value_seed: int = 0
 
 
 class CoreWorkload(Workload):
@@ -71,36 +82,30 @@ class CoreWorkload(Workload):
         if self._follows_settings:
             self.finds_all = not self._deletes
             self.appends_from = settings.recordcount if settings.proportions[OpKind.INSERT] else 0
-        self._ycsbpy_value_seed = 0
-        self._ycsbpy_skipped_records = MissingRecordRanges()
-        """Records within the configured range that a run skips."""
-        self._ycsbpy_numbering = _make_insert_sequence_settings(settings, seed, 0)
-        self._ycsbpy_set_operation_source(_source or OperationSource(seed=seed, **settings.source_arguments()))
-        self._ycsbpy_results = InsertTracker(self._source, self._ycsbpy_numbering)
+        numbering = _make_insert_sequence_settings(settings, seed, 0)
+        self.__use_source(_source or OperationSource(seed=seed, **settings.source_arguments()))
+        self._record_state = _RecordState(numbering, InsertTracker(self._source, numbering), MissingRecordRanges())
 
-    def _ycsbpy_copy_with_seed(self, seed: int, first_insert: int) -> Self:
+    def __copy_with_seed(self, seed: int, first_insert: int) -> Self:
         """Return a copy with the given seed and first record number to insert. The copy shares this workload's
         ``InsertTracker``."""
-        other, skipped = copy(self), self._ycsbpy_skipped_records
+        other, state = copy(self), self._record_state
         arguments = self.settings.source_arguments()
-        arguments["insertcount"] -= skipped.record_count
+        arguments["insertcount"] -= state.skipped.record_count
         source = OperationSource(
-            seed=seed, firstinsert=first_insert, gaps=[gap.records for gap in skipped], **arguments
+            seed=seed, firstinsert=first_insert, gaps=[gap.records for gap in state.skipped], **arguments
         )
-        other.seed, other._ycsbpy_numbering = seed, _make_insert_sequence_settings(self.settings, seed, first_insert)  # noqa: SLF001
-        self._ycsbpy_results.switch_operation_source(source, other._ycsbpy_numbering)  # noqa: SLF001
-        return other._ycsbpy_set_operation_source(source)  # noqa: SLF001  of this class
+        if state.value_seed:
+            source.set_value_seed(state.value_seed)
+        numbering = _make_insert_sequence_settings(self.settings, seed, first_insert)
+        state.inserts.switch_operation_source(source, numbering)
+        other.seed, other._record_state = seed, replace(state, numbering=numbering)  # noqa: SLF001  of this class
+        other.__use_source(source)  # noqa: SLF001
+        return other
 
-    def _ycsbpy_set_operation_source(self, source: OperationSource) -> Self:
+    def __use_source(self, source: OperationSource) -> None:
         self._source, self._draw = source, source.draw
         self.native_source = source if self._follows_settings else None
-        if self._ycsbpy_value_seed:  # a cloned source keeps its original's seed
-            source.set_value_seed(self._ycsbpy_value_seed)
-        return self
-
-    def _ycsbpy_set_value_seed(self, seed: int) -> None:
-        self._ycsbpy_value_seed = seed
-        self._source.set_value_seed(seed)
 
     @property
     def source(self) -> OperationSource:
@@ -123,19 +128,13 @@ class CoreWorkload(Workload):
 
         Records that earlier runs added to the loaded data are never read. This keeps repeated runs comparable.
         """
-        return self._ycsbpy_copy_with_seed(self.seed, number)
+        return self.__copy_with_seed(self.seed, number)
 
     def with_seed(self, seed: int) -> Self:
-        return self._ycsbpy_copy_with_seed(seed, 0)
+        return self.__copy_with_seed(seed, 0)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
-        return self._ycsbpy_enabled_operation_names(phase) if self._follows_settings else self.kind_names
-
-    def _ycsbpy_enabled_operation_names(self, phase: Phase) -> Sequence[str]:
-        mix = [OpKind(kind) for kind, share in enumerate(self.settings.proportions) if share]
-        kinds = [OpKind.INSERT] if phase == Phase.LOAD else mix
-        names = [(kind if self.settings.batchsize == 1 or kind is OpKind.SCAN else kind.batch).name for kind in kinds]
-        return [*names, _READ_ABSENT_KIND_NAME] if self.absent_share and OpKind.READ.name in names else names
+        return enabled_operation_names(self, phase) if self._follows_settings else self.kind_names
 
     def explanation(self) -> WorkloadEstimates:
         from ycsbpy.workload.explain import estimate_workload_stats
@@ -173,7 +172,7 @@ class CoreWorkload(Workload):
         if self.asks_for_absent(operation):
             return "" if result.row is None else f"{_key_text(operation)}: there is a record that was never written"
         if result.row is not None:
-            return self._ycsbpy_describe_row_mismatch(operation, result.row)
+            return self.__describe_row_mismatch(operation, result.row)
         if result.outcome == Outcome.NOT_FOUND and not self._deletes:
             return f"{_key_text(operation)}: the record is missing"
         return ""
@@ -181,7 +180,7 @@ class CoreWorkload(Workload):
     def asks_for_absent(self, operation: Operation) -> bool:
         return self.absent_share > 0 and operation.key_number >= NONEXISTENT_RECORD_ID_BIT
 
-    def _ycsbpy_describe_row_mismatch(self, operation: Operation, row: Row) -> str:
+    def __describe_row_mismatch(self, operation: Operation, row: Row) -> str:
         wanted = operation.fields if operation.fields is not None else self.settings.fieldnames
         for name, expected in self._source.expected_values(operation.key, wanted).items():
             value = row.get(name)
@@ -197,6 +196,20 @@ class CoreWorkload(Workload):
         return type(self)(self.settings, self.seed, _source=self._source.clone())
 
 
+def enabled_operation_names(workload: CoreWorkload, phase: Phase) -> Sequence[str]:
+    """Return the names of the operations that the workload's settings ask for in a phase."""
+    mix = [OpKind(kind) for kind, share in enumerate(workload.settings.proportions) if share]
+    kinds = [OpKind.INSERT] if phase == Phase.LOAD else mix
+    names = [(kind if workload.settings.batchsize == 1 or kind is OpKind.SCAN else kind.batch).name for kind in kinds]
+    return [*names, _READ_ABSENT_KIND_NAME] if workload.absent_share and OpKind.READ.name in names else names
+
+
+def set_value_seed(workload: CoreWorkload, seed: int) -> None:
+    """Set the seed for the bytes of the values that the workload and its later copies write."""
+    workload._record_state = replace(workload._record_state, value_seed=seed)  # noqa: SLF001
+    workload.source.set_value_seed(seed)
+
+
 def initial_record_range(workload: CoreWorkload) -> range:
     """Return the range of record numbers that a workload starts with."""
     return range(workload.settings.insertstart, workload.settings.insertstart + workload.settings.insertcount)
@@ -209,7 +222,7 @@ def next_record_to_delete(workload: CoreWorkload) -> int:
 
 def get_insert_tracker(workload: CoreWorkload) -> InsertTracker:
     """Return the object that tracks which of the workload's inserts the database has not acknowledged."""
-    return workload._ycsbpy_results  # noqa: SLF001
+    return workload._record_state.inserts  # noqa: SLF001
 
 
 def possibly_missing_records(workload: Workload) -> MissingRecordRanges:
@@ -222,32 +235,42 @@ def possibly_missing_records(workload: Workload) -> MissingRecordRanges:
     )
 
 
+def known_end_of_records(workload: Workload) -> int:
+    """Return the number after the highest record that the workload knows to exist; 0 if it tracks no inserts."""
+    if not isinstance(workload, CoreWorkload):
+        return 0
+    inserts = get_insert_tracker(workload)
+    inserts.update_from_finished_inserts()
+    return inserts.end
+
+
+def source_with_load_results(workload: Workload) -> OperationSource | None:
+    """Return the object that lists exactly which inserts of a load have failed.
+
+    The core workload has one. Other workloads report only one position, below which all inserts have succeeded.
+    """
+    if isinstance(workload, CoreWorkload) and type(workload).loaded_operations is CoreWorkload.loaded_operations:
+        return workload.source
+    return None
+
+
 def reset_insert_tracking(workload: CoreWorkload, gaps: MissingRecordRanges, end: int) -> None:
     """Initialize a workload's information about which records exist, with values from the table's metadata.
 
     ``gaps`` are the records that may be missing, and ``end`` is one past the highest record number known to exist.
     """
-    get_insert_tracker(workload).reset_for_new_job(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
+    get_insert_tracker(workload).reset_for_new_job(workload.source, workload._record_state.numbering, gaps, end)  # noqa: SLF001
 
 
 def with_record_range(workload: CoreWorkload, records: range, skipped: MissingRecordRanges) -> CoreWorkload:
     """Return a copy of the workload that accesses only the record numbers in ``records``, except those in ``skipped``.
     New records are inserted after that range."""
     other = copy(workload)
-    other._ycsbpy_skipped_records = skipped.clip_to_range(records)  # noqa: SLF001
+    other._record_state = replace(other._record_state, skipped=skipped.clip_to_range(records))  # noqa: SLF001
     end = max(records.stop, workload.settings.recordcount)
     other.settings = replace(workload.settings, insertstart=records.start, insertcount=len(records), recordcount=end)
     other.appends_from = end if workload.appends_from else 0
     return other.with_seed(other.seed)
-
-
-def with_records_of_original_run(workload: Workload) -> Workload:
-    """Return a run's workload with the records that its original would request; see ``originals.py``."""
-    if type(workload) is not CoreWorkload:
-        return workload
-    records = records_of_original_run(workload.settings)
-    is_given = records == initial_record_range(workload)
-    return workload if is_given else with_record_range(workload, records, MissingRecordRanges())
 
 
 def _make_insert_sequence_settings(settings: WorkloadSettings, seed: int, first_insert: int) -> InsertSequenceSettings:

@@ -110,7 +110,7 @@ class ReplayWorkload(Workload):
             self._random_pool = self._random_pool.translate(LETTER_OF_BYTE if _as_letters else _BYTE_TO_PRINTABLE_ASCII)
         self._preload_keys: DiskBackedList | list[tuple[bytes, int | None]] = []
         self._load_bytes = 0
-        self._ycsbpy_value_seed = 0
+        self._value_seed = 0
 
     def plan_preload_and_count_records(self, *, keep_misses: bool) -> int:
         """Set up the load phase to write the records that the trace expects to exist, and return their number."""
@@ -174,11 +174,8 @@ class ReplayWorkload(Workload):
             )
         return {OpKind.INSERT: lambda op: insert(self.table, op.key, op.values or {}, op.key_number or None)}
 
-    def _ycsbpy_reject_incompatible_driver(self, driver: DriverBase) -> None:
-        self.own_calls(driver, Phase.RUN)
-
-    def _ycsbpy_set_value_seed(self, seed: int) -> None:
-        self._ycsbpy_value_seed = seed % _RANDOM_BUFFER_BYTES
+    def set_value_seed(self, seed: int) -> None:
+        self._value_seed = seed % _RANDOM_BUFFER_BYTES
 
     def _generate_field_values(self, number: int, size: int | None) -> dict[str, bytes]:
         if size is not None:
@@ -187,7 +184,7 @@ class ReplayWorkload(Workload):
         return {name: self._generate_value(index, self._field_length) for index, name in enumerate(self._fields, first)}
 
     def _generate_value(self, number: int, size: int) -> bytes:
-        start = (number + self._ycsbpy_value_seed) * _VALUE_SPACING_IN_RANDOM_BUFFER % _RANDOM_BUFFER_BYTES
+        start = (number + self._value_seed) * _VALUE_SPACING_IN_RANDOM_BUFFER % _RANDOM_BUFFER_BYTES
         while start + size > len(self._random_pool):  # a stream can have larger values than its beginning
             self._random_pool += self._random_pool[:_RANDOM_BUFFER_BYTES]
         return self._random_pool[start : start + size]

@@ -11,6 +11,7 @@ from ycsbpy.databases.tikv.ingest.key_ranges import count_regions_by_size, find_
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.ops import Phase
 from ycsbpy.proto import import_sstpb_pb2 as import_sstpb
+from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.tables.progress.ingested_ranges import IngestedRanges
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.key_ranges import plan_passes
@@ -83,7 +84,7 @@ def test_ranges_have_all_records_in_order_and_lie_within_their_regions(order, ke
 @pytest.mark.parametrize("commit_ts", [0, 2**63 + 5])
 def test_values_are_those_of_an_ordinary_load(values, commit_ts):
     workload = workload_with(50, **values)
-    workload._ycsbpy_set_value_seed(3)
+    adapt(workload).set_value_seed(3)
     records = RecordsInRange(workload.source, b"usertable:", 0, 10**19)
     collect_records(workload.source, [records], 0, 50)
     assert pairs_of(records, commit_ts) == inserts_of(workload)

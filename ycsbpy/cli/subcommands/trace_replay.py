@@ -70,7 +70,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     job = Job.from_config("load" if phase == "load" else "run", arguments.database, arguments.config())
     if job.workload.own_calls(MemoryDriver(), _PHASE_BY_NAME[phase]):
         raise NotSupportedError("trace: the calls of this workload depend on the database's responses; see --dry-run")
-    job.workload._ycsbpy_set_value_seed(job.config.optional_integer("valueseed") or 0)  # noqa: SLF001
+    job.adapter.set_value_seed(job.config.optional_integer("valueseed") or 0)
     if job.settings.seed is None:
         echo.notify(f"--seed {job.seed} repeats these operations")
     plan = phase_plans(job, load_first=False)[-1]

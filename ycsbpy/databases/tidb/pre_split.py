@@ -17,7 +17,6 @@ from ycsbpy.config.properties import MAX_PRE_SPLIT_REGIONS
 from ycsbpy.databases.mysql.table_design import NONCLUSTERED_KEY_LABEL
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.jobs.offline_checks import to_job_to_validate
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.wording import format_count
 from ycsbpy.workload.region_boundaries import (
     DEFAULT_STORE_COUNT,
@@ -59,7 +58,7 @@ def check_job_supports_pre_split(job: Job) -> None:
     if not to_job_to_validate(job, lambda _: None, is_new=False).is_scenario:
         check_supports_presplit(job.workload)
         return
-    if not (tables := make_data_lifecycle(job.workload).max_primary_key_by_table()):
+    if not (tables := job.adapter.max_primary_key_by_table()):
         raise NotSupportedError("presplit: needs a scenario that loads its tables and declares traits(key_ranges=…)")
     if job.settings.pre_split * len(tables) > MAX_PRE_SPLIT_REGIONS:
         raise job.config.error(
@@ -76,7 +75,7 @@ def check_server_can_split_regions(driver: MysqlDriver) -> None:
 async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     """Split the load's table into Regions, and return a one-line summary. An incomplete split is not an error, because
     the load works regardless."""
-    if tables := make_data_lifecycle(job.workload).max_primary_key_by_table():
+    if tables := job.adapter.max_primary_key_by_table():
         return await _split_scenario_tables(job, driver, tables)
     layout = await driver.catalog().refresh_table_definition(job.workload.table)
     if not layout.key_index.is_primary:

@@ -9,7 +9,6 @@ from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.settings import format_setting
 from ycsbpy.drivers.database import IngestBatches
 from ycsbpy.measure.overview import IngestMethod
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -30,7 +29,7 @@ def check_job_can_be_ingested(job: Job) -> None:
 
 def why_job_cannot_be_ingested(job: Job) -> str:
     """Return what the job asks for that only an ordinary load does, or an empty string."""
-    if type(job.workload) is not CoreWorkload or job.is_workload_user_supplied:
+    if not job.adapter.can_be_ingested:
         return "needs YCSB's core workload, not a class or a scenario; use an ordinary load"
     for name in _conflicting_properties(job):
         if not is_setting_from_resumed_load(job.config.origin(name)):

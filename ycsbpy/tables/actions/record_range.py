@@ -13,6 +13,7 @@ from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.errors import RunError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.tables.checks.before_run import are_missing_records_allowed
+from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.tables.metadata.manifest import DROP_IN_PROGRESS_KEY, is_set_by_user
 from ycsbpy.tables.progress.deletes import DeletedRanges, has_deletes, read_deleted_ranges
 from ycsbpy.tables.progress.inserts import resolve_unacknowledged_inserts, restore_insert_tracking_state
@@ -139,16 +140,17 @@ async def _without_unloaded_neighbours(
 
 
 async def limit_run_to_existing_records(
-    job: ReadOnlyJobView, report: ProblemCallback, driver: Driver | SyncDriver, table: BenchmarkTable | None
-) -> tuple[Workload, str]:
+    job: ReadOnlyJobView,
+    workload: CoreWorkload,
+    report: ProblemCallback,
+    driver: Driver | SyncDriver,
+    table: BenchmarkTable | None,
+) -> tuple[CoreWorkload, str]:
     """Adjust a run's workload to skip deleted records, and records whose inserts were never acknowledged.
 
     Return the adjusted workload and a message for the user, which may be empty. Raises ``RunError`` if no record is
     left.
     """
-    workload = job.workload
-    if not isinstance(workload, CoreWorkload):
-        return workload, ""
     await restore_insert_tracking_state(driver, table, workload)
     workload = await _without_unloaded_neighbours(driver, workload, job.config)
     records = wanted = initial_record_range(workload)
@@ -209,12 +211,8 @@ async def find_records_to_verify(
 
     Raises ``RunError`` if no record is left.
     """
-    workload = make_workload(config, 0)
-    if (
-        DROP_IN_PROGRESS_KEY in table.metadata
-        or not isinstance(workload, CoreWorkload)
-        or not initial_record_range(workload)
-    ):
+    workload = adapt(make_workload(config, 0)).core
+    if DROP_IN_PROGRESS_KEY in table.metadata or workload is None or not initial_record_range(workload):
         return RecordsToVerify([config])
     await restore_insert_tracking_state(driver, table, workload)
     wanted, deleted = initial_record_range(workload), await read_deleted_ranges(driver, table, workload)
@@ -255,13 +253,12 @@ async def workload_without_deleted_records(
 ) -> Workload:
     """Restrict the workload to the records that the previous phase did not delete. Raises ``RunError`` if none is
     left."""
-    if not (isinstance(workload, CoreWorkload) and isinstance(previous, CoreWorkload) and has_deletes(workload)):
+    core, earlier = adapt(workload).core, adapt(previous).core
+    if core is None or earlier is None or not has_deletes(core):
         return workload
-    oldest = previous.source.oldest_live_record
-    records = range(
-        oldest, await first_unused_record(driver, workload, max(oldest, initial_record_range(previous).stop))
-    )
-    gaps = await resolve_unacknowledged_inserts(driver, workload, records, _MAX_UNACKED_INSERTS_TO_CHECK)
+    oldest = earlier.source.oldest_live_record
+    records = range(oldest, await first_unused_record(driver, core, max(oldest, initial_record_range(earlier).stop)))
+    gaps = await resolve_unacknowledged_inserts(driver, core, records, _MAX_UNACKED_INSERTS_TO_CHECK)
     if gaps.count_records_outside_gaps(records):
-        return with_record_range(workload, records, gaps)
+        return with_record_range(core, records, gaps)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

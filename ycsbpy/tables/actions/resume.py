@@ -14,7 +14,7 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.tables.heartbeat import check_not_dropped
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
+from ycsbpy.tables.lifecycle.factory import adapt, make_data_lifecycle
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange, first_unwritten_record
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, Manifest, is_set_by_user
 from ycsbpy.tables.progress.checkpoints import (
@@ -23,7 +23,7 @@ from ycsbpy.tables.progress.checkpoints import (
     read_checkpoints,
     read_possibly_lost_record_ranges,
 )
-from ycsbpy.tables.progress.repair import can_detect_lost_records, undeleted_ranges
+from ycsbpy.tables.progress.repair import can_detect_lost_records
 from ycsbpy.tables.records.lookup import estimate_missing_fraction
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
@@ -233,7 +233,7 @@ async def _resume_position_after_data_loss(
     if not can_detect_lost_records(config, workload) or (start < this_part.end and workload.strict_data is None):
         return start
     records = AcknowledgedRecords(
-        this_part, await undeleted_ranges(driver, table, workload, range(this_part.first, start))
+        this_part, await adapt(workload).undeleted_ranges(driver, table, range(this_part.first, start))
     )
     search, suspects = (
         DataLossScanner(driver, workload, records, margin),

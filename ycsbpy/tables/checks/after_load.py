@@ -14,9 +14,10 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
 from ycsbpy.tables.checks.before_run import are_missing_records_allowed
+from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.tables.metadata.manifest import is_set_by_user
 from ycsbpy.tables.progress.outage import retry_after_outage
-from ycsbpy.tables.progress.repair import records_have_ttl, undeleted_ranges
+from ycsbpy.tables.progress.repair import records_have_ttl
 from ycsbpy.tables.records.lookup import estimate_missing_fraction
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
@@ -112,7 +113,7 @@ class PostLoadCheck:
 
     async def _search_lost_records(self, notify: Callable[[str], None]) -> None:
         job, checkpointer, failover_watch = self._job, self._checkpointer, self._checkpointer.failover_watch
-        earlier = await undeleted_ranges(self._driver, self._table, job.workload, checkpointer.previously_loaded)
+        earlier = await adapt(job.workload).undeleted_ranges(self._driver, self._table, checkpointer.previously_loaded)
         records = AcknowledgedRecords(checkpointer.load_range, [*earlier, *failover_watch.inserted_record_ranges()])
         if checkpointer.has_batch_log:
             await self._detect_lost_insert_batches(records, notify)

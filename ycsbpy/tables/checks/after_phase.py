@@ -11,10 +11,8 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.facts import count_misses
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind
-from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.checks.before_run import are_missing_records_allowed
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
-from ycsbpy.tables.progress.deletes import has_deletes
+from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record
 from ycsbpy.workload.core import CoreWorkload, get_insert_tracker, initial_record_range, next_record_to_delete
 
@@ -22,6 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.job_view import ReadOnlyJobView
+    from ycsbpy.tables.lifecycle.adapter import WorkloadAdapter
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -38,52 +37,40 @@ async def detect_data_loss(
 ) -> Problem | None:
     """Check for missing data after a load or run. Return a problem if records have vanished without being deleted by
     the workload, if the run tried to delete more records than existed, or if a scenario's load wrote nothing."""
+    adapter = adapt(workload)
     with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
         async with asyncio.timeout(_DATA_LOSS_CHECK_TIMEOUT_S):
-            if table is not None and await _was_table_emptied(job, table, workload, summary):
+            if table is not None and await _was_table_emptied(job, table, adapter, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
                 return make_problem(ProblemKind.TABLE_LOST, text)
-            if await _has_scenario_loaded_nothing(job, table, summary):
+            if job.command == "load" and await adapter.has_loaded_nothing(table, summary):
                 text = f"no call of {' or '.join(summary.by_kind)} wrote anything; --dry-run shows the calls"
                 is_allowed = are_missing_records_allowed(job, summary.accounting.ok, summary.accounting.ok)
                 return make_problem(ProblemKind.NOTHING_WRITTEN, text, is_warning=is_allowed)
-            if job.command == "run" and isinstance(workload, CoreWorkload) and has_deletes(workload):
-                return _detect_more_deletes_than_records(workload, summary) or await _detect_vanished_records(
-                    job, driver, workload, summary
+            if job.command == "run" and adapter.core is not None and adapter.deletes_oldest_records:
+                return _detect_more_deletes_than_records(adapter.core, summary) or await _detect_vanished_records(
+                    job, driver, adapter.core, summary
                 )
     return None
 
 
-async def _was_table_emptied(job: ReadOnlyJobView, table: BenchmarkTable, workload: Workload, summary: Summary) -> bool:
+async def _was_table_emptied(
+    job: ReadOnlyJobView, table: BenchmarkTable, adapter: WorkloadAdapter, summary: Summary
+) -> bool:
     """Return whether another program emptied the table during the load or run.
 
     The table itself must be queried, because other programs leave ycsbpy's metadata intact.
     """
     if (
         table.is_lost
-        or not isinstance(workload, CoreWorkload)
-        or has_deletes(workload)
+        or adapter.core is None
+        or adapter.deletes_oldest_records
         or are_missing_records_allowed(job, 1, 1)
     ):
         return False
     has_signs = summary.accounting.not_found or any(one.error == "no_such_table" for one in summary.errors)
     has_lasting_records = table.dataset_manifest is not None and not table.dataset_manifest.ttl
     return bool(has_signs and summary.accounting.ok and has_lasting_records) and await table.is_empty()
-
-
-async def _has_scenario_loaded_nothing(job: ReadOnlyJobView, table: BenchmarkTable | None, summary: Summary) -> bool:
-    """Return whether a scenario's load has ended well without a write, and has left its tables empty."""
-    if job.command != "load" or not isinstance(job.config, DataLoadingConfig):
-        return False
-    calls, lifecycle = summary.calls.values(), make_data_lifecycle(job.workload)
-    if not 0 < summary.accounting.ok == summary.accounting.planned or any(one.bytes_written for one in calls):
-        return False
-    if all(one.calls <= one.transactions for one in calls):  # a commit counts as a call
-        if lifecycle.runs_custom_ddl:  # it only creates tables, such as a queue's
-            return False
-    elif any(one.statements and not one.key_calls for one in calls) and not lifecycle.tables_listed_in_script:
-        return False  # its statements may have filled any table
-    return table is None or await table.is_empty()
 
 
 def _detect_more_deletes_than_records(workload: CoreWorkload, summary: Summary) -> Problem | None:

@@ -13,10 +13,9 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, R
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.heartbeat import check_not_dropped
-from ycsbpy.tables.lifecycle.factory import make_data_lifecycle, open_table
+from ycsbpy.tables.lifecycle.factory import adapt, open_table
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_possibly_lost_record_ranges
-from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import RECORD_SAMPLE_SIZE, estimate_missing_fraction, records_exist
 from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
 from ycsbpy.tables.state import LoadStatus, read_table_state
@@ -69,7 +68,7 @@ async def check_expected_records_exist(
                         )
                     )
             scans = job.expects_all_records_to_exist and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
-            if scans or has_deletes(job.workload):
+            if scans or adapt(job.workload).deletes_oldest_records:
                 await _check_record_sample(job, report, driver, records)
 
 
@@ -105,7 +104,7 @@ async def _check_load_state(
     them empty, so they check only the saved load progress.
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
-    if inspect_tables and (changes := make_data_lifecycle(job.workload).schema_change_warning(table)):
+    if inspect_tables and (changes := adapt(job.workload).schema_change_warning(table)):
         report(make_problem(ProblemKind.SCHEMA_CHANGED, changes))
     state = await read_table_state(table, job.config, records, inspect_tables=inspect_tables)
     if state.status is LoadStatus.CREATED_BY_SOMEONE_ELSE:
@@ -164,7 +163,7 @@ async def _warn_if_failover_lost_records(
 
     ``ycsbpy verify data`` skips this check, because it reads every record anyway.
     """
-    if job.needs_existing_data or database_may_evict_records(job.config) or has_deletes(job.workload):
+    if job.needs_existing_data or database_may_evict_records(job.config) or adapt(job.workload).deletes_oldest_records:
         return
     if table.dataset_manifest is not None and table.dataset_manifest.ttl:
         return
@@ -226,7 +225,7 @@ async def _report_table_never_loaded(job: ReadOnlyJobView, report: ProblemCallba
     """Report that the table has no recorded load: as an error if it is empty, and otherwise as a warning. A run on an
     unloaded table would look misleadingly fast."""
     is_empty = await table.is_empty()
-    text = make_data_lifecycle(job.workload).message_for_unloaded_table(table, is_empty=is_empty)
+    text = adapt(job.workload).message_for_unloaded_table(table, is_empty=is_empty)
     _report_or_raise(
         job,
         report,
@@ -244,7 +243,7 @@ async def _check_key_hashing_matches(
     each kind are read.
     """
     first = records[:3]
-    if job.is_workload_user_supplied or await estimate_missing_fraction(driver, job.workload, first[1:] or first) != 1:
+    if not job.can_remake_workload or await estimate_missing_fraction(driver, job.workload, first[1:] or first) != 1:
         return  # record 0 has the same key in both
     profile, tool = ("ycsb", "YCSB") if job.config.text("profile") == "go-ycsb" else ("go-ycsb", "go-ycsb")
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)

@@ -1,32 +1,45 @@
-"""Selects the class that creates, loads and drops a workload's data. The class for scenario scripts is imported only
-when it is needed."""
+"""Chooses the adapter of a workload. Those of scenarios and traces are imported only when they are needed."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config import Config
 from ycsbpy.scenario.load_config import DataLoadingConfig
+from ycsbpy.tables.lifecycle.adapter import WorkloadAdapter
 from ycsbpy.tables.lifecycle.base import DataLifecycle
+from ycsbpy.tables.lifecycle.records import RecordsAdapter
+from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
+    from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 
-def make_data_lifecycle(source: Workload | Config) -> DataLifecycle:
-    """Return the object that creates, loads, checks and drops the data of a workload. ``source`` is the workload or its
-    configuration."""
-    config = source if isinstance(source, Config) else getattr(source, "config", None)
-    if not isinstance(config, DataLoadingConfig):
-        return DataLifecycle()
+def adapt(workload: Workload, *, is_ready_made: bool = False) -> WorkloadAdapter:
+    """Return the adapter for the workload's kind. ``is_ready_made`` says that it was passed as an object."""
+    if isinstance(workload, CoreWorkload):
+        return RecordsAdapter(workload, is_ready_made=is_ready_made)
+    if isinstance(getattr(workload, "config", None), DataLoadingConfig):
+        from ycsbpy.scenario.workload import ScenarioWorkload
+        from ycsbpy.tables.lifecycle.scenario import ScenarioAdapter
 
-    from ycsbpy.scenario.workload import ScenarioWorkload
-    from ycsbpy.tables.lifecycle.scenario import ScenarioDataLifecycle
+        if isinstance(workload, ScenarioWorkload):
+            return ScenarioAdapter(workload)
+    elif is_defined_by_ycsbpy(type(workload)):
+        from ycsbpy.tables.lifecycle.trace import TraceAdapter
+        from ycsbpy.workload.trace import ReplayWorkload
 
-    workload = config.make_workload(0) if source is config else source
-    return ScenarioDataLifecycle(workload) if isinstance(workload, ScenarioWorkload) else DataLifecycle()
+        if isinstance(workload, ReplayWorkload):
+            return TraceAdapter(workload)
+    return WorkloadAdapter(workload, is_ready_made=is_ready_made)
+
+
+def make_data_lifecycle(config: Config) -> DataLifecycle:
+    """Return the object that opens, examines and drops the tables of the configured workload."""
+    return adapt(config.make_workload(0)) if isinstance(config, DataLoadingConfig) else DataLifecycle()
 
 
 def open_table(driver: DriverBase, config: Config, name: str = "") -> BenchmarkTable | None:

@@ -18,7 +18,6 @@ from ycsbpy.tables.metadata.manifest import CLAIM_METADATA_KEY, Manifest
 from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
 from ycsbpy.tables.records.sample import sample_table
 from ycsbpy.workload.base import Fields
-from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
@@ -53,7 +52,9 @@ async def claim_table(table: BenchmarkTable) -> None:
         await table.write_metadata(CLAIM_METADATA_KEY, json.dumps(claim))
 
 
-async def examine_table(job: ReadOnlyJobView, table: BenchmarkTable, report: ProblemCallback) -> TableSample:
+async def examine_table(
+    job: ReadOnlyJobView, table: BenchmarkTable, report: ProblemCallback, *, writes_ycsb_rows: bool
+) -> TableSample:
     """Sample a table before a load, and set its ``has_only_benchmark_keys``.
 
     Raises ``UsageError`` if no benchmark has taken the table, and it has rows that no benchmark wrote.
@@ -62,7 +63,7 @@ async def examine_table(job: ReadOnlyJobView, table: BenchmarkTable, report: Pro
     if not sample.is_empty and not is_claimed(table):
         await table.refresh_metadata()  # another shard may have begun since
     table.has_only_benchmark_keys = sample.is_empty or was_empty_before_first_load(table)
-    if is_claimed(table) or _may_take_first_shard_for_application(job, table):
+    if is_claimed(table) or (not writes_ycsb_rows and _is_later_shard_without_metadata(job, table)):
         return sample
     if reason := await describe_foreign_row(table, job.config, job.workload, sample):
         danger = f"{table} has data that no benchmark is known to have written, and a load could replace them: {reason}"
@@ -70,10 +71,9 @@ async def examine_table(job: ReadOnlyJobView, table: BenchmarkTable, report: Pro
     return sample
 
 
-def _may_take_first_shard_for_application(job: ReadOnlyJobView, table: BenchmarkTable) -> bool:
-    """Return whether this is a later shard that has neither metadata nor YCSB's fields to know the others' rows by."""
-    writes_ycsb_rows = isinstance(job.workload, CoreWorkload) and is_defined_by_ycsbpy(job.workload.draw)
-    return job.settings.shard.index > 0 and not table.uses_metadata and not writes_ycsb_rows
+def _is_later_shard_without_metadata(job: ReadOnlyJobView, table: BenchmarkTable) -> bool:
+    """Return whether this is a later shard, which can know the other shards' rows only by YCSB's fields."""
+    return job.settings.shard.index > 0 and not table.uses_metadata
 
 
 async def describe_foreign_row(

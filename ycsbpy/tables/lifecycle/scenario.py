@@ -13,6 +13,7 @@ from ycsbpy.drivers.catalog import TableSample
 from ycsbpy.drivers.registry import DATABASE_TIKV, database_of, driver_class
 from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
+from ycsbpy.ops import Phase
 from ycsbpy.scenario.after_load import run_post_load_hooks
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.scenario.config import ScenarioConfig
@@ -23,9 +24,10 @@ from ycsbpy.scenario.table_size import with_detected_table_size
 from ycsbpy.scenario.traits import (
     auto_overridden_setting_names,
     hint_on_using_other_tables,
+    param_selecting_existing_tables,
     primary_key_bounds_by_table,
 )
-from ycsbpy.tables.lifecycle.base import DataLifecycle
+from ycsbpy.tables.lifecycle.adapter import WorkloadAdapter
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY, MANIFEST_METADATA_KEY
 from ycsbpy.tables.progress.checkpoints import checkpoint_values
@@ -59,6 +61,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.database import Database, JobToValidate
     from ycsbpy.drivers.scenario_tables import DestructiveStatementGuard
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.job_view import BroadcastToWorkersFunction, ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
@@ -71,17 +74,26 @@ _METADATA_UPDATE_TIMEOUT_S = 60.0
 keys."""
 
 
-class ScenarioDataLifecycle(DataLifecycle):
+class ScenarioAdapter(WorkloadAdapter):
+    workload: ScenarioWorkload
     are_record_keys_unknown = True
     _post_load_ddl_validator: DestructiveStatementGuard | None = None
 
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
-        self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
+        super().__init__(workload)
+        self._scenario, self._config = workload.scenario, workload.config
+        self.asks_only_for_loaded_rows = workload.samples_loaded_rows
         self.tables_listed_in_script = workload.tables
         self.runs_custom_ddl = bool(self._scenario.schema_steps) or self._config.has_after_load_hooks
         if isinstance(workload, ScenarioDataLoader) and workload.config.loads_data_in_stages:
             self.multi_step_loader = workload
+
+    def workload_for_preload(self) -> ScenarioWorkload:
+        return replace(self._config, is_load_command=True).make_workload(self.workload.seed)
+
+    def list_parameters(self, config: Config) -> Mapping[str, list[str]]:
+        return self._config.list_load_and_unused_params()
 
     def add_workload_info_to_job_plan(self, intent: JobToValidate) -> JobToValidate:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
@@ -92,10 +104,12 @@ class ScenarioDataLifecycle(DataLifecycle):
             transaction_option_values=transactions,
         )
 
-    def check_database_supports_workload(self, database: Database, intent: JobToValidate) -> None:
+    def check_driver_supports_workload(self, driver: DriverBase, intent: JobToValidate) -> None:
+        self.workload.reject_incompatible_driver(driver)
+        database = database_of(driver)
         may_lack_calls = database.keeps_data and not database.needs_tikv
         if may_lack_calls and (intent.loads_records or "keys" not in database.supported_query_apis):
-            self._workload.check_database_supports_loader()
+            self.workload.check_database_supports_loader()
 
     def compatibility_warnings(self, name: str, database: Database) -> Iterable[str]:
         return scenario_warnings(self._scenario, self._config, name, database)
@@ -108,7 +122,7 @@ class ScenarioDataLifecycle(DataLifecycle):
         )
 
     def max_primary_key_by_table(self) -> Mapping[str, Sequence[int]]:
-        return primary_key_bounds_by_table(self._config) if self._workload.needs_load else {}
+        return primary_key_bounds_by_table(self._config) if self.workload.needs_load else {}
 
     def open_table(self, driver: DriverBase, config: Config, name: str = "") -> BenchmarkTable | None:
         """Return a ``BenchmarkTable`` object for checking and dropping a scenario script's data.
@@ -120,10 +134,10 @@ class ScenarioDataLifecycle(DataLifecycle):
         if table is None or not database.has_scenario_tables:
             return table
         uses_metadata = table.uses_metadata
-        table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
+        table.uses_metadata &= self.workload.needs_load  # without a load, the database may be an application's
         manager = database.create_table_manager()
         inventory = ScenarioDbObjectInventory(
-            driver, table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata
+            driver, table.catalog, manager, table.name, self.workload, uses_metadata=uses_metadata
         )
         has_keys = "keys" in database.supported_query_apis and not self.tables_listed_in_script
         kind = ScenarioKeyValueTable if has_keys else ScenarioTableGroup
@@ -229,9 +243,9 @@ class ScenarioDataLifecycle(DataLifecycle):
     ) -> None:
         """Create the benchmark's tables. In a multi-process load, the first process creates them while the others
         wait."""
-        schema, catalog = partial(self._workload.create_schema, driver, notify), _get_scenario_table_group(table)
-        if isinstance(catalog, ScenarioKeyValueTable) and self._workload.is_loaded_via_key_value_api:
-            await catalog.table_manager.create_key_value_table(self._workload.table)
+        schema, catalog = partial(self.workload.create_schema, driver, notify), _get_scenario_table_group(table)
+        if isinstance(catalog, ScenarioKeyValueTable) and self.workload.is_loaded_via_key_value_api:
+            await catalog.table_manager.create_key_value_table(self.workload.table)
         if table is not None and catalog is None and self._scenario.schema_steps:  # it writes before the manifest
             from ycsbpy.tables.lifecycle.ownership import claim_table
 
@@ -250,8 +264,8 @@ class ScenarioDataLifecycle(DataLifecycle):
     def make_checkpointer(self, job: ReadOnlyJobView, table: BenchmarkTable) -> Checkpointer:
         if self.multi_step_loader is not None:
             return MultiStepLoadCheckpointer(table, self.multi_step_loader)
-        assert isinstance(self._workload, ScenarioDataLoader)
-        return ScenarioCheckpointer(table, self._workload)
+        assert isinstance(self.workload, ScenarioDataLoader)
+        return ScenarioCheckpointer(table, self.workload)
 
     async def finish_load(
         self, driver: DriverBase, table: BenchmarkTable | None, notify: Callable[[str], None]
@@ -306,9 +320,9 @@ class ScenarioDataLifecycle(DataLifecycle):
             _get_scenario_table_group(table),
             self._scenario._before_run_hooks_that_write,  # noqa: SLF001
         )
-        if table is not None and catalog is None and job.may_write and not self._workload.needs_load:
+        if table is not None and catalog is None and job.may_write and not self.workload.needs_load:
             await _claim_table_if_empty(table)
-        if catalog is not None and shard.index == 0 and not self._workload.needs_load:
+        if catalog is not None and shard.index == 0 and not self.workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.remember_absent_tables()
         created = (
@@ -367,7 +381,7 @@ class ScenarioDataLifecycle(DataLifecycle):
                     results[step.name] = result if step.name in wanted else None
         if broadcast is not None and (results := await broadcast(results)) is None:
             raise RunError("the first worker has ended during before_run")
-        self._workload._before_run_results.update(results)  # noqa: SLF001  ours
+        self.workload._before_run_results.update(results)  # noqa: SLF001  ours
 
     async def _require_scenario_owns_tables(self, table: BenchmarkTable, hook_name: str) -> None:
         """Keep a ``before_run`` hook from writing to tables that the scenario did not create.
@@ -402,8 +416,8 @@ class ScenarioDataLifecycle(DataLifecycle):
                 await save_whether_tables_are_empty(table)
                 if table.is_lost and MANIFEST_METADATA_KEY in table.last_known_metadata:
                     await _mark_table_as_damaged(table)
-                if isinstance(self._workload, ScenarioDataLoader):
-                    await self._workload.compact_progress_log()
+                if isinstance(self.workload, ScenarioDataLoader):
+                    await self.workload.compact_progress_log()
 
     def message_for_unloaded_table(self, table: BenchmarkTable, *, is_empty: bool) -> str:
         if _get_scenario_table_group(table) is not None and not is_empty:
@@ -411,6 +425,31 @@ class ScenarioDataLifecycle(DataLifecycle):
         if self.tables_listed_in_script:
             return "this scenario's tables are empty or missing"
         return super().message_for_unloaded_table(table, is_empty=is_empty)
+
+    @property
+    def records_left(self) -> tuple[int, ...]:
+        return self.workload.records_left
+
+    def must_find_rows(self, config: Config, table: BenchmarkTable | None) -> bool:
+        """Return whether the scenario's missing rows count. Another tool's tables can have gaps."""
+        shrinking = self._scenario._traits.operations_that_delete_rows  # noqa: SLF001  ours
+        if any(name in shrinking for name in self.workload.operation_names(Phase.RUN)):
+            return False
+        if config.value("allowmisses") is not None:
+            return True
+        lacks_load = table is not None and table.uses_metadata and table.dataset_manifest is None
+        return self.workload.needs_load and not (lacks_load or param_selecting_existing_tables(self._scenario, config))
+
+    async def has_loaded_nothing(self, table: BenchmarkTable | None, summary: Summary) -> bool:
+        calls = summary.calls.values()
+        if not 0 < summary.accounting.ok == summary.accounting.planned or any(one.bytes_written for one in calls):
+            return False
+        if all(one.calls <= one.transactions for one in calls):  # a commit counts as a call
+            if self.runs_custom_ddl:  # it only creates tables, such as a queue's
+                return False
+        elif any(one.statements and not one.key_calls for one in calls) and not self.tables_listed_in_script:
+            return False  # its statements may have filled any table
+        return table is None or await table.is_empty()
 
     async def format_loaded_table_names(self, table: BenchmarkTable) -> str:
         catalog, found = (
@@ -482,7 +521,7 @@ class ScenarioDataLifecycle(DataLifecycle):
         """
         if table.dataset_manifest is not None:
             return table.dataset_manifest.matches_workload(self._config)
-        return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
+        return bool(self._scenario._drop_steps) and not self.workload.needs_load and not await table.is_empty()  # noqa: SLF001
 
 
 async def _claim_table_if_empty(table: BenchmarkTable) -> None:

@@ -34,7 +34,6 @@ from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.records.failover_watch import FailoverWatch
 from ycsbpy.tables.records.lookup import estimate_missing_fraction, first_unused_record, records_exist
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -259,10 +258,6 @@ class Checkpointer(NullObserver):
 
     async def _find_end_of_records(self, start: int) -> int:
         """Return the number after the table's last record, or ``start`` if no such record is found from there on."""
-        driver = cast("Driver | SyncDriver", self._table.driver)
-        with suppress(ClusterError):
-            if isinstance(self._workload, CoreWorkload) and all(await records_exist(driver, self._workload, [start])):
-                return await first_unused_record(driver, self._workload, start)
         return start
 
     async def _find_missing_fraction(self, records: range) -> float | None:
@@ -270,12 +265,11 @@ class Checkpointer(NullObserver):
         if not records:
             return None
         with suppress(ClusterError):
-            fraction = None
-            if isinstance(self._workload, CoreWorkload):  # a user's class may have no keys beyond its own records
-                driver = cast("Driver | SyncDriver", self._table.driver)
-                fraction = await estimate_missing_fraction(driver, self._workload, records)
-            return float(await self._table.is_empty()) if fraction is None else fraction
+            return await self._estimate_missing_fraction(records)
         return None
+
+    async def _estimate_missing_fraction(self, records: range) -> float:
+        return float(await self._table.is_empty())  # a user's class may have no keys beyond its own records
 
     def _start_of_loaded_range(self, parts: dict[str, ShardLoadRange | None]) -> int:
         """Return the record number at which this data load began. For a resumed load, return where the original load
@@ -393,6 +387,22 @@ class Checkpointer(NullObserver):
         await self._table.delete_metadata(
             *(name for name, part in earlier.items() if part.end == own.end and part.next > record)
         )
+
+
+class RecordCheckpointer(Checkpointer):
+    """Stores the checkpoints of a load of YCSB's records, any of which can be looked up by its number."""
+
+    async def _find_end_of_records(self, start: int) -> int:
+        driver = cast("Driver | SyncDriver", self._table.driver)
+        with suppress(ClusterError):
+            if all(await records_exist(driver, self._workload, [start])):
+                return await first_unused_record(driver, self._workload, start)
+        return start
+
+    async def _estimate_missing_fraction(self, records: range) -> float:
+        driver = cast("Driver | SyncDriver", self._table.driver)
+        fraction = await estimate_missing_fraction(driver, self._workload, records)
+        return await super()._estimate_missing_fraction(records) if fraction is None else fraction
 
 
 def _checkpoints_of_deleted_records(parts: Mapping[str, ShardLoadRange | None], missing: range) -> list[str]:

@@ -36,7 +36,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.job_view import ReadOnlyJobView
     from ycsbpy.tables.table import BenchmarkTable
-    from ycsbpy.workload.base import Workload
 
 DELETED_RANGES_FORMAT = VersionedFormat("note of deletes", version_key="format")
 
@@ -47,11 +46,9 @@ _MAX_IN_FLIGHT_DELETES = 4096
 _DELETE_VERIFICATION_TIMEOUT_S = 2.0
 
 
-def has_deletes(workload: Workload) -> bool:
+def has_deletes(workload: CoreWorkload) -> bool:
     """Return whether a run of this workload deletes the oldest records."""
-    if not isinstance(workload, CoreWorkload) or workload.native_source is None:
-        return False
-    return workload.settings.proportions[OpKind.DELETE] > 0
+    return workload.native_source is not None and workload.settings.proportions[OpKind.DELETE] > 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,15 +262,10 @@ async def record_untracked_deletes(table: BenchmarkTable) -> None:
 
 @asynccontextmanager
 async def track_deletes(
-    job: ReadOnlyJobView, driver: Driver | SyncDriver, table: BenchmarkTable, workload: Workload
+    job: ReadOnlyJobView, driver: Driver | SyncDriver, table: BenchmarkTable, workload: CoreWorkload
 ) -> AsyncIterator[None]:
     """Record the run's deletes in the table's metadata once a second, for the duration of the context."""
-    if (
-        job.command != "run"
-        or not isinstance(workload, CoreWorkload)
-        or not has_deletes(workload)
-        or not table.uses_metadata
-    ):
+    if job.command != "run" or not has_deletes(workload) or not table.uses_metadata:
         yield
         return
     before = await read_deleted_ranges(driver, table, workload)

@@ -17,7 +17,7 @@ from ycsbpy.tables.heartbeat import HEARTBEAT_TIMEOUT_S
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX
 from ycsbpy.tables.metadata.manifest import INGESTED_RANGES_METADATA_KEY
 from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
-from ycsbpy.tables.progress.checkpoints import Checkpointer, read_checkpoints
+from ycsbpy.tables.progress.checkpoints import RecordCheckpointer, read_checkpoints
 from ycsbpy.tables.records.failover_watch import FailoverWatch
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ class IngestedRanges:
         return json.dumps({**_FORMAT.version_field, "ranges": self.ranges, "records": self.records, **suspect})
 
 
-class IngestCheckpointer(Checkpointer):
+class IngestCheckpointer(RecordCheckpointer):
     """Stores the finished key ranges together with each checkpoint."""
 
     is_ingest = True

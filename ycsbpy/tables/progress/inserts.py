@@ -305,15 +305,10 @@ def _has_inserts(workload: CoreWorkload) -> bool:
 
 @asynccontextmanager
 async def track_inserts(
-    job: ReadOnlyJobView, driver: Driver | SyncDriver, table: BenchmarkTable, workload: Workload
+    job: ReadOnlyJobView, driver: Driver | SyncDriver, table: BenchmarkTable, workload: CoreWorkload
 ) -> AsyncIterator[None]:
     """Record the run's unacknowledged inserts in the metadata once a second, for the duration of the context."""
-    if (
-        job.command != "run"
-        or not isinstance(workload, CoreWorkload)
-        or not _has_inserts(workload)
-        or not table.uses_metadata
-    ):
+    if job.command != "run" or not _has_inserts(workload) or not table.uses_metadata:
         yield
         return
     numbering = get_insert_tracker(workload).numbering

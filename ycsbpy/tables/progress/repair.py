@@ -8,14 +8,12 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.settings import database_may_evict_records
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.ops import Phase
-from ycsbpy.tables.progress.deletes import read_deleted_ranges
 from ycsbpy.tables.records.lost_records import (
     AcknowledgedRecords,
     DataLossScanner,
     can_map_record_number_to_key,
     intact_records_needed_to_end_scan,
 )
-from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -26,7 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.records.lost_records import LostRecords
-    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
 
@@ -51,29 +48,18 @@ def can_detect_lost_records(config: Config, workload: Workload) -> bool:
     )
 
 
-async def undeleted_ranges(
-    driver: Driver | SyncDriver, table: BenchmarkTable, workload: Workload, records: range
-) -> list[range]:
-    """Return the subranges of ``records`` that no run has deleted."""
-    if not records or not isinstance(workload, CoreWorkload):
-        return [records]
-    return (await read_deleted_ranges(driver, table, workload)).undeleted_subranges(records)
-
-
 async def plan_repair(
     job: ReadOnlyJobView,
     driver: Driver | SyncDriver,
-    table: BenchmarkTable,
     checkpointer: Checkpointer,
+    kept: list[range],
     notify: Callable[[str], None],
 ) -> RepairPlan | None:
     """Find the records that this shard loaded but the database has lost, and plan small loads that rewrite them.
 
-    Return ``None`` if no loss is found. Raises ``ClusterError`` if reads fail.
+    ``kept`` are those that no run has deleted. Return ``None`` if no loss is found. Raises ``ClusterError`` if reads
+    fail.
     """
-    if not can_detect_lost_records(job.config, job.workload):
-        return None
-    kept = await undeleted_ranges(driver, table, job.workload, checkpointer.previously_loaded)
     search = DataLossScanner(
         driver,
         job.workload,

@@ -5,11 +5,11 @@ from __future__ import annotations
 import math
 from collections import deque
 from time import monotonic
-from typing import TYPE_CHECKING, TypeGuard
+from typing import TYPE_CHECKING
 
 from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
 from ycsbpy.tables.records.lost_records import can_map_record_number_to_key
-from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.core import source_with_load_results
 
 if TYPE_CHECKING:
     from ycsbpy.measure.windows import Window
@@ -90,29 +90,17 @@ class FailoverWatch:
         return self._stalled_earlier or monotonic() > self._last_window_s + self._heartbeat_timeout_s
 
     def _first_record_not_yet_inserted(self) -> int:
-        workload = self._workload
-        ended = (
-            workload.source.finished_load_insert_count
-            if _can_list_failed_inserts(workload)
-            else workload.loaded_operations()
-        )
+        source = source_with_load_results(self._workload)
+        ended = self._workload.loaded_operations() if source is None else source.finished_load_insert_count
         return min(self._part.end, self._part.record_at_offset(ended))
 
     def inserted_record_ranges(self) -> list[range]:
         """Return the ranges of record numbers that this process has inserted successfully."""
         part, workload = self._part, self._workload
         edges = [0, workload.loaded_operations()]
-        if _can_list_failed_inserts(workload):
-            ended = workload.source.finished_load_insert_count
-            failed = workload.source.failed_load_inserts(0, ended)
+        if (source := source_with_load_results(workload)) is not None:
+            ended = source.finished_load_insert_count
+            failed = source.failed_load_inserts(0, ended)
             edges = [0, *(edge for run in failed for edge in (run.start, run.stop)), ended]
         records = [min(part.end, part.record_at_offset(edge)) for edge in edges]
         return [range(start, stop) for start, stop in zip(records[::2], records[1::2], strict=True)]
-
-
-def _can_list_failed_inserts(workload: Workload) -> TypeGuard[CoreWorkload]:
-    """Return whether the workload can list exactly which inserts of a load have failed.
-
-    The core workload can. Other workloads report only one position, below which all inserts have succeeded.
-    """
-    return isinstance(workload, CoreWorkload) and type(workload).loaded_operations is CoreWorkload.loaded_operations

@@ -25,7 +25,7 @@ from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import run_in_thread_until_done
-from ycsbpy.workload.core import CoreWorkload, get_insert_tracker, possibly_missing_records
+from ycsbpy.workload.core import known_end_of_records, possibly_missing_records
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.registry import make_workload
 
@@ -69,11 +69,7 @@ async def first_unused_record(
     # a stub server for tests returns every key, so the search would never end
     if can_look_up and await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):
         return start
-    free = start
-    if isinstance(workload, CoreWorkload):
-        results = get_insert_tracker(workload)
-        results.update_from_finished_inserts()
-        free = max(start, results.end)
+    free = max(start, known_end_of_records(workload))
     if not can_look_up:
         return free
     offsets = [ahead for ahead in PROBE_OFFSETS_PAST_LAST_RECORD if ahead < max(room, MAX_CONSECUTIVE_MISSING_RECORDS)]
