@@ -1,4 +1,4 @@
-"""What commands such as ``drop`` and ``sweep`` do with a workload's tables, without creating the workload."""
+"""What commands such as ``drop`` and ``sweep`` do with a workload's tables, without a job."""
 
 from __future__ import annotations
 
@@ -20,8 +20,9 @@ if TYPE_CHECKING:
 
 
 class DataLifecycle:
-    """Opens, examines and drops a workload's tables. It is the part of ``WorkloadAdapter`` that needs only the
-    configuration. The defaults are for workloads with a single table.
+    """Opens, examines and drops a workload's tables.
+
+    This is the part of ``WorkloadAdapter`` that needs only the configuration. The defaults are for a single table.
     """
 
     tables_listed_in_script: Sequence[str] = ()
