@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.properties import MAX_PRE_SPLIT_REGIONS
 from ycsbpy.databases.mysql.table_design import NONCLUSTERED_KEY_LABEL
 from ycsbpy.errors import ClusterError, NotSupportedError
-from ycsbpy.jobs.offline_checks import to_job_to_validate
 from ycsbpy.wording import format_count
 from ycsbpy.workload.region_boundaries import (
     DEFAULT_STORE_COUNT,
@@ -55,7 +54,7 @@ class _Region(NamedTuple):
 
 def check_job_supports_pre_split(job: Job) -> None:
     """Raise ``NotSupportedError`` for a workload whose table cannot be split."""
-    if not to_job_to_validate(job, lambda _: None, is_new=False).is_scenario:
+    if not job.adapter.are_record_keys_unknown:
         check_supports_presplit(job.workload)
         return
     if not (tables := job.adapter.max_primary_key_by_table()):

@@ -93,7 +93,8 @@ class ScenarioAdapter(WorkloadAdapter):
         return replace(self._config, is_load_command=True).make_workload(self.workload.seed)
 
     def list_parameters(self, config: Config) -> Mapping[str, list[str]]:
-        return self._config.list_load_and_unused_params()
+        assert isinstance(config, ScenarioConfig)
+        return config.list_load_and_unused_params()
 
     def add_workload_info_to_job_plan(self, intent: JobToValidate) -> JobToValidate:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
