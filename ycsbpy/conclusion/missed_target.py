@@ -11,7 +11,7 @@ from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
 from ycsbpy.measure.facts import facts_of, has_observed
 from ycsbpy.measure.outages.stalls import find_stalls, stall_warning, total_stall_ns
 from ycsbpy.measure.problems import Problem, ProblemCause, ProblemKind, make_problem
-from ycsbpy.measure.target_rate.target_lag import lag_behind_target_ns
+from ycsbpy.measure.summary import lag_behind_target_ns
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import (

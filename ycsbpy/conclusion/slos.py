@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.facts import facts_of, with_facts
-from ycsbpy.measure.target_rate.target_lag import has_missed_target
+from ycsbpy.measure.summary import has_missed_target
 from ycsbpy.measure.window_index import get_time_series_cache
 from ycsbpy.wording import format_latency, format_seconds
 

@@ -20,7 +20,7 @@ from ycsbpy.measure.client_cpu import advice_for_cpu_bound_client, is_client_bou
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.measure.target_rate.target_lag import has_missed_target
+from ycsbpy.measure.summary import has_missed_target
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import diagnose_too_few_clients
 from ycsbpy.wording import format_count, format_latency

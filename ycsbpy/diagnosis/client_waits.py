@@ -16,7 +16,7 @@ from ycsbpy.measure.count_types import ClientLoad
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.measure.target_rate.target_lag import has_missed_target
+from ycsbpy.measure.summary import has_missed_target
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

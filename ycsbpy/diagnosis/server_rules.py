@@ -25,7 +25,7 @@ from ycsbpy.measure.diagnosis import (
 )
 from ycsbpy.measure.outages.stalls import has_outage
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE
-from ycsbpy.measure.target_rate.target_lag import has_missed_target
+from ycsbpy.measure.summary import has_missed_target
 from ycsbpy.measure.waits import WAIT_CATEGORY_BY_ACTIVITY
 from ycsbpy.wording import format_count, format_latency
 

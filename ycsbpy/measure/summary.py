@@ -649,3 +649,13 @@ def _metric_columns(
         latencies = dict.fromkeys(latencies, math.nan)
     rate = series.count / seconds if seconds > 0 else 0.0
     return {"count": series.count, "rate": rate, **{f"{name}_ms": ns / 1e6 for name, ns in latencies.items()}}
+
+
+def has_missed_target(summary: Summary) -> bool:
+    """Whether a phase has fallen behind its target rate."""
+    return lag_behind_target_ns(summary) > 0
+
+
+def lag_behind_target_ns(summary: Summary) -> float:
+    lag = summary._target_lag(counts_failures=True)  # noqa: SLF001  ours
+    return lag.late_ns if lag is not None and lag.is_missed and TOTAL in summary.series else 0

@@ -16,59 +16,28 @@ A row that may not overtake starts a new buffer. ``ext/bindings/sql_rows.pxi`` i
 from __future__ import annotations
 
 import copy
-import re
 import sys
 from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.channels import InsertBuffer, PerStatementStats, Rows
 from ycsbpy.databases.sql.multi_row_statements import MergeableInsert, parse_mergeable_insert
 from ycsbpy.databases.sql.sessions import SqlTransaction
 from ycsbpy.databases.sql.statements.builder import StatementBuilder
+from ycsbpy.databases.sql.statements.insert_targets import inspect_mysql_table, inspect_postgres_table
 from ycsbpy.databases.sql.statements.values import TextEncodedValue
 from ycsbpy.drivers.sessions import StatementError
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Sequence
+    from collections.abc import Awaitable, Sequence
 
     from ycsbpy._native.channels import SqlStatement
     from ycsbpy.databases.sql.sessions import SqlSession
 
-    Query = Callable[..., Awaitable[Sequence[tuple[Any, ...]]]]
-    """A function that runs an SQL text with parameters, and returns the rows."""
-
 _MAX_BUFFERED_BYTES = 4 << 20
 """The maximum size of the buffered rows. This limits the memory use of the client and of the server's parser."""
 _BYTES_PER_NUMERIC_VALUE = 8
-
-_PG_CAN_REORDER_INSERTS_QUERY = """SELECT oid::text FROM pg_class
-    WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity
-    AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = pg_class.oid AND NOT tgisinternal)
-    AND NOT EXISTS (SELECT FROM pg_attrdef WHERE adrelid = pg_class.oid AND (
-        pg_get_expr(adbin, adrelid) ~ 'currval|lastval' OR EXISTS (
-            SELECT FROM pg_depend JOIN pg_proc ON pg_proc.oid = refobjid AND refclassid = 'pg_proc'::regclass
-            WHERE classid = 'pg_attrdef'::regclass AND objid = pg_attrdef.oid AND provolatile <> 'i' AND probin IS NULL
-        )))"""
-"""The query that returns a table's OID if inserts into the table can safely be reordered. It returns no row if:
-
-- the table has triggers, rules or row security; or
-- a column's DEFAULT may depend on earlier inserts, as with ``currval`` or a user-defined function. Immutable functions
-  and C functions count as safe.
-"""
-_POSTGRES_REFERENCED_TABLES_QUERY = (
-    "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
-)
-_POSTGRES_COLUMNS_QUERY = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
-    WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
-_MYSQL_TARGET_QUERY = """SELECT referenced_table_name FROM information_schema.key_column_usage
-    WHERE table_schema = $1 AND table_name = $2 AND referenced_table_name IS NOT NULL
-    UNION ALL SELECT NULL FROM information_schema.tables
-    WHERE table_schema = $1 AND table_name = $2 AND table_type = 'BASE TABLE' AND NOT EXISTS (
-        SELECT 1 FROM information_schema.triggers WHERE event_object_schema = $1 AND event_object_table = $2
-    ) AND NOT EXISTS (SELECT 1 FROM information_schema.columns
-        WHERE table_schema = $1 AND table_name = $2 AND column_default LIKE '%lastval(%')"""
-"""The query that lists the tables which a table references, and a NULL if its inserts can safely be reordered."""
 
 
 class LoadBatchTransaction(SqlTransaction):
@@ -167,7 +136,7 @@ class LoadBatchTransaction(SqlTransaction):
             insert.single_row_statement.sql_text_rewriter,
         )
         if table not in targets:
-            find = _inspect_mysql_table if self.session_factory.dialect.syntax.is_mysql else _inspect_postgres_table
+            find = inspect_mysql_table if self.session_factory.dialect.syntax.is_mysql else inspect_postgres_table
             targets[table] = await find(self._run_internal_query, table)
         if shapes is not None and any(value is None or isinstance(value, datetime) for value in values):
             lookup = shapes.fetch_column_types()  # the literal of a time with a zone depends on its column
@@ -208,59 +177,3 @@ def _copy_if_mutable(value: object) -> object:
     if isinstance(value, bytearray | memoryview):
         return bytes(value)
     return copy.deepcopy(value) if isinstance(value, dict | list | tuple) else value
-
-
-class TargetColumn(NamedTuple):
-    name: str
-    type: str
-    is_always_generated: bool
-
-
-class InsertTarget(NamedTuple):
-    """The columns and foreign keys of a table whose inserts can safely be reordered and merged.
-
-    This excludes views, and tables with triggers, rules or column defaults that read data.
-    """
-
-    table: str
-    """A canonical table identifier, independent of how the name is spelled."""
-    referenced_tables: frozenset[str]
-    """The tables that this table's foreign keys reference."""
-    columns: Sequence[TargetColumn] = ()
-    """The table's columns; empty unless the server supports ``COPY``."""
-
-
-async def _inspect_postgres_table(query: Query, name: str) -> InsertTarget | None:
-    """Fetch a PostgreSQL table's columns and foreign keys, so that a bulk load can use ``COPY`` and insert parent rows
-    first.
-
-    Return ``None`` in two cases:
-
-    - Inserts into the table may have side effects, such as triggers.
-    - The server is another product, such as CockroachDB. The catalog queries might fail there, which would abort the
-      load's transaction.
-    """
-    [(version,)] = await query("SELECT version()")
-    if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
-        return None
-    for (table,) in await query(_PG_CAN_REORDER_INSERTS_QUERY, name):
-        parents = frozenset(parent for (parent,) in await query(_POSTGRES_REFERENCED_TABLES_QUERY, table))
-        columns = [TargetColumn(*row) for row in await query(_POSTGRES_COLUMNS_QUERY, table)]
-        return InsertTarget(table, parents, columns)
-    return None
-
-
-async def _inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
-    """Fetch the tables that a MySQL table's foreign keys reference, so that a load can insert parent rows first. Return
-    ``None`` if inserts may have side effects, such as triggers.
-
-    The names are in lower case and have no database prefix. So ``a.t`` and ``b.t`` count as one table, which at worst
-    slows the load.
-    """
-    *given_schema, table = (part.strip('"`') for part in name.split("."))
-    sql = _MYSQL_TARGET_QUERY if given_schema else _MYSQL_TARGET_QUERY.replace("$1", "DATABASE()").replace("$2", "$1")
-    parents = [parent for (parent,) in await query(sql, *given_schema[:1], table)]
-    if None not in parents:
-        return None
-    names = (parent.decode() if isinstance(parent, bytes) else parent for parent in parents if parent)
-    return InsertTarget(table.lower(), frozenset(map(str.lower, names)))

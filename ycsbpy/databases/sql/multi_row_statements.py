@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import InsertBatch, PerStatementStats
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.merged_inserts import InsertTarget, TargetColumn
+    from ycsbpy.databases.sql.statements.insert_targets import InsertTarget, TargetColumn
 
     CopyEncoders = dict[type, Callable[[Any], str | bytes | None]]
     """Maps each Python type to a function that encodes a value for ``COPY``, or returns ``None`` if the value needs an

@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import NativeSqlConnection, SqlRequest
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.merged_inserts import InsertTarget
+    from ycsbpy.databases.sql.statements.insert_targets import InsertTarget
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.access import KeyValueApi, Transaction
     from ycsbpy.drivers.sessions import ExampleStatement

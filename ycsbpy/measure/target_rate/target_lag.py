@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.objectives import OperationLatencies
     from ycsbpy.measure.phase_counts import PhaseCounts
-    from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window, WindowSeries
 
 _MISSED_SHARE = 0.98
@@ -284,13 +283,3 @@ def _slice_latencies(latencies: CoarseCounts) -> list[tuple[float, float]]:
             slices.append((latencies.value_at_percentile(middle_percentile), high - low))
     scale = latencies.sum_ns / max(1, sum(ns * count for ns, count in slices))
     return [(ns * scale, count) for ns, count in slices]
-
-
-def has_missed_target(summary: Summary) -> bool:
-    """Whether a phase has fallen behind its target rate."""
-    return lag_behind_target_ns(summary) > 0
-
-
-def lag_behind_target_ns(summary: Summary) -> float:
-    lag = summary._target_lag(counts_failures=True)  # noqa: SLF001  ours
-    return lag.late_ns if lag is not None and lag.is_missed and TOTAL in summary.series else 0
