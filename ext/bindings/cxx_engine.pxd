@@ -9,7 +9,7 @@ from libcpp.string cimport string
 from libcpp.string_view cimport string_view
 from libcpp.vector cimport vector
 
-from cxx_pacing cimport CatchUp, Schedule
+from cxx_pacing cimport Schedule
 from cxx_queue cimport CxxOperationQueue
 
 
@@ -67,28 +67,13 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
     cdef enum class ReplicaRead(uint8_t):
         pass
 
-    cdef cppclass PhasePlan:
-        uint32_t threads
-        uint64_t clients
-        PhaseKind phase_kind
-        uint64_t count
-        uint64_t shard
-        uint64_t shards
+    cdef cppclass PhasePlan:  # `phase_engine.pxi` declares its plain values
         bool paced
         Schedule schedule
-        CatchUp catch_up
         int64_t timeout_ns
         CxxOperationQueue* queue
         CxxLatencySampleQueue* samples
-        bool samples_inner
-        uint64_t batch_size
         RecorderIndexByKind recorded_as
-        uint8_t absent_as
-        uint64_t reads_per_batch
-        uint64_t max_clients
-        vector[int64_t] backoff_ns
-        vector[string] transient
-        vector[string] transient_from_start
 
     cdef cppclass TikvPhasePlan(PhasePlan):
         ReplicaRead replica_read

@@ -72,10 +72,11 @@ cdef class TikvLoadGenerator(LoadGeneratorBase):
     def __init__(
         self,
         source,
+        plan,
         *,
+        int64_t timeout_ns,
         uint32_t connections,
         uint32_t batch_limit,
-        cbool retries_inserts=False,
         bytes key_prefix not None=b"",
         bytes key_end not None=b"",
         bytes column_family not None=b"",
@@ -83,42 +84,41 @@ cdef class TikvLoadGenerator(LoadGeneratorBase):
         uint64_t keyspace_id=0,
         str replica_read not None="leader",
         uint64_t ttl=0,
-        strict=None,
         tls=(b"", b"", b""),
         transactions=None,
         uint32_t txn_timestamps=1,
-        **general,
     ):
-        cdef TikvPhasePlan plan
-        self.fill_phase_settings(&plan, source, general)
-        plan.connections = connections
-        plan.batch_limit = batch_limit
-        plan.retries_inserts = retries_inserts
-        plan.key_prefix = key_prefix
-        plan.key_end = key_end
-        plan.column_family = column_family
-        plan.api_version = api_version
-        plan.keyspace_id = keyspace_id
-        plan.replica_read = <ReplicaRead> <unsigned char> ("leader", "follower", "mixed").index(replica_read)
-        plan.ttl = ttl
-        plan.transactions.enabled = transactions is not None
+        cdef TikvPhasePlan native
+        self.copy_plan(&native, plan, source, timeout_ns)
+        native.connections = connections
+        native.batch_limit = batch_limit
+        native.retries_inserts = plan.retries_inserts
+        native.key_prefix = key_prefix
+        native.key_end = key_end
+        native.column_family = column_family
+        native.api_version = api_version
+        native.keyspace_id = keyspace_id
+        native.replica_read = <ReplicaRead> <unsigned char> ("leader", "follower", "mixed").index(replica_read)
+        native.ttl = ttl
+        native.transactions.enabled = transactions is not None
         if transactions is not None:
-            plan.transactions.one_pc, plan.transactions.async_commit, plan.transactions.retries = transactions
-            plan.transactions.timestamps = txn_timestamps
-        plan.strict = NULL
-        if strict is not None:
-            self._keep_alive.append(strict)
-            plan.strict = <CxxIntegrityChecker*> PyCapsule_GetPointer(
-                strict._cpp_pointer_capsule(), "ycsbpy.StrictData"
+            native.transactions.one_pc, native.transactions.async_commit, native.transactions.retries = transactions
+            native.transactions.timestamps = txn_timestamps
+        if plan.strict is not None:
+            self._keep_alive.append(plan.strict)
+            native.strict = <CxxIntegrityChecker*> PyCapsule_GetPointer(
+                plan.strict._cpp_pointer_capsule(), "ycsbpy.StrictData"
             )
-        plan.tls.ca, plan.tls.cert, plan.tls.key = tls
+        native.tls.ca, native.tls.cert, native.tls.key = tls
         capsule = source._cpp_pointer_capsule()
         if PyCapsule_IsValid(capsule, "ycsbpy.CallQueue"):
-            plan.calls = dereference(<shared_ptr[KeyValueCallQueue]*> PyCapsule_GetPointer(capsule, "ycsbpy.CallQueue"))
-            self._engine.reset(new CxxTikvLoadGenerator(plan))
+            native.calls = dereference(
+                <shared_ptr[KeyValueCallQueue]*> PyCapsule_GetPointer(capsule, "ycsbpy.CallQueue")
+            )
+            self._engine.reset(new CxxTikvLoadGenerator(native))
             return
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(capsule, "ycsbpy.OperationSource")
-        self._engine.reset(new CxxTikvLoadGenerator(plan, dereference(drawn)))
+        self._engine.reset(new CxxTikvLoadGenerator(native, dereference(drawn)))
 
     cdef CxxTikvLoadGenerator* require_native(self) except NULL:
         return <CxxTikvLoadGenerator*> self.require_engine()

@@ -13,17 +13,19 @@ cdef extern from "go/go_engine.hpp" namespace "ycsbpy::go" nogil:
 @cython.final
 @cython.no_gc_clear
 cdef class GoLoadGenerator(LoadGeneratorBase):
-    def __init__(self, source, classify_error, *, int wakeup_fd, cbool are_empty_reads_misses, **general):
-        cdef GoPhasePlan plan
-        self.fill_phase_settings(&plan, source, general)
-        plan.wakeup_fd = wakeup_fd
-        plan.are_empty_reads_misses = are_empty_reads_misses
+    def __init__(
+        self, source, plan, classify_error, *, int64_t timeout_ns, int wakeup_fd, cbool are_empty_reads_misses
+    ):
+        cdef GoPhasePlan native
+        self.copy_plan(&native, plan, source, timeout_ns)
+        native.wakeup_fd = wakeup_fd
+        native.are_empty_reads_misses = are_empty_reads_misses
         self._keep_alive.append(classify_error)
         cdef QueryCallback callback = make_query_callback(call_python_handler, <void*> classify_error)
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(
             source._cpp_pointer_capsule(), "ycsbpy.OperationSource"
         )
-        self._engine.reset(new CxxGoLoadGenerator(plan, dereference(drawn), callback))
+        self._engine.reset(new CxxGoLoadGenerator(native, dereference(drawn), callback))
 
     def empty_read_count(self):
         cdef CxxGoLoadGenerator* engine = <CxxGoLoadGenerator*> self.require_engine()

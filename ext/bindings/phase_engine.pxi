@@ -1,5 +1,25 @@
 # The base class of the engines for all databases. `engine.pyx` includes this.
 
+cdef extern from "common/phase/phase_plan.hpp":
+    # The plain values of a `PhasePlan`. Cython converts a dict to a struct, so each comes from the field of
+    # `EnginePlan` that has its name.
+    cdef struct PlainValues "ycsbpy::engine::PhasePlan":
+        PhaseKind phase
+        uint64_t max_operations
+        uint32_t threads
+        uint64_t clients
+        uint64_t max_clients
+        uint64_t shard
+        uint64_t shards
+        uint64_t batch_size
+        uint64_t reads_per_batch
+        CatchUp catch_up
+        vector[int64_t] backoff_delays_ns
+        vector[string] transient
+        vector[string] transient_from_start
+        unsigned char absent_as
+        cbool samples_inner
+
 
 @cython.no_gc_clear
 cdef class LoadGeneratorBase:
@@ -13,45 +33,29 @@ cdef class LoadGeneratorBase:
         with nogil:  # a thread may wait for the GIL
             self._engine.reset()
 
-    cdef fill_phase_settings(self, PhasePlan* plan, source, dict given):
-        plan.threads = given.pop("threads", 1)
-        plan.clients = given.pop("clients", 0)
-        plan.phase_kind = <PhaseKind> <unsigned char> given.pop("domain", 0)
-        count = given.pop("count", None)
-        plan.count = kNoCount if count is None else count
-        plan.shard, plan.shards = given.pop("shard", (0, 1))
-        schedule = given.pop("schedule", None)
-        plan.paced = schedule is not None
-        if schedule is not None:
-            plan.schedule = dereference(
-                <CxxSchedule*> PyCapsule_GetPointer(schedule._cpp_pointer_capsule(), "ycsbpy.Schedule")
+    cdef copy_plan(self, PhasePlan* native, plan, source, int64_t timeout_ns):
+        values = plan._asdict()
+        if plan.max_operations is None:
+            values["max_operations"] = kNoCount
+        (<PlainValues*> native)[0] = values
+        native.timeout_ns = timeout_ns
+        native.paced = plan.schedule is not None
+        if plan.schedule is not None:
+            native.schedule = dereference(
+                <CxxSchedule*> PyCapsule_GetPointer(plan.schedule._cpp_pointer_capsule(), "ycsbpy.Schedule")
             )
-        plan.catch_up = <CatchUp> <unsigned char> given.pop("catch_up", 0)
-        plan.timeout_ns = given.pop("timeout_ns")
         if type(source) is OperationQueue:
             self._keep_alive.append(source)
-            plan.queue = (<OperationQueue> source)._queue.get()
-        samples = given.pop("samples", None)
-        if samples is not None:
-            self._keep_alive.append(samples)
-            plan.samples = <CxxLatencySampleQueue*> PyCapsule_GetPointer(
-                samples._cpp_pointer_capsule(), "ycsbpy.SampleQueue"
+            native.queue = (<OperationQueue> source)._queue.get()
+        if plan.samples is not None:
+            self._keep_alive.append(plan.samples)
+            native.samples = <CxxLatencySampleQueue*> PyCapsule_GetPointer(
+                plan.samples._cpp_pointer_capsule(), "ycsbpy.SampleQueue"
             )
-        plan.samples_inner = given.pop("samples_inner", False)
-        plan.batch_size = given.pop("batch_size", 1)
-        plan.absent_as = given.pop("absent_as", 0)
-        plan.reads_per_batch = given.pop("reads_per_batch", 1)
-        plan.max_clients = given.pop("max_clients", 0)
-        plan.backoff_ns = given.pop("backoff_ns", ())
-        plan.transient = [name.encode() for name in given.pop("transient", ())]
-        plan.transient_from_start = [name.encode() for name in given.pop("transient_from_start", ())]
-        recorded_as = given.pop("recorded_as", (0, 1, 2, 3, 4, 5))
-        if len(recorded_as) != <Py_ssize_t> plan.recorded_as.size():
-            raise ValueError(f"recorded_as: {plan.recorded_as.size()} kinds have a number each")
-        for kind, number in enumerate(recorded_as):
-            plan.recorded_as.data()[<size_t> kind] = number
-        if given:
-            raise TypeError(f"unknown arguments: {', '.join(given)}")
+        if len(plan.recorded_as) != <Py_ssize_t> native.recorded_as.size():
+            raise ValueError(f"recorded_as: {native.recorded_as.size()} kinds have a number each")
+        for kind, number in enumerate(plan.recorded_as):
+            native.recorded_as.data()[<size_t> kind] = number
 
     cdef CxxLoadGeneratorBase* require_engine(self) except NULL:
         if self._engine == NULL:

@@ -103,18 +103,18 @@ cdef class NonBlockingSocket:
 @cython.final
 @cython.no_gc_clear
 cdef class NonTikvLoadGenerator(LoadGeneratorBase):
-    def __init__(self, source, str codec not None, reply, *, uint64_t max_message_bytes, **general):
-        cdef DatabaseBenchmarkSettings plan
-        self.fill_phase_settings(&plan, source, general)
-        plan.codec = codec.encode()
-        plan.max_message_bytes = max_message_bytes
+    def __init__(self, source, plan, str codec not None, reply, *, int64_t timeout_ns, uint64_t max_message_bytes):
+        cdef DatabaseBenchmarkSettings native
+        self.copy_plan(&native, plan, source, timeout_ns)
+        native.codec = codec.encode()
+        native.max_message_bytes = max_message_bytes
         self._keep_alive.append(reply)
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(
             source._cpp_pointer_capsule(), "ycsbpy.OperationSource"
         )
         self._engine.reset(
             new CxxNonTikvLoadGenerator(
-                plan, dereference(drawn), make_query_callback(call_python_handler, <void*> reply)
+                native, dereference(drawn), make_query_callback(call_python_handler, <void*> reply)
             )
         )
 

@@ -43,7 +43,7 @@ TikvPhasePlan plan_of(std::uint64_t clients, std::uint64_t count, std::uint64_t 
     TikvPhasePlan plan;
     plan.clients = clients;
     plan.connections = 2;
-    plan.count = count;
+    plan.max_operations = count;
     plan.origin_ns = kStart;
     plan.paced = rate != 0;
     plan.schedule = pacing::Schedule(kSecond, std::max<std::uint64_t>(rate, 1));
@@ -150,7 +150,7 @@ std::vector<Sample> expected(const TikvPhasePlan& plan, const Stall& stall = {},
     for (std::uint64_t i = 0; i < plan.clients; ++i) {
         free.push(kStart);
     }
-    for (std::uint64_t n = 0; n < plan.count; ++n) {
+    for (std::uint64_t n = 0; n < plan.max_operations; ++n) {
         Sample sample;
         if (plan.paced) {
             sample.intended = kStart + schedule.due_ns(n);
@@ -243,8 +243,8 @@ void stages_and_random_arrivals_are_kept_to_the_nanosecond() {
             if (random) {
                 plan.schedule.use_poisson_arrivals(7);
             }
-            plan.count = pacing::Schedule(plan.schedule).count_operations_due_before(4 * kSecond);
-            CHECK(random ? plan.count > 900 && plan.count < 1100 : plan.count == 1000);
+            plan.max_operations = pacing::Schedule(plan.schedule).count_operations_due_before(4 * kSecond);
+            CHECK(random ? plan.max_operations > 900 && plan.max_operations < 1100 : plan.max_operations == 1000);
             const Ran ran = run(world, plan);
             check_run(ran, plan, expected(plan));
             CHECK(ran.worst_lag_ns == 0 && ran.ended_ns == ran.samples.back().intended);

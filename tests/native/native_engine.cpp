@@ -62,7 +62,7 @@ TikvPhasePlan plan_of(std::uint64_t count) {
     plan.threads = 3;
     plan.clients = 24;
     plan.connections = 6;
-    plan.count = count;
+    plan.max_operations = count;
     plan.key_prefix = "usertable:";
     plan.key_end = "usertable;";
     return plan;

@@ -95,7 +95,7 @@ struct Phase {
         DatabaseBenchmarkSettings plan;
         plan.threads = threads;
         plan.clients = clients;
-        plan.count = count;
+        plan.max_operations = count;
         plan.timeout_ns = timeout_ms * 1'000'000;
         plan.max_message_bytes = 1000;
         return plan;

@@ -371,18 +371,18 @@ class ClientLoop : public LoopThread {
     /// Generate the client's next operation. All rows of a batch get the operation kind of the first row.
     void generate_operation(Client& client, std::uint64_t number) {
         if (client.batch == nullptr) {
-            _source.generate(_plan.phase_kind, number, client.op);
+            _source.generate(_plan.phase, number, client.op);
             return;
         }
         Batch& batch = *client.batch;
         const std::uint64_t first = number * _plan.batch_size;
-        batch.begin(static_cast<std::size_t>(std::min(_plan.batch_size, _plan.count - first)));
-        _source.generate(_plan.phase_kind, first, batch.rows[0].op);
+        batch.begin(static_cast<std::size_t>(std::min(_plan.batch_size, _plan.max_operations - first)));
+        _source.generate(_plan.phase, first, batch.rows[0].op);
         client.op = batch.rows[0].op;
         for (std::size_t i = 0; i < batch.count; ++i) {
             BatchRow& row = batch.rows[i];
             if (i != 0) {
-                _source.generate_operation_with_type(client.op.kind, _plan.phase_kind, first + i, row.op);
+                _source.generate_operation_with_type(client.op.kind, _plan.phase, first + i, row.op);
             }
             row.key.assign(_key_buffer.data(), _source.format_key_into(row.op.record, _key_buffer.data()));
         }
@@ -402,7 +402,7 @@ class ClientLoop : public LoopThread {
         batch.begin(static_cast<std::size_t>(claimed.count));
         for (std::size_t i = 0; i < batch.count; ++i) {
             BatchRow& row = batch.rows[i];
-            _source.generate(_plan.phase_kind, claimed.first_number + i * _plan.shards, row.op);
+            _source.generate(_plan.phase, claimed.first_number + i * _plan.shards, row.op);
             row.key.assign(_key_buffer.data(), _source.format_key_into(row.op.record, _key_buffer.data()));
         }
         client.op = batch.rows[0].op;
@@ -580,7 +580,7 @@ class ClientLoop : public LoopThread {
     [[nodiscard]] bool should_retry(const Client& client, Outcome outcome, std::string_view error,
                                     std::int64_t now) const {
         const auto& transient = _has_succeeded ? _plan.transient : _plan.transient_from_start;
-        return !_plan.backoff_ns.empty() && !is_stopped(now) &&
+        return !_plan.backoff_delays_ns.empty() && !is_stopped(now) &&
                (outcome == Outcome::failed || client.op.kind == OpKind::insert) &&
                std::find(transient.begin(), transient.end(), error) != transient.end();
     }
@@ -597,7 +597,8 @@ class ClientLoop : public LoopThread {
         failed.error = error;
         failed.detail = detail;
         _attempts.add(error);
-        const std::int64_t pause_ns = _plan.backoff_ns[std::min(failed.count++, _plan.backoff_ns.size() - 1)];
+        const std::int64_t pause_ns =
+            _plan.backoff_delays_ns[std::min(failed.count++, _plan.backoff_delays_ns.size() - 1)];
         const auto percent = static_cast<std::int64_t>(80 + mix64(static_cast<std::uint64_t>(now) + index) % 41);
         ++_clients_waiting_to_start;
         set_timer(client, index, now + 1 + pause_ns * percent / 100, Wait::due);  // never within this pass
@@ -648,7 +649,7 @@ class ClientLoop : public LoopThread {
 
     void report_insert_to_generator(const Operation& op, bool was_inserted) {
         if (op.kind == OpKind::insert && !op.is_external) {
-            _source.report_insert_result(_plan.phase_kind, op, was_inserted);
+            _source.report_insert_result(_plan.phase, op, was_inserted);
         }
     }
 

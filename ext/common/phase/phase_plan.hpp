@@ -28,25 +28,25 @@ inline constexpr std::uint64_t kAutomaticReadsPerBatch = 0;
 /// Maps each `OpKind` to the index under which its latencies are recorded.
 using RecorderIndexByKind = std::array<std::uint8_t, kOpKinds>;
 
-/// The settings of a phase. Times are nanoseconds of CLOCK_MONOTONIC.
+/// The settings of a phase, named as in Python's `EnginePlan`. Times are nanoseconds of CLOCK_MONOTONIC.
 struct PhasePlan {
     std::uint32_t threads = 1;
     std::uint64_t clients = 1;
     /// If not 0, clients start on demand up to this number, which is at least `clients`. That is then only the expected
     /// number of busy ones. Only paced phases of the TiKV engine support this.
     std::uint64_t max_clients = 0;
-    PhaseKind phase_kind = PhaseKind::run;
-    std::uint64_t count = kNoCount;  ///< rows of the whole phase
-    std::uint64_t shard = 0;         ///< this engine runs the operations `shard`, `shard + shards`, …
-    std::uint64_t shards = 1;        ///< number of engines that share the phase
-    bool paced = false;              ///< whether operations are due at the times of `schedule`
-    pacing::Schedule schedule;       ///< due times of all shards' operations; a batch is one operation
+    PhaseKind phase = PhaseKind::run;
+    std::uint64_t max_operations = kNoCount;  ///< rows of the whole phase
+    std::uint64_t shard = 0;                  ///< this engine runs the operations `shard`, `shard + shards`, …
+    std::uint64_t shards = 1;                 ///< number of engines that share the phase
+    bool paced = false;                       ///< whether operations are due at the times of `schedule`
+    pacing::Schedule schedule;                ///< due times of all shards' operations; a batch is one operation
     pacing::CatchUp catch_up = pacing::CatchUp::burst;
     std::int64_t origin_ns = 0;     ///< start of the phase; `LoadGeneratorBase::start` sets it and `deadline_ns`
     std::int64_t deadline_ns = -1;  ///< no operation begins after this time; -1: no limit
     TurnGate* turns = nullptr;      ///< null unless operations may begin only during turns; `start` sets it too
     std::int64_t timeout_ns = 20'000'000'000;
-    std::uint64_t batch_size = 1;                       ///< rows per operation; `count` counts rows
+    std::uint64_t batch_size = 1;                       ///< rows per operation; `max_operations` counts rows
     RecorderIndexByKind recorded_as{0, 1, 2, 3, 4, 5};  ///< the recorder's index for each `OpKind`
     std::uint8_t absent_as = 0;                         ///< the recorder's index for unbatched reads of absent keys
 
@@ -58,16 +58,16 @@ struct PhasePlan {
     LatencySampleQueue* samples = nullptr;  ///< receives a sample of each operation; null: none
     bool samples_inner = false;  ///< also record samples of the read and the update inside each read-modify-write
 
-    std::vector<std::int64_t> backoff_ns;           ///< pauses before retries; the last one repeats; empty: no retries
+    std::vector<std::int64_t> backoff_delays_ns;    ///< pauses before retries; the last one repeats; empty: no retries
     std::vector<std::string> transient;             ///< errors to retry after the thread's first success
     std::vector<std::string> transient_from_start;  ///< errors to retry before the thread's first success
 
     /// The number of operations that this process must run. A batch of rows counts as one operation, even if not full.
     [[nodiscard]] std::uint64_t planned_operation_count() const noexcept {
-        if (count == kNoCount) {
+        if (max_operations == kNoCount) {
             return kNoCount;
         }
-        const std::uint64_t all = count / batch_size + (count % batch_size != 0 ? 1 : 0);
+        const std::uint64_t all = max_operations / batch_size + (max_operations % batch_size != 0 ? 1 : 0);
         return (all - shard + shards - 1) / shards;
     }
     [[nodiscard]] std::size_t operation_kind_count() const noexcept {

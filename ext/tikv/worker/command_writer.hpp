@@ -136,8 +136,8 @@ class CommandWriter {
 
     void embed_write_id_and_checksum(const Operation& op, char* row, const char* end) const {
         if (_plan.strict != nullptr) {
-            _plan.strict->embed_write_id_and_checksum(op.record, integrity::make_write_id(op.number, _plan.phase_kind),
-                                                      row, static_cast<std::size_t>(end - row));
+            _plan.strict->embed_write_id_and_checksum(op.record, integrity::make_write_id(op.number, _plan.phase), row,
+                                                      static_cast<std::size_t>(end - row));
         }
     }
 

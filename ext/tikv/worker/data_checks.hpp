@@ -107,7 +107,7 @@ class DataVerifier {
     /// Add one write to the log for `dataintegrity=strict`. `uncertain` means that an earlier attempt has an unknown
     /// outcome, and could still take effect after a successful retry.
     void log_write(const Operation& op, Outcome outcome, bool uncertain, std::int64_t began, std::int64_t ended) const {
-        const std::uint64_t number = integrity::make_write_id(op.number, worker()._plan.phase_kind);
+        const std::uint64_t number = integrity::make_write_id(op.number, worker()._plan.phase);
         integrity::WriteLog& log = worker()._plan.strict->logged_writes();
         if (outcome == Outcome::unknown || (outcome == Outcome::ok && uncertain)) {
             log.add(op.record, number, began, ended, false);
