@@ -44,6 +44,7 @@ from ycsbpy.config.property_hints import UnsupportedDriverProperty, hint_for_mis
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
 from ycsbpy.config.variable_expansion import deferred_variables, expand_references, find_references, substitute
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean, format_assignment
+from ycsbpy.flag import keyword_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -560,7 +561,7 @@ def _settings_from_kwargs(arguments: Mapping[str, object], extra: Sequence[Prope
     forms set the same property, the flag's form wins.
     """
     taken = {*PROPERTY_TABLE, *(entry.name.lower() for entry in extra)}
-    by_flag = {_keyword_of(entry.flag): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
+    by_flag = {keyword_of(entry.flag): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
     properties, flags = [], []
     for name, value in arguments.items():
         if value is None:
@@ -825,15 +826,11 @@ def _format_setting(entry: Property, shown: _RawSetting) -> str:
         return format_assignment(shown.name, value, shown.origin)
     if entry.flag in (shown.origin, f"-{shown.origin}"):  # Java's flags have one dash
         return f"{shown.origin} {value}" if value and entry.kind is not Kind.BOOL else shown.origin
-    keyword = _keyword_of(entry.flag)
+    keyword = keyword_of(entry.flag)
     is_keyword = shown.origin is Origin.PYTHON_ARGUMENT and shown.precedence is Rank.FLAG
     if (is_keyword or shown.origin == keyword) and not keyword.startswith("no_"):
         return format_assignment(keyword, value, "")
     return format_assignment(shown.name, value, shown.origin)
-
-
-def _keyword_of(flag: str) -> str:
-    return flag[2:].replace("-", "_")
 
 
 def _ignored_property_warnings(entry: Property, raw: _RawSetting) -> list[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.values import Kind
+from ycsbpy.flag import Flag
 
 _TOOLS_GO_YCSB, _TOOLS_JAVA_YCSB, _TOOLS_BOTH_YCSBS = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
 _MEASUREMENT_DOC_SECTION = Section.MEASUREMENT
@@ -15,10 +16,10 @@ def _bool_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...
 
 
 def _path_property(
-    name: str, meaning: str, tools: tuple[Tool, ...] = (), *, flag: str = "", example: str = ""
+    name: str, meaning: str, tools: tuple[Tool, ...] = (), *, flag: Flag | None = None, example: str = ""
 ) -> Property:
     return Property(
-        name, Kind.PATH, "", meaning, _MEASUREMENT_DOC_SECTION, tools, flag=flag, example=example, affects_result=False
+        name, Kind.PATH, "", meaning, _MEASUREMENT_DOC_SECTION, tools, _flag=flag, example=example, affects_result=False
     )
 
 
@@ -47,7 +48,7 @@ MEASUREMENT_PROPERTIES = (
         _TOOLS_JAVA_YCSB,
         minimum=0,
         maximum=1e9,
-        flag="--interval",
+        _flag=Flag("--interval", "TIME", "How often to print the current metrics. [default: 10s]"),
         affects_result=False,
     ),
     Property(
@@ -140,7 +141,7 @@ MEASUREMENT_PROPERTIES = (
             for package in ("site.ycsb", "com.yahoo.ycsb")
             for ours, java in _JAVA_CLASS_PREFIX_BY_EXPORTER.items()
         ),
-        flag="--exporter",
+        _flag=Flag("--exporter", "NAME", "Print results in a format of Java YCSB: text, json or jsonarray."),
         differs="YCSB's text output lacks most of the metrics in the tables",
         affects_result=False,
     ),
@@ -177,13 +178,13 @@ MEASUREMENT_PROPERTIES = (
         "measurement.hgrm",
         "Write the latency distribution of each operation, in milliseconds, to PREFIX + OPERATION.hgrm, for "
         "HdrHistogram's plotter. The value is the prefix.",
-        flag="--hgrm",
+        flag=Flag("--hgrm", "PREFIX", "Write latency distributions to PREFIX + OPERATION.hgrm."),
         example="results/",
     ),
     _path_property(
         "measurement.hlog",
         "Write an HdrHistogram interval log (V2, in hdrhistogram.unit, tagged by operation) with one line per second.",
-        flag="--hlog",
+        flag=Flag("--hlog", "FILE", "Write an HdrHistogram interval log, tagged by operation."),
         example="run.hlog",
     ),
     Property(
@@ -193,7 +194,12 @@ MEASUREMENT_PROPERTIES = (
         "Serve Prometheus metrics of the run at http://HOST:PORT/metrics. Everybody who can reach the address can read "
         "them.",
         _MEASUREMENT_DOC_SECTION,
-        flag="--metrics-listen",
+        _flag=Flag(
+            "--metrics-listen",
+            "HOST:PORT",
+            "Serve Prometheus metrics during the run, for example at 127.0.0.1:9090.",
+            has_global_env_var=False,
+        ),
         example="127.0.0.1:9090",
         affects_result=False,
     ),
@@ -204,14 +210,14 @@ MEASUREMENT_PROPERTIES = (
         "Record every call of the run with its response, for ycsbpy verify history. Use few records, for example "
         "recordcount=10. The operations run in Python, which is slower.",
         _MEASUREMENT_DOC_SECTION,
-        flag="--history",
+        _flag=Flag("--history", "FILE", "Record every call and its response, for verify history."),
         example="run.history",
         _role=Role.CLIENT,
     ),
     _path_property(
         "writelog",
         "Log which writes the database has acknowledged, for ycsbpy verify data --log. Needs dataintegrity=strict.",
-        flag="--log",
+        flag=Flag("--log", "FILE", "Log the acknowledged writes, for verify data --log. Needs dataintegrity=strict."),
         example="run.acks",
     ),
     _bool_property(

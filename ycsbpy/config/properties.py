@@ -1,7 +1,7 @@
 """The table of all properties: name, type, default, choices, meaning, and the other tools that have the property.
 
-The table drives parsing, validation and the command-line flags. ``workloads/workload_template`` and
-``docs/reference/properties.md`` are generated from it.
+The table drives parsing, validation and the command-line flags. After a change, run
+``python -m ycsbpy.docgen.properties``, which generates the flags' table and the lists of properties from it.
 
 A property has the same default as in YCSB and go-ycsb, provided that the two agree and their default is safe. Any other
 default is explained in the property's ``differs`` field.
@@ -23,6 +23,7 @@ from ycsbpy.config.property_class import MAX_CLIENTS, Property, Refusal, Role, S
 from ycsbpy.config.rate_properties import RATE_PROPERTIES
 from ycsbpy.config.tikv_properties import TIKV_PROPERTIES
 from ycsbpy.config.values import Kind
+from ycsbpy.flag import Flag
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -107,7 +108,11 @@ _DATASET_PROPERTIES = (
         "A load stores a manifest of the table in the database, from which later commands take the properties of the "
         "records. With true, the manifest is neither written nor used.",
         _RECORDS_DOC_SECTION,
-        flag="--ignore-manifest",
+        _flag=Flag(
+            "--ignore-manifest",
+            "",
+            "Ignore the properties that the load has stored with the table, such as recordcount.",
+        ),
         _role=Role.CLIENT,
     ),
     Property(
@@ -118,7 +123,9 @@ _DATASET_PROPERTIES = (
         "that cannot fit or whose table has other data, or a server that is down. The report records it. It has no "
         "effect in a file.",
         _RECORDS_DOC_SECTION,
-        flag="--force",
+        _flag=Flag(
+            "--force", "", "Continue even if a safety check warns of harm to the cluster.", has_global_env_var=False
+        ),
         affects_result=False,
     ),
     Property(
@@ -138,7 +145,13 @@ _DATASET_PROPERTIES = (
         "Whether a load fills its empty table in the quickest way, instead of measuring inserts: as SST files on TiKV, "
         "in key order on MySQL, PostgreSQL, MongoDB and SQLite, and otherwise in batches. Only for the core workload.",
         _RECORDS_DOC_SECTION,
-        flag="--ingest",
+        _flag=Flag(
+            "--ingest",
+            "",
+            "Fill an empty table in the quickest way: as SST files, in key order, or in batches.",
+            has_global_env_var=False,
+            env_var_can_turn_off=True,
+        ),
         _role=Role.CLIENT,
     ),
     Property(
@@ -174,7 +187,9 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         minimum=0,
         maximum=2**64 - 1,
-        flag="--seed",
+        _flag=Flag(
+            "--seed", "N", "Seed for the random choices; the same seed repeats the same operations. [default: random]"
+        ),
         example="42",
         unset="random, and shown in the report",
         affects_result=False,
@@ -211,7 +226,7 @@ _DATASET_PROPERTIES = (
         _RECORDS_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         minimum=1,
-        flag="--table",
+        _flag=Flag("--table", "NAME", "Table to use. [default: usertable]"),
         _role=Role.CLIENT,
     ),
     _define_count_property(
@@ -540,7 +555,11 @@ _RUN_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=1,
         maximum=MAX_CLIENTS,
-        flag="--threads",
+        _flag=Flag(
+            "--threads",
+            "N",
+            "Number of concurrent clients. On TiKV with a target rate, auto starts as many as needed. [default: 1]",
+        ),
         _role=Role.CLIENT,
     ),
     Property(
@@ -578,7 +597,12 @@ _RUN_PROPERTIES = (
         aliases=(("auto", "0"),),
         minimum=0,
         maximum=MAX_PRE_SPLIT_REGIONS,
-        flag="--pre-split",
+        _flag=Flag(
+            "--pre-split",
+            "N",
+            "On TiKV and TiDB, first split the table into N Regions (or auto) and spread them over the stores. "
+            "[default: 1]",
+        ),
         example="64",
         _role=Role.CLIENT,
     ),
@@ -590,7 +614,11 @@ _RUN_PROPERTIES = (
         "overrides an operationcount from property files.",
         _RUN_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
-        flag="--duration",
+        _flag=Flag(
+            "--duration",
+            "TIME",
+            "Duration, such as 30s, 5m, or inf for a run until Ctrl-C. Overrides a workload file's operationcount.",
+        ),
         minimum=0,
         maximum=1e9,
         affects_result=False,
@@ -604,7 +632,7 @@ _RUN_PROPERTIES = (
         _TOOLS_GO_YCSB,
         minimum=0,
         maximum=1e9,
-        flag="--warmup",
+        _flag=Flag("--warmup", "TIME", "Warm up for this long before measuring. [default: 0]"),
         _role=Role.CLIENT,
     ),
     Property(
@@ -614,7 +642,11 @@ _RUN_PROPERTIES = (
         "The part that this load generator does if several share a load or run: 0/8 is the first of 8. All other "
         "properties describe the whole benchmark; threadcount and target are divided. All shards need the same seed.",
         _RUN_DOC_SECTION,
-        flag="--shard",
+        _flag=Flag(
+            "--shard",
+            "I/N",
+            "Do only part I of N, counted from 0, while other machines do the other parts. [default: all]",
+        ),
         example="0/8",
         unset="the whole",
         _role=Role.CLIENT,
@@ -626,7 +658,11 @@ _RUN_PROPERTIES = (
         "When the first phase begins, as a time with its zone or as seconds since 1970, at most 30 days ahead. It lets "
         "several load generators begin together; their clocks must agree.",
         _RUN_DOC_SECTION,
-        flag="--start-at",
+        _flag=Flag(
+            "--start-at",
+            "TIME",
+            "Begin at this time, for example 2027-01-31T14:00:00Z, so that several machines begin together.",
+        ),
         example="2027-01-31T14:00:00Z",
         unset="at once",
         affects_result=False,
@@ -637,7 +673,7 @@ _RUN_PROPERTIES = (
         "0",
         "Number or percentage of failed or unknown operations that still give exit code 0.",
         _RUN_DOC_SECTION,
-        flag="--allow-errors",
+        _flag=Flag("--allow-errors", "N[%]", "Allowed number or percentage of failed operations. [default: 0]"),
         example="0.1%",
         differs="YCSB and go-ycsb always exit with 0",
         affects_result=False,
@@ -649,7 +685,7 @@ _RUN_PROPERTIES = (
         "Whether to ask PD once a second what happens in the cluster: splits, new leaders, moved replicas, and stores "
         "that fail.",
         _RUN_DOC_SECTION,
-        flag="--no-events",
+        _flag=Flag("--no-events", "", "Do not ask PD what happens in the cluster during the run."),
         affects_result=False,
     ),
     Property(
@@ -658,7 +694,7 @@ _RUN_PROPERTIES = (
         "true",
         "Whether to report the bottleneck of the run. This reads the servers' settings and counters.",
         _RUN_DOC_SECTION,
-        flag="--no-diagnosis",
+        _flag=Flag("--no-diagnosis", "", "Do not read the servers' metrics, and do not look for the bottleneck."),
         affects_result=False,
     ),
     Property(
@@ -667,7 +703,13 @@ _RUN_PROPERTIES = (
         "false",
         "Run the checks of a scenario afterwards. The exit code is 3 if one fails.",
         _RUN_DOC_SECTION,
-        flag="--check",
+        _flag=Flag(
+            "--check",
+            "",
+            "Run the checks of a scenario afterwards.",
+            has_global_env_var=False,
+            env_var_can_turn_off=True,
+        ),
         affects_result=False,
     ),
     Property(
@@ -677,7 +719,13 @@ _RUN_PROPERTIES = (
         "Insert 20 probe records a second beside a run, and read them back afterwards. The exit code is 3 if an "
         "acknowledged one is lost, and 1 if that is unknown.",
         _RUN_DOC_SECTION,
-        flag="--check-writes",
+        _flag=Flag(
+            "--check-writes",
+            "",
+            "Write numbered records beside the workload, and report those that the database loses.",
+            has_global_env_var=False,
+            env_var_can_turn_off=True,
+        ),
         affects_result=False,
     ),
     Property(
@@ -691,7 +739,12 @@ _RUN_PROPERTIES = (
         _RUN_DOC_SECTION,
         minimum=0,
         maximum=1e9,
-        flag="--give-up-after",
+        _flag=Flag(
+            "--give-up-after",
+            "TIME",
+            "Stop after this time without a successful operation; 0 for never. [default: 1m, or 10m in a load that "
+            "has made progress]",
+        ),
         differs="YCSB and go-ycsb continue even if the cluster no longer responds",
         affects_result=False,
     ),
@@ -837,3 +890,8 @@ def find_property(name: str, table: Mapping[str, Property] = PROPERTY_TABLE) -> 
         families = (".".join((*parts[:depth], "*")) for depth in range(len(parts) - 1, 0, -1))
         entry = next((table[family] for family in families if family in table), None)
     return entry
+
+
+def declared_flags() -> dict[str, Flag]:
+    """Return the flags of all properties, by the property's name."""
+    return {entry.name: flag for entry in PROPERTIES if (flag := entry._flag)}  # noqa: SLF001  hidden from plugins

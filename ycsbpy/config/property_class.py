@@ -8,8 +8,12 @@ from __future__ import annotations
 import enum
 import re
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Bounds, Kind, Value, format_value, parse_value
+
+if TYPE_CHECKING:
+    from ycsbpy.flag import Flag
 
 ENDLESS = "inf"
 """The ``maxexecutiontime`` of a run that lasts until it is stopped. It stays a word, because JSON has no infinity."""
@@ -112,11 +116,15 @@ class Property:
     this."""
     affects_result: bool = True
     """Whether the property affects measurements. If so, a comparison points out runs with different values."""
+    _flag: Flag | None = field(default=None, repr=False, compare=False, kw_only=True)
+    """Declares the flag of one of ycsbpy's own properties. ``flag`` is then its name."""
     _role: Role | None = field(default=None, repr=False, compare=False, kw_only=True)
     _applies_to_probes: bool = field(default=True, repr=False, compare=False, kw_only=True)
     """False if the probes of ``--check-writes`` need the default, as with an expiry time or a limit on connections."""
 
     def __post_init__(self) -> None:
+        if self._flag is not None:
+            object.__setattr__(self, "flag", self._flag.name)
         if not _PROPERTY_NAME_PATTERN.fullmatch(self.name):
             raise ValueError(f'"{self.name}" cannot be the name of a property')
         if not isinstance(self.kind, Kind):

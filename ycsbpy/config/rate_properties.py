@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ycsbpy.config.property_class import Property, Role, Section, Tool
 from ycsbpy.config.values import Kind
+from ycsbpy.flag import Flag
 
 _RUN_DOC_SECTION = Section.RUN
 _TOOLS_BOTH_YCSBS = (Tool.GO, Tool.JAVA)
@@ -19,7 +20,11 @@ RATE_PROPERTIES = (
         _TOOLS_BOTH_YCSBS,
         minimum=0,
         maximum=1e9,
-        flag="--target",
+        _flag=Flag(
+            "--target",
+            "OPS",
+            "Total target rate of all clients, in operations per second (open loop). [default: no limit]",
+        ),
         _role=Role.CLIENT,
     ),
     Property(
@@ -31,7 +36,12 @@ RATE_PROPERTIES = (
         "the duration of the run, so operationcount is not used. In Python, it also takes a list of (seconds, rate).",
         _RUN_DOC_SECTION,
         minimum=1,
-        flag="--stages",
+        _flag=Flag(
+            "--stages",
+            "LENGTH:RATE,…",
+            "Change the target rate during the run. '30s:1000, 2m:5000' ramps from 0 to 1,000 in 30 seconds, and on "
+            "to 5,000 in 2 minutes. A length of 0 changes the rate at once.",
+        ),
         example="30s:1000,2m:5000,0s:2000,1m:2000",
         unset="target applies",
         _role=Role.CLIENT,
@@ -44,7 +54,11 @@ RATE_PROPERTIES = (
         "independent users.",
         _RUN_DOC_SECTION,
         choices=("uniform", "poisson"),
-        flag="--arrivals",
+        _flag=Flag(
+            "--arrivals",
+            "NAME",
+            "Start operations at fixed intervals (uniform) or at random (poisson). [default: uniform]",
+        ),
         _role=Role.CLIENT,
     ),
     Property(
@@ -55,7 +69,11 @@ RATE_PROPERTIES = (
         "of the cluster. burst sends them at once, paced at twice the target rate, and none counts them as dropped.",
         _RUN_DOC_SECTION,
         choices=("burst", "paced", "none"),
-        flag="--catchup",
+        _flag=Flag(
+            "--catchup",
+            "NAME",
+            "Send late operations at once (burst), at twice the rate (paced), or drop them (none). [default: burst]",
+        ),
         _role=Role.CLIENT,
     ),
     Property(
@@ -67,7 +85,13 @@ RATE_PROPERTIES = (
         "the target rate). A run that misses an SLO has exit code 5.",
         _RUN_DOC_SECTION,
         maximum=1000,
-        flag="--slo",
+        _flag=Flag(
+            "--slo",
+            "SLO",
+            "An SLO, such as 'READ.p99<5ms', 'errors<0.1%' or 'rate>=99%' of the target. Exit code 5 if it is missed. "
+            "Can be repeated.",
+            is_repeatable=True,
+        ),
         example="READ.p99<5ms,errors<0.1%,rate>=99%",
         unset="no SLOs",
         affects_result=False,
@@ -78,7 +102,7 @@ RATE_PROPERTIES = (
         "0",
         "A run ends if it misses an SLO for this long; 0 means never.",
         _RUN_DOC_SECTION,
-        flag="--slo-abort",
+        _flag=Flag("--slo-abort", "TIME", "End a run that misses an SLO for this long, such as 10s. [default: never]"),
         example="10s",
         affects_result=False,
     ),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.values import Kind
+from ycsbpy.flag import Flag
 
 _TOOLS_GO_YCSB = (Tool.GO,)
 _TIKV_DOC_SECTION = Section.TIKV
@@ -17,7 +18,9 @@ TIKV_PROPERTIES = (
         _TIKV_DOC_SECTION,
         _TOOLS_GO_YCSB,
         minimum=1,
-        flag="--pd",
+        _flag=Flag(
+            "--pd", "HOST:PORT", "Address of TiKV's PD. [default: the property tikv.pd, else a cluster on this machine]"
+        ),
         example="127.0.0.1:2379",
         unset="a running playground, else a PD on 127.0.0.1:2379, else an embedded cluster, started for the command",
         differs="go-ycsb uses 127.0.0.1:2379; here the commands also work without a running cluster",

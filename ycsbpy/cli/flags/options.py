@@ -14,9 +14,11 @@ from ycsbpy.cli import LINK_NAMES
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.env_vars import OptionWithGlobalEnvVar, RepeatableOption, tag_with_source_env_var
+from ycsbpy.cli.flags.property_flags import PROPERTY_FLAGS
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.user_properties import find_user_config_file
 from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.flag import keyword_of
 from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
@@ -39,7 +41,6 @@ PROPERTY_HELP = "Set a property; overrides files. Can be repeated."
 PD_FLAG_HELP = (
     "PD's address. [default: tikv.pd in the file of --config, else a running playground, else 127.0.0.1:2379]"
 )
-BENCHMARK_PD_FLAG_HELP = "Address of TiKV's PD. [default: the property tikv.pd, else a cluster on this machine]"
 PATH_TYPE = click.Path(path_type=Path)
 PORT_TYPE = click.IntRange(1, 65535)
 
@@ -59,6 +60,7 @@ class _FileNameType(click.ParamType):  # type: ignore[type-arg]  # only later ve
 
 
 FILE_NAME_TYPE = _FileNameType()
+_COMPLETERS_BY_PROPERTY = {"tikv.pd": completers.complete_pd_addresses, "table": completers.complete_tables}
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,6 +122,50 @@ def _with_record_range_of_other_tools(config: Config) -> Config:
     return config.with_value("recordcount", str(first + count), Origin.RANGE_THROUGH_LINK)
 
 
+def property_options(*names: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Add the flags of these properties to a command. ``database_options`` puts their values in ``BenchArguments``."""
+
+    def add_options(command: Callable[..., None]) -> Callable[..., None]:
+        for name in reversed(names):
+            command = click.option(PROPERTY_FLAGS[name].name, **_click_arguments(name))(command)
+        return command
+
+    return add_options
+
+
+def _click_arguments(property_name: str) -> dict[str, Any]:
+    flag = PROPERTY_FLAGS[property_name]
+    arguments: dict[str, Any] = {"help": flag.help, "shell_complete": _COMPLETERS_BY_PROPERTY.get(property_name)}
+    if flag.metavar:
+        arguments["metavar"] = flag.metavar
+    elif flag.env_var_can_turn_off:
+        arguments |= {"flag_value": "true", "default": None}
+    else:
+        arguments["is_flag"] = True
+    if flag.metavar in ("FILE", "PREFIX"):
+        arguments["type"] = FILE_NAME_TYPE
+    elif flag.is_repeatable:
+        arguments |= {"cls": RepeatableOption, "multiple": True}
+    elif flag.has_global_env_var:
+        arguments["cls"] = OptionWithGlobalEnvVar
+    return arguments
+
+
+def _take_property_values(parsed: dict[str, Any]) -> dict[str, str]:
+    """Remove the flags of properties from a command's ``parsed`` flags. Return what they set, by property."""
+    values = {}
+    for name, flag in PROPERTY_FLAGS.items():
+        keyword = keyword_of(flag.name)
+        value = parsed.pop(keyword, None)
+        if value is True:
+            value = "false" if flag.name.startswith("--no-") else "true"
+        elif value and flag.is_repeatable:
+            value = ",".join(value)
+        if isinstance(value, str):
+            values[name] = tag_with_source_env_var(keyword, value)
+    return values
+
+
 def database_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the DB argument and the table and property flags to a command, which receives ``BenchArguments``."""
 
@@ -147,20 +193,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         help=PROPERTY_HELP,
         shell_complete=completers.complete_properties,
     )
-    @partial(pd_option, text=BENCHMARK_PD_FLAG_HELP)
-    @click.option(
-        "--table",
-        cls=OptionWithGlobalEnvVar,
-        metavar="NAME",
-        help="Table to use. [default: usertable]",
-        shell_complete=completers.complete_tables,
-    )
-    @click.option(
-        "--ignore-manifest",
-        cls=OptionWithGlobalEnvVar,
-        is_flag=True,
-        help="Ignore the properties that the load has stored with the table, such as recordcount.",
-    )
+    @property_options("tikv.pd", "table", "ignoremanifest")
     @click.option(
         "--go-ycsb",
         cls=OptionWithGlobalEnvVar,
@@ -168,7 +201,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         help="A checkout of go-ycsb or of a fork. DB may then be any of its bindings, such as badger or go:redis.",
         shell_complete=completers.complete_files,
     )
-    @click.option("--force", is_flag=True, help="Continue even if a safety check warns of harm to the cluster.")
+    @property_options("force")
     @click.option(
         "--lenient", cls=OptionWithGlobalEnvVar, is_flag=True, help="Warn about unknown properties instead of failing."
     )
@@ -177,11 +210,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         database: str,
         property_files: tuple[str, ...],
         properties: tuple[str, ...],
-        pd: str | None,
-        table: str | None,
-        ignore_manifest: bool,
         lenient: bool,
-        force: bool = False,
         go_ycsb: str | None = None,
         **rest: Any,
     ) -> None:
@@ -192,15 +221,8 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
             database, property_files = "tikv", (database, *property_files)
         checkout = go_ycsb and tag_with_source_env_var("go_ycsb", go_ycsb)
         database = _choose_database(database, checkout)
-        given = {"tikv.pd": ("pd", pd), "table": ("table", table)}
-        flags |= {
-            name: tag_with_source_env_var(flag, value) for name, (flag, value) in given.items() if value is not None
-        }
+        flags |= _take_property_values(rest)
         _reject_conflicting_pd(flags.get("tikv.pd"), properties)
-        if force:
-            flags["force"] = tag_with_source_env_var("force", "true")
-        if ignore_manifest:
-            flags["ignoremanifest"] = tag_with_source_env_var("ignore_manifest", "true")
         arguments = BenchArguments(
             database, property_files, properties, flags, lenient, user_defaults_file=find_user_config_file()
         )
@@ -284,106 +306,9 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add all arguments and flags of a workload command, which receives them as ``BenchArguments``."""
 
     @database_options
-    @click.option(
-        "--threads",
-        cls=OptionWithGlobalEnvVar,
-        metavar="N",
-        help="Number of concurrent clients. On TiKV with a target rate, auto starts as many as needed. [default: 1]",
-    )
-    @click.option(
-        "--target",
-        cls=OptionWithGlobalEnvVar,
-        metavar="OPS",
-        help="Total target rate of all clients, in operations per second (open loop). [default: no limit]",
-    )
-    @click.option(
-        "--duration",
-        cls=OptionWithGlobalEnvVar,
-        metavar="TIME",
-        help="Duration, such as 30s, 5m, or inf for a run until Ctrl-C. Overrides a workload file's operationcount.",
-    )
-    @click.option(
-        "--stages",
-        cls=OptionWithGlobalEnvVar,
-        metavar="LENGTH:RATE,…",
-        help="Change the target rate during the run. '30s:1000, 2m:5000' ramps from 0 to 1,000 in 30 seconds, and on "
-        "to 5,000 in 2 minutes. A length of 0 changes the rate at once.",
-    )
-    @click.option(
-        "--arrivals",
-        cls=OptionWithGlobalEnvVar,
-        metavar="NAME",
-        help="Start operations at fixed intervals (uniform) or at random (poisson). [default: uniform]",
-    )
-    @click.option(
-        "--catchup",
-        cls=OptionWithGlobalEnvVar,
-        metavar="NAME",
-        help="Send late operations at once (burst), at twice the rate (paced), or drop them (none). [default: burst]",
-    )
-    @click.option(
-        "--interval",
-        cls=OptionWithGlobalEnvVar,
-        metavar="TIME",
-        help="How often to print the current metrics. [default: 10s]",
-    )
-    @click.option(
-        "--seed",
-        cls=OptionWithGlobalEnvVar,
-        metavar="N",
-        help="Seed for the random choices; the same seed repeats the same operations. [default: random]",
-    )
-    @click.option(
-        "--shard",
-        cls=OptionWithGlobalEnvVar,
-        metavar="I/N",
-        help="Do only part I of N, counted from 0, while other machines do the other parts. [default: all]",
-    )
-    @click.option(
-        "--start-at",
-        cls=OptionWithGlobalEnvVar,
-        metavar="TIME",
-        help="Begin at this time, for example 2027-01-31T14:00:00Z, so that several machines begin together.",
-    )
-    @click.option(
-        "--allow-errors",
-        cls=OptionWithGlobalEnvVar,
-        metavar="N[%]",
-        help="Allowed number or percentage of failed operations. [default: 0]",
-    )
-    @click.option(
-        "--slo",
-        cls=RepeatableOption,
-        multiple=True,
-        metavar="SLO",
-        help="An SLO, such as 'READ.p99<5ms', 'errors<0.1%' or 'rate>=99%' of the target. Exit code 5 if it is "
-        "missed. Can be repeated.",
-    )
-    @click.option(
-        "--slo-abort",
-        cls=OptionWithGlobalEnvVar,
-        metavar="TIME",
-        help="End a run that misses an SLO for this long, such as 10s. [default: never]",
-    )
-    @click.option(
-        "--give-up-after",
-        cls=OptionWithGlobalEnvVar,
-        metavar="TIME",
-        help="Stop after this time without a successful operation; 0 for never. [default: 1m, or 10m in a load "
-        "that has made progress]",
-    )
-    @click.option(
-        "--no-diagnosis",
-        cls=OptionWithGlobalEnvVar,
-        is_flag=True,
-        help="Do not read the servers' metrics, and do not look for the bottleneck.",
-    )
-    @click.option(
-        "--no-events",
-        cls=OptionWithGlobalEnvVar,
-        is_flag=True,
-        help="Do not ask PD what happens in the cluster during the run.",
-    )
+    @property_options("threadcount", "target", "maxexecutiontime", "stages", "arrivals", "catchup", "status.interval")
+    @property_options("seed", "shard", "startat")
+    @property_options("allowerrors", "slo", "slo.abort", "giveupafter", "diagnosis", "events")
     @output_file_option("JSON", "--json", "json_file", text="Write the full report, histograms included, as JSON.")
     @add_html_report_option
     @click.option(
@@ -392,11 +317,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         is_flag=True,
         help="Print the summary table even if the output is not a terminal.",
     )
-    @click.option(
-        "--metrics-listen",
-        metavar="HOST:PORT",
-        help="Serve Prometheus metrics during the run, for example at 127.0.0.1:9090.",
-    )
+    @property_options("metrics.listen")
     @click.option(
         "-v",
         "--verbose",
@@ -404,30 +325,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         is_flag=True,
         help="Print all properties and details. Without it, a pipe has all details and the changed properties.",
     )
-    @click.option(
-        "--exporter",
-        cls=OptionWithGlobalEnvVar,
-        metavar="NAME",
-        help="Print results in a format of Java YCSB: text, json or jsonarray.",
-    )
-    @click.option(
-        "--hlog",
-        metavar="FILE",
-        type=FILE_NAME_TYPE,
-        help="Write an HdrHistogram interval log, tagged by operation.",
-    )
-    @click.option(
-        "--hgrm",
-        metavar="PREFIX",
-        type=FILE_NAME_TYPE,
-        help="Write latency distributions to PREFIX + OPERATION.hgrm.",
-    )
-    @click.option(
-        "--history",
-        metavar="FILE",
-        type=FILE_NAME_TYPE,
-        help="Record every call and its response, for verify history.",
-    )
+    @property_options("exporter", "measurement.hlog", "measurement.hgrm", "history")
     @wraps(command)
     def wrapped(
         arguments: BenchArguments,
@@ -435,26 +333,9 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         html_file: str | None = None,
         verbose: bool = False,
         summary: bool = False,
-        no_events: bool = False,
-        no_diagnosis: bool = False,
         **rest: Any,
     ) -> None:
-        from ycsbpy.config import PROPERTY_TABLE
-
-        names = {entry.flag[2:].replace("-", "_"): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
-        given = {flag: rest.pop(flag) for flag in names if flag in rest}
-        flags = {
-            names[flag]: tag_with_source_env_var(flag, _to_property_value(value))
-            for flag, value in given.items()
-            if value not in (None, ())
-        }
-        if no_diagnosis:
-            flags["diagnosis"] = tag_with_source_env_var("no_diagnosis", "false")
-        if no_events:
-            flags["events"] = tag_with_source_env_var("no_events", "false")
-        arguments = replace(
-            arguments, flags={**arguments.flags, **flags}, verbose=verbose, force_human_readable=summary
-        )
+        arguments = replace(arguments, verbose=verbose, force_human_readable=summary)
         command(replace(arguments, json_file=json_file or "", html_file=html_file or ""), **rest)
 
     return wrapped
@@ -470,51 +351,6 @@ def override_flag_help(command: click.Command, **texts: str) -> None:
     for option in command.params:
         if isinstance(option, click.Option):
             option.help = texts.get(option.name or "", option.help)
-
-
-def _to_property_value(value: str | tuple[str, ...]) -> str:
-    """Convert a flag's value to a property value. The values of a repeated flag are joined with commas."""
-    return value if isinstance(value, str) else ",".join(value)
-
-
-def pre_split_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--pre-split``, which splits a table into TiKV Regions before loading it.
-
-    The command also needs the decorator ``@bench_options``, which copies the flag's value into the configuration.
-    """
-    return click.option(
-        "--pre-split",
-        cls=OptionWithGlobalEnvVar,
-        metavar="N",
-        help="On TiKV and TiDB, first split the table into N Regions (or auto) and spread them over the stores. "
-        "[default: 1]",
-    )(command)
-
-
-def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--warmup``, which sets how long the workload runs before measuring starts.
-
-    The command also needs the decorator ``@bench_options``, which copies the flag's value into the configuration.
-    """
-    return click.option(
-        "--warmup",
-        cls=OptionWithGlobalEnvVar,
-        metavar="TIME",
-        help="Warm up for this long before measuring. [default: 0]",
-    )(command)
-
-
-def add_acked_writes_log_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--log``, which records acknowledged writes in a file.
-
-    The command also needs the decorator ``@bench_options``, which copies the flag's value into the configuration.
-    """
-    return click.option(
-        "--log",
-        metavar="FILE",
-        type=FILE_NAME_TYPE,
-        help="Log the acknowledged writes, for verify data --log. Needs dataintegrity=strict.",
-    )(command)
 
 
 def workers_option(command: Callable[..., None]) -> Callable[..., None]:
@@ -601,13 +437,13 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
     return command
 
 
-def pd_option(command: Callable[..., None], text: str = PD_FLAG_HELP) -> Callable[..., None]:
-    """Add the flag ``--pd``, with ``text`` as its help."""
+def pd_option(command: Callable[..., None]) -> Callable[..., None]:
+    """Add the flag ``--pd`` to a command that has no properties."""
     option = click.option(
         "--pd",
         cls=OptionWithGlobalEnvVar,
         metavar="HOST:PORT",
-        help=text,
+        help=PD_FLAG_HELP,
         shell_complete=completers.complete_pd_addresses,
     )
     return option(command)

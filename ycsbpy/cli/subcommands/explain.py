@@ -13,9 +13,8 @@ from ycsbpy.cli.flags.options import (
     BenchArguments,
     bench_options,
     override_flag_help,
-    pre_split_option,
+    property_options,
     remove_options,
-    warmup_option,
 )
 from ycsbpy.cli.terminal import echo
 from ycsbpy.config.stages import mean_rate
@@ -47,8 +46,7 @@ _MAX_SPLIT_KEYS_SHOWN = 3
 
 @click.command("explain")
 @bench_options
-@warmup_option
-@pre_split_option
+@property_options("warmuptime", "presplit")
 def explain_command(arguments: BenchArguments) -> None:
     """Show what a load and a run would do: records, sizes, Regions, the mix of operations and the skew of the keys.
 

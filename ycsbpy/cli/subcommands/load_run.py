@@ -11,13 +11,11 @@ from ycsbpy.cli.flags.env_vars import OptionWithoutEnvVar
 from ycsbpy.cli.flags.options import (
     FILE_NAME_TYPE,
     BenchArguments,
-    add_acked_writes_log_option,
     bench_options,
     fail_inconclusive_option,
     output_file_option,
-    pre_split_option,
+    property_options,
     regression_threshold_option,
-    warmup_option,
     workers_option,
 )
 from ycsbpy.cli.java import accept_java_properties
@@ -60,10 +58,7 @@ def regression_check_options(command: Callable[..., None]) -> Callable[..., None
 @click.command()
 @bench_options
 @accept_java_properties
-@add_acked_writes_log_option
-@pre_split_option
-@click.option("--ingest", flag_value="true", default=None,
-              help="Fill an empty table in the quickest way: as SST files, in key order, or in batches.")  # fmt: skip
+@property_options("writelog", "presplit", "load.ingest")
 @click.option("--resume", is_flag=True, help="Continue an interrupted load with the properties that it has stored.")
 @workers_option
 @dry_run_option
@@ -88,14 +83,11 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
 @click.command()
 @bench_options
 @accept_java_properties
-@warmup_option
-@click.option("--check", flag_value="true", default=None, help="Run the checks of a scenario afterwards.")
-@click.option("--check-writes", flag_value="true", default=None,
-              help="Write numbered records beside the workload, and report those that the database loses.")  # fmt: skip
+@property_options("warmuptime", "check.after", "check.writes")
 @click.option("--during", cls=OptionWithoutEnvVar, multiple=True, metavar="COMMAND",
               help="Run this shell command under load, and show what it costs. Can be repeated.")  # fmt: skip
 @click.option("--steady", metavar="TIME", help="How long to measure before and after each --during. [default: 1m]")
-@add_acked_writes_log_option
+@property_options("writelog")
 @workers_option
 @regression_check_options
 @dry_run_option

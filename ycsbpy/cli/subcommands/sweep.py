@@ -17,10 +17,9 @@ from ycsbpy.cli.flags.options import (
     fail_inconclusive_option,
     junit_option,
     markdown_option,
-    pre_split_option,
+    property_options,
     regression_threshold_option,
     remove_options,
-    warmup_option,
     workers_option,
 )
 from ycsbpy.cli.terminal import echo
@@ -157,8 +156,7 @@ class _SweepProgressPrinter(NullObserver):
 )
 @workers_option
 @bench_options
-@warmup_option
-@pre_split_option
+@property_options("warmuptime", "presplit")
 def sweep(
     arguments: BenchArguments,
     vary: tuple[str, ...],
