@@ -13,6 +13,7 @@ from ycsbpy.config import TikvSettings, WorkloadSettings, make_config
 from ycsbpy.databases.tikv.client.keyspace import KeyCodec
 from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.native.engine import LockRequestDispatcher, PdLookupThread
+from ycsbpy.drivers.engine_adapter import EnginePlan
 
 if TYPE_CHECKING:
     from ycsbpy.databases.tikv.client.lock_resolver import LockResolver
@@ -53,11 +54,13 @@ def run_engine(
     do not include connecting."""
     settings = TikvSettings.from_config(make_config({"tikv.pd": pd, **(properties or {})}))
     defaults: dict[str, Any] = {"threads": 1, "clients": 4, "connections": 1, "batch_limit": 128}
-    defaults |= {"domain": PHASE_LOAD, "count": 60, "schedule": None, "timeout_ns": 5_000_000_000}
+    defaults |= {"phase": PHASE_LOAD, "max_operations": 60, "schedule": None, "timeout_ns": 5_000_000_000}
     defaults |= {"retries_inserts": False, "key_prefix": b"usertable:", "key_end": b"usertable;"}
     if resolver is not None:
         defaults["transactions"] = (True, True, 0)
-    engine = TikvLoadGenerator(source, **{**defaults, **arguments})
+    arguments = defaults | arguments
+    plan = EnginePlan(**{name: arguments.pop(name) for name in EnginePlan._fields if name in arguments})
+    engine = TikvLoadGenerator(source, plan, **arguments)
     directory = PdDirectory(settings, KeyCodec(is_txn=resolver is not None))
     lookups = PdLookupThread(engine, directory, needs_timestamps=resolver is not None)
     locks = None if resolver is None else LockRequestDispatcher(engine, resolver, 5.0)

@@ -9,9 +9,9 @@ from typing import Any, final
 
 from ycsbpy._native.calls import TikvCallSender
 from ycsbpy._native.recording import LatencyRecorder
-from ycsbpy._native.workload import IntegrityChecker, OperationSource
+from ycsbpy._native.workload import OperationSource
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.engine_adapter import RecordEncodingLimits
+from ycsbpy.drivers.engine_adapter import EnginePlan, RecordEncodingLimits
 
 HAS_TLS: bool
 """Whether this build supports TLS."""
@@ -158,35 +158,7 @@ class LoadGeneratorBase:
     """The base class of the C++ load generators, which run one phase of a workload.
 
     Times are nanoseconds of ``time.monotonic_ns()``. The methods about TiKV stores return empty results for other
-    databases. Each subclass accepts the following keyword arguments.
-
-    What to run:
-
-    - ``threads``, ``clients``: the numbers of engine threads and of simulated clients.
-    - ``max_clients``: if not 0, clients start on demand up to this number, and ``clients`` is only the expected number.
-      Only for TiKV, with a schedule.
-    - ``domain``: the phase, which is ``PHASE_LOAD``, ``PHASE_RUN`` or ``PHASE_WARMUP``.
-    - ``count``: the number of operations, or of rows if they are batched. ``None`` means unlimited.
-    - ``batch_size``: the maximum rows per batch. A batch has one operation type, and is measured as one operation.
-    - ``reads_per_batch``: how many operations of a read-only phase are sent as one batch, although each is measured and
-      counted by itself. 0 chooses the number from the size of the records. Only for TiKV.
-    - ``shard``: (index, count) if several engines share the phase. The other arguments describe the whole phase.
-
-    Timing and retries:
-
-    - ``schedule``: when operations are due. ``None`` means as fast as possible.
-    - ``catch_up``: what to do with late operations, such as ``BACKLOG_POLICY_DROP``.
-    - ``timeout_ns``: the timeout of an operation.
-    - ``backoff_ns``: the delay before each retry; the last delay repeats. An empty list disables retries.
-    - ``transient``: the names of the errors to retry; see ``ycsbpy.drivers.transient_errors``.
-    - ``transient_from_start``: replaces ``transient`` until a thread's first operation has succeeded.
-
-    Measurement:
-
-    - ``recorded_as``: for each operation type, the index of its latency histograms.
-    - ``absent_as``: the histogram index for unbatched reads that deliberately request a nonexistent key.
-    - ``samples``: a queue that receives each operation's timing. Threads wait while it is full.
-    - ``samples_inner``: whether that queue also receives the two steps of each read-modify-write.
+    databases. Each subclass takes a ``plan``, and the timeout of an operation as ``timeout_ns``.
     """
 
     def connect(self, until_ns: int) -> None:
@@ -255,22 +227,18 @@ class LoadGeneratorBase:
 class TikvLoadGenerator(LoadGeneratorBase):
     """The C++ load generator for TiKV. It runs one load, warm-up or run with the operations from ``source``.
 
-    Threads and connections:
+    Connections:
 
-    - ``threads``: the maximum number of threads.
-    - ``clients``: the total number of simulated clients.
     - ``connections``: the total number of connections to each store. Each thread gets at least one.
     - ``batch_limit``: the maximum number of commands in one gRPC message.
     - ``tls``: the PEM contents of (CA, optional client certificate, key). An empty CA disables TLS.
 
     Requests:
 
-    - ``retries_inserts``: whether an insert without a response may be sent again.
     - ``key_prefix``, ``key_end``: the table's key range. With API V2, both include the keyspace prefix.
     - ``column_family``: empty for the default column family.
     - ``api_version``: a ``kvrpcpb.APIVersion``.
     - ``ttl``: the time to live of written values in seconds, or 0 for no expiry.
-    - ``strict``: the checker that detects lost and corrupted writes, for ``dataintegrity=strict``.
     - ``transactions``: (allow one-phase commit, allow async commit, maximum retries after write conflicts), or ``None``
       for RawKV.
 
@@ -280,17 +248,18 @@ class TikvLoadGenerator(LoadGeneratorBase):
     To use this class as a plain TiKV client, pass a ``TikvCallSender`` as ``source`` and no key range. One thread then
     executes Python's requests until it is stopped.
 
-    Raises ``ValueError`` if ``batch_size`` is more than 1 and the workload has scans. Raises ``RuntimeError`` if a
+    Raises ``ValueError`` if the plan has batches and the workload has scans. Raises ``RuntimeError`` if a
     certificate is invalid, or if this build lacks the required TLS support.
     """
 
     def __init__(
         self,
         source: OperationSource | OperationQueue | TikvCallSender,
+        plan: EnginePlan,
         *,
+        timeout_ns: int,
         connections: int,
         batch_limit: int,
-        retries_inserts: bool = False,
         key_prefix: bytes = b"",
         key_end: bytes = b"",
         column_family: bytes = b"",
@@ -298,11 +267,9 @@ class TikvLoadGenerator(LoadGeneratorBase):
         keyspace_id: int = 0,
         replica_read: str = "leader",
         ttl: int = 0,
-        strict: IntegrityChecker | None = None,
         tls: tuple[bytes, bytes, bytes] = (b"", b"", b""),
         transactions: tuple[bool, bool, int] | None = None,
         txn_timestamps: int = 1,
-        **general: Any,
     ) -> None: ...
     def update_regions(self, response: bytes, protobuf_field: int) -> tuple[int, bytes]:
         """Update the engine's Region cache from a serialised PD response.
@@ -444,11 +411,12 @@ class NonTikvLoadGenerator(LoadGeneratorBase):
     def __init__(
         self,
         source: OperationSource | OperationQueue,
+        plan: EnginePlan,
         codec: str,
         reply: Callable[[list[bytes]], Sequence[bytes | str | int]],
         *,
+        timeout_ns: int,
         max_message_bytes: int,
-        **general: Any,
     ) -> None: ...
     def add_connection(
         self, thread: int, pool: int, slot_id: int, wire: NonBlockingSocket, login: Sequence[bytes | str | int]
@@ -494,11 +462,12 @@ class GoLoadGenerator(LoadGeneratorBase):
     def __init__(
         self,
         source: OperationSource | OperationQueue,
+        plan: EnginePlan,
         classify_error: Callable[[list[bytes]], Sequence[bytes | str | int]],
         *,
+        timeout_ns: int,
         wakeup_fd: int,
         are_empty_reads_misses: bool,
-        **general: Any,
     ) -> None: ...
     def thread_cpu_times(self) -> list[tuple[int, int, int]]:
         """Return nothing, because the clients run on Go's threads."""

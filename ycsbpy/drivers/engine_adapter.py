@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy._native.workload import BACKLOG_POLICY_SEND_AT_ONCE
 from ycsbpy.errors import NotSupportedError
+from ycsbpy.ops import Phase
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
 
     from ycsbpy._native.engine import LoadGeneratorBase, OperationQueue
-    from ycsbpy._native.workload import OperationSource
+    from ycsbpy._native.recording import LatencySampleQueue
+    from ycsbpy._native.workload import IntegrityChecker, OperationSource, Schedule
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.measure.call_counts import CallCounts
-    from ycsbpy.ops import Operation, Phase
+    from ycsbpy.ops import Operation
 
 
 class UnsupportedByNativeEngineError(NotSupportedError):
@@ -99,6 +102,48 @@ class SqlPlanner(ABC):
         """Return the steps that follow the calls whose ``results`` the engine has got. Any thread may call this."""
 
 
+class EnginePlan(NamedTuple):
+    """What the native engine must know about a phase. A field has the same name in the C++ ``PhasePlan``."""
+
+    phase: Phase = Phase.RUN
+    max_operations: int | None = None
+    """The operations of all shards, or their rows if they are batched; ``None`` for no limit."""
+    threads: int = 1
+    """The maximum number of the engine's threads. An adapter replaces 0 by its own choice."""
+    clients: int = 1
+    max_clients: int = 0
+    """If not 0, clients start on demand up to this number, and ``clients`` is only the expected number. Only for TiKV,
+    with a schedule."""
+    shard: int = 0
+    shards: int = 1
+    batch_size: int = 1
+    """The maximum rows per batch. A batch has one operation kind, and is measured as one operation."""
+    reads_per_batch: int = 1
+    """How many operations of a read-only phase are sent as one batch, although each is measured and counted by itself.
+    0 chooses the number from the size of the records. Only for TiKV."""
+    schedule: Schedule | None = None
+    """When the operations of all shards are due; ``None`` for as fast as possible."""
+    catch_up: int = BACKLOG_POLICY_SEND_AT_ONCE
+    backoff_delays_ns: Sequence[int] = ()
+    """The delay before each retry; the last one repeats. Without any, there are no retries."""
+    transient: Sequence[bytes] = ()
+    """The names of the errors to retry."""
+    transient_from_start: Sequence[bytes] = ()
+    """Replaces ``transient`` until a thread's first operation has succeeded."""
+    retries_inserts: bool = False
+    """Whether an insert without a response may be sent again. Only for TiKV."""
+    strict: IntegrityChecker | None = None
+    """Detects lost and corrupted writes, for ``dataintegrity=strict``. Only for TiKV."""
+    recorded_as: Sequence[int] = range(6)
+    """For each operation kind, the index of its latency histograms."""
+    absent_as: int = 0
+    """That index for unbatched reads that deliberately request a nonexistent key."""
+    samples: LatencySampleQueue | None = None
+    """Receives each operation's timing. Threads wait while it is full."""
+    samples_inner: bool = False
+    """Whether ``samples`` also receives the two steps of each read-modify-write."""
+
+
 class NativeLoadGenerator(ABC):
     """A native engine together with its Python background tasks, such as reconnects and topology queries."""
 
@@ -147,14 +192,9 @@ class NativeEngineAdapter(ABC):
 
     @abstractmethod
     def create_load_generator(
-        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+        self, source: OperationSource | OperationQueue, table: str, plan: EnginePlan
     ) -> NativeLoadGenerator:
-        """Create the C++ load generator for one benchmark phase. The driver must be open. If ``threads`` is 0, the
-        adapter chooses the number.
-
-        ``plan`` has the keyword arguments for the generator's constructor, such as the number of clients. Only TiKV's
-        generator takes the arguments ``strict`` and ``retries_inserts``, so other adapters must remove them.
-        """
+        """Create the C++ load generator for one benchmark phase. The driver must be open."""
 
     def create_adapter_for_custom_sql(self, planner: SqlPlanner) -> NativeEngineAdapter:
         """Return an adapter that makes the native engine run a scenario's plans, rather than the standard YCSB

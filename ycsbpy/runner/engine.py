@@ -16,9 +16,11 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.recording import CoarseCounts
+from ycsbpy._native.workload import Schedule
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.drivers.connection_log import current_connection_log
+from ycsbpy.drivers.engine_adapter import EnginePlan
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import RunError
 from ycsbpy.measure.count_types import Attempts, ClientLoad
@@ -65,7 +67,10 @@ async def connect_native_engine(
     engine starts no operation.
     """
     await stop.unless_requested(adapter.inspect_servers(plan.expected_client_count * plan.batch_size))
-    native = _make_engine(plan, adapter, workload, sinks, queue)
+    source = workload.native_source if queue is None else queue
+    assert source is not None
+    engine_plan = _make_engine_plan(plan, workload, sinks, has_queue=queue is not None)
+    native = adapter.create_load_generator(source, workload.table, engine_plan)
     try:
         await _connect_unless_stopped(native, stop)
         yield NativeEngineRunner(native, stop)
@@ -263,30 +268,23 @@ def _collect_client_stats(engine: LoadGeneratorBase, origin_ns: int) -> FinalCli
     )
 
 
-def _make_engine(
-    plan: PhasePlan,
-    adapter: NativeEngineAdapter,
-    workload: Workload,
-    sinks: MeasurementSinks,
-    queue: OperationQueue | None,
-) -> NativeLoadGenerator:
-    source = workload.native_source if queue is None else queue
-    assert source is not None
-    return adapter.create_load_generator(
-        source,
-        workload.table,
+def _make_engine_plan(plan: PhasePlan, workload: Workload, sinks: MeasurementSinks, *, has_queue: bool) -> EnginePlan:
+    schedule = make_send_schedule(plan)
+    assert schedule is None or isinstance(schedule, Schedule), "a scenario's load runs in Python"
+    return EnginePlan(
         threads=plan.threads,
         clients=plan.expected_client_count,
         max_clients=plan.active_client_count if plan.has_auto_clients else 0,
-        domain=int(plan.phase),
-        count=plan.max_operations,
-        shard=(plan.shard.index, plan.shard.count),
-        schedule=make_send_schedule(plan),
+        phase=plan.phase,
+        max_operations=plan.max_operations,
+        shard=plan.shard.index,
+        shards=plan.shard.count,
+        schedule=schedule,
         catch_up=CATCH_UP_POLICIES[plan.catch_up],
-        retries_inserts=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
-        backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff_delays_s],
-        transient=TRANSIENT_ERRORS,
-        transient_from_start=plan.insert_retries.transient_from_start,
+        retries_inserts=plan.phase == Phase.LOAD and not has_queue,  # a load in Python may write a key twice
+        backoff_delays_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff_delays_s],
+        transient=[name.encode() for name in TRANSIENT_ERRORS],
+        transient_from_start=[name.encode() for name in plan.insert_retries.transient_from_start],
         batch_size=plan.batch_size,
         reads_per_batch=plan.reads_per_batch,
         recorded_as=_recorded_operation_kinds(plan.batch_size),

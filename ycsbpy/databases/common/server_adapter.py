@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from abc import abstractmethod
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import sanitize_for_output
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.common.engine_connections import LoadGeneratorConnections
     from ycsbpy.databases.common.login_socket import LoginSocket
-    from ycsbpy.drivers.engine_adapter import NativeLoadGenerator, RequiredWorkloadFeatures
+    from ycsbpy.drivers.engine_adapter import EnginePlan, NativeLoadGenerator, RequiredWorkloadFeatures
 
     CodecArgs = Sequence[bytes | str | int]
 
@@ -140,27 +140,25 @@ class NativeEngineServerAdapter(NativeEngineAdapter):
         """Handle a lost connection or a failed reconnect in this pool."""
 
     def create_load_generator(
-        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+        self, source: OperationSource | OperationQueue, table: str, plan: EnginePlan
     ) -> NativeLoadGenerator:
         from ycsbpy._native.engine import NonTikvLoadGenerator
         from ycsbpy.databases.common.engine_connections import LoadGeneratorConnections
 
-        self.table, self.is_load_phase, self.batch_size = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
-        del plan["strict"], plan["retries_inserts"]
-        is_closed_loop_run = not self.is_load_phase and plan["schedule"] is None
-        threads = threads or self.default_thread_count(plan["clients"], is_closed_loop_run=is_closed_loop_run)
-        threads = min(threads, plan["clients"])
+        self.table, self.is_load_phase, self.batch_size = table, plan.phase == Phase.LOAD, plan.batch_size
+        is_closed_loop_run = not self.is_load_phase and plan.schedule is None
+        threads = plan.threads or self.default_thread_count(plan.clients, is_closed_loop_run=is_closed_loop_run)
+        threads = min(threads, plan.clients)
         raise_file_limit()
         engine = NonTikvLoadGenerator(
             source,
+            plan._replace(threads=threads),
             self.codec_name,
             self._handle_callback_from_cpp,
-            threads=threads,
             timeout_ns=round(self.call_timeout_s * NS_PER_SECOND),
             max_message_bytes=self.max_message_bytes,
-            **plan,
         )
-        self.connections = LoadGeneratorConnections(engine, self, plan["clients"], threads)
+        self.connections = LoadGeneratorConnections(engine, self, plan.clients, threads)
         return self.connections
 
     async def log_in_with_timeout(self, login_socket: LoginSocket, pool: int, connection_index: int) -> CodecArgs:

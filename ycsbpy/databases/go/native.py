@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ycsbpy._native.engine import GoLoadGenerator
 from ycsbpy.clock import NS_PER_SECOND
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.go.binding import Binding
-    from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
+    from ycsbpy.drivers.engine_adapter import EnginePlan, RequiredWorkloadFeatures
     from ycsbpy.ops import Operation
 
 _NO_TIMEOUT_S = 10**9
@@ -45,27 +45,26 @@ class GoEngineAdapter(NativeEngineAdapter):
         )
 
     def create_load_generator(
-        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+        self, source: OperationSource | OperationQueue, table: str, plan: EnginePlan
     ) -> NativeLoadGenerator:
         binding = self._binding
         assert binding is not None
-        assert plan["clients"] <= binding.settings.clients
+        assert plan.clients <= binding.settings.clients
 
         def classify_error(query: list[bytes]) -> list[str | int]:
             _, code, message = (word.decode(errors="replace") for word in query)
             return [*binding.name_error(code, message), int(Outcome.UNKNOWN), code in FATAL_ERRORS]
 
-        del plan["strict"], plan["retries_inserts"], plan["backoff_ns"]  # no error is known to be transient
         cores = usable_cores()
-        loops = cores * _LOOPS_PER_CORE if plan["schedule"] is None else max(1, cores // _CORES_PER_WAKING_LOOP)
+        loops = cores * _LOOPS_PER_CORE if plan.schedule is None else max(1, cores // _CORES_PER_WAKING_LOOP)
+        threads = min(plan.threads or loops, plan.clients)
         self._engine = GoLoadGenerator(
             source,
+            plan._replace(threads=threads, backoff_delays_ns=()),  # no error is known to be transient
             classify_error,
             wakeup_fd=binding.library.wakeup_fd,
             are_empty_reads_misses=binding.settings.are_empty_reads_misses,
-            threads=min(threads or loops, plan["clients"]),
             timeout_ns=round((binding.settings.call_timeout_s or _NO_TIMEOUT_S) * NS_PER_SECOND),
-            **plan,
         )
         return _EngineWithoutConnections(self._engine)
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.sessions import SqlSessionFactory
-    from ycsbpy.drivers.engine_adapter import NativeLoadGenerator, SqlPlanner
+    from ycsbpy.drivers.engine_adapter import EnginePlan, NativeLoadGenerator, SqlPlanner
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.ops import Result
 
@@ -97,12 +97,12 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
         return *login, prepares_ahead
 
     def create_load_generator(
-        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+        self, source: OperationSource | OperationQueue, table: str, plan: EnginePlan
     ) -> NativeLoadGenerator:
         # Each plan has its own kind. This only makes the engine's recorders large enough.
-        plan["recorded_as"] = [max(self._planner.operation_names) for _ in plan["recorded_as"]]
-        plan["backoff_ns"] = []  # only conflicts are retried
-        return super().create_load_generator(source, table, threads, **plan)
+        recorded_as = [max(self._planner.operation_names) for _ in plan.recorded_as]
+        plan = plan._replace(recorded_as=recorded_as, backoff_delays_ns=())  # only conflicts are retried
+        return super().create_load_generator(source, table, plan)
 
     def provide_codec_config(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         match topic:

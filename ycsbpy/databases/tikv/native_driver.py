@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.tikv.client.pd_client import read_pem
@@ -24,6 +24,7 @@ from ycsbpy.databases.tikv.native.engine import BackgroundNativeEngine, TikvEngi
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract
 from ycsbpy.drivers.engine_adapter import (
+    EnginePlan,
     NativeEngineAdapter,
     NativeLoadGenerator,
     RecordEncodingLimits,
@@ -62,18 +63,20 @@ class _TikvEngineAdapter(NativeEngineAdapter):
         return self._driver.store_size.is_assumed
 
     def create_load_generator(
-        self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
+        self, source: OperationSource | OperationQueue, table: str, plan: EnginePlan
     ) -> NativeLoadGenerator:
         driver = self._driver
         start, end = map(driver.codec.add_prefix, table_range(table, b""))
-        threads = threads or driver.settings.native_threads
+        threads = plan.threads or driver.settings.native_threads
         if not threads:
             threads = choose_threads(_requests_of(plan), max_engine_threads(), driver.store_size, WORKER_COUNT.get())
-        engine = driver.new_engine(source, threads=threads, key_prefix=start, key_end=end, **plan)
+        engine = driver.new_engine(source, plan._replace(threads=threads), key_prefix=start, key_end=end)
         return TikvEngine(engine, driver, table)
 
     def create_native_transport(self, table: str, clients: int) -> NativeLoadGenerator:
-        return TikvEngine(self._driver.new_engine(self._driver.caller, clients=clients), self._driver, table)
+        return TikvEngine(
+            self._driver.new_engine(self._driver.caller, EnginePlan(clients=clients)), self._driver, table
+        )
 
     async def route_driver_requests_through(self, engine: NativeLoadGenerator) -> None:
         await self._driver.serve_with(engine)
@@ -133,8 +136,15 @@ class TikvNativeDriver(TikvPythonDriver):
         self.store_size = await asyncio.to_thread(fetch_store_size, self.settings)
         self._has_asked_stores = True
 
-    def new_engine(self, source: OperationSource | OperationQueue | TikvCallSender, **plan: Any) -> TikvLoadGenerator:
-        """Create a native engine for this cluster. Extra keyword arguments are passed to ``TikvLoadGenerator``."""
+    def new_engine(
+        self,
+        source: OperationSource | OperationQueue | TikvCallSender,
+        plan: EnginePlan,
+        *,
+        key_prefix: bytes = b"",
+        key_end: bytes = b"",
+    ) -> TikvLoadGenerator:
+        """Create a native engine for this cluster."""
         from ycsbpy._native.engine import TikvLoadGenerator
 
         settings = self.settings
@@ -144,6 +154,9 @@ class TikvNativeDriver(TikvPythonDriver):
         try:
             return TikvLoadGenerator(
                 source,
+                plan,
+                key_prefix=key_prefix,
+                key_end=key_end,
                 connections=connections,
                 batch_limit=settings.batchsize,
                 timeout_ns=round(settings.timeout_seconds * NS_PER_SECOND),
@@ -155,7 +168,6 @@ class TikvNativeDriver(TikvPythonDriver):
                 transactions=self.transactions,
                 replica_read=settings.replica_read,
                 txn_timestamps=settings.txn_timestamps,
-                **plan,
             )
         except RuntimeError as error:  # certificates that OpenSSL does not take
             raise DriverError(f"native: {error}") from None
@@ -189,7 +201,7 @@ class TikvNativeDriver(TikvPythonDriver):
         start, end = map(self.codec.add_prefix, table_range(table, b""))
         if self._background_engine is None:
             self._background_engine = BackgroundNativeEngine(
-                TikvEngine(self.new_engine(self.caller), self, table), self.caller
+                TikvEngine(self.new_engine(self.caller, EnginePlan()), self, table), self.caller
             )
         return TikvTableClient(
             self.caller,
@@ -224,10 +236,9 @@ class TikvNativeDriver(TikvPythonDriver):
         }
 
 
-def _requests_of(plan: Mapping[str, Any]) -> int:
+def _requests_of(plan: EnginePlan) -> int:
     """Return how many records the clients of an engine keep in flight."""
-    requests: int = plan.get("clients", 1) * plan.get("batch_size", 1)
-    return requests
+    return plan.clients * plan.batch_size
 
 
 def _is_built_with_tls() -> bool:

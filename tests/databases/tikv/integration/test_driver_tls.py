@@ -168,7 +168,9 @@ async def load(
     """Run a load with the engine alone. The connection to PD works."""
     asking = {"tikv.ca": certificates / "ca.pem", **properties}
     source = source_of(insertproportion=1)
-    return await asyncio.to_thread(run_engine, cluster.pd, source, asking, tls=tls, timeout_ns=3_000_000_000, count=4)
+    return await asyncio.to_thread(
+        run_engine, cluster.pd, source, asking, tls=tls, timeout_ns=3_000_000_000, max_operations=4
+    )
 
 
 @needs_tls
@@ -226,7 +228,9 @@ def test_a_store_that_speaks_no_tls(certificates: Path) -> None:
         async with ScriptedCluster() as cluster:
             source = source_of(insertproportion=1)
             tls = pem(certificates, "ca")
-            ended = await asyncio.to_thread(run_engine, cluster.pd, source, tls=tls, timeout_ns=3_000_000_000, count=4)
+            ended = await asyncio.to_thread(
+                run_engine, cluster.pd, source, tls=tls, timeout_ns=3_000_000_000, max_operations=4
+            )
             assert ended.counts == {(OpKind.INSERT, Outcome.FAILED): 4}
             assert set(ended.attempts) == {"tls_failed"}
 
@@ -244,7 +248,7 @@ def test_large_rows_and_many_clients_over_tls(certificates: Path) -> None:
             asking = {"tikv.ca": certificates / "ca.pem"}
             values = {"fieldlength": 60_000, "fieldcount": 2, "recordcount": 200}
             arguments: dict[str, Any] = {"tls": pem(certificates, "ca"), "clients": 32, "threads": 2, "connections": 4}
-            arguments |= {"retries_inserts": True, "timeout_ns": 20_000_000_000, "count": 200}
+            arguments |= {"retries_inserts": True, "timeout_ns": 20_000_000_000, "max_operations": 200}
             loading = source_of(insertproportion=1, **values)
             ended = await asyncio.to_thread(run_engine, cluster.pd, loading, asking, **arguments)
             assert ended.counts == {(OpKind.INSERT, Outcome.OK): 200}
@@ -255,7 +259,7 @@ def test_large_rows_and_many_clients_over_tls(certificates: Path) -> None:
                 assert operation.values is not None
                 rows[b"usertable:" + operation.key] = encode_row(operation.values, {"field0": 0, "field1": 1})
             cluster.data = rows
-            arguments |= {"domain": PHASE_RUN, "count": 400}
+            arguments |= {"phase": PHASE_RUN, "max_operations": 400}
             ended = await asyncio.to_thread(run_engine, cluster.pd, checked, asking, **arguments)
             assert ended.counts == {(OpKind.READ, Outcome.OK): 400}
 

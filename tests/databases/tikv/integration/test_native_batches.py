@@ -67,11 +67,11 @@ def test_a_batch_is_cut_by_region() -> None:
 
 
 def test_a_batch_is_cut_where_one_request_would_be_too_much() -> None:
-    ended, cluster = run({"insertproportion": 1, "recordcount": 2000}, splits=(), batch_size=2000, count=2000)
+    ended, cluster = run({"insertproportion": 1, "recordcount": 2000}, splits=(), batch_size=2000, max_operations=2000)
     assert ended.counts == {(OpKind.INSERT, OK): 1}
     assert sorted(len(request.pairs) for request in cluster.seen) == [464, 512, 512, 512]
     large = {"insertproportion": 1, "recordcount": 8, "fieldlength": 200_000}
-    ended, cluster = run(large, splits=(), batch_size=8, count=8)
+    ended, cluster = run(large, splits=(), batch_size=8, max_operations=8)
     assert [len(request.pairs) for request in cluster.seen] == [2] * 4
     assert len(cluster.data) == 8
 
@@ -91,8 +91,8 @@ def test_runs_do_whole_batches_of_each_kind(mix: str) -> None:
     ended, cluster = run(
         {f"{mix}proportion": 1},
         lambda cluster: cluster.data.update(loaded()),
-        domain=PHASE_RUN,
-        count=40,
+        phase=PHASE_RUN,
+        max_operations=40,
         batch_size=8,
         recorded_as=(6, 7, 8, 3, 4, 5),
     )
@@ -108,8 +108,8 @@ def test_an_update_changes_its_fields_and_keeps_the_others() -> None:
     _, cluster = run(
         {"updateproportion": 1},
         lambda cluster: cluster.data.update(before),
-        domain=PHASE_RUN,
-        count=count,
+        phase=PHASE_RUN,
+        max_operations=count,
         batch_size=600,
         clients=1,
     )
@@ -133,7 +133,7 @@ def test_a_row_that_is_missing_stays_missing_and_the_others_are_changed() -> Non
         for key in gone:
             del cluster.data[key]
 
-    ended, cluster = run({"updateproportion": 1}, prepare, domain=PHASE_RUN, count=50, batch_size=50)
+    ended, cluster = run({"updateproportion": 1}, prepare, phase=PHASE_RUN, max_operations=50, batch_size=50)
     assert ended.counts == {(OpKind.UPDATE, Outcome.NOT_FOUND): 1}
     assert not set(gone) & set(cluster.data)
     assert any(cluster.data[key] != row for key, row in loaded().items() if key in cluster.data)
@@ -177,8 +177,8 @@ def test_leaders_elsewhere_are_found() -> None:
         {"readproportion": 1, "dataintegrity": True},
         prepare,
         stores=2,
-        domain=PHASE_RUN,
-        count=300,
+        phase=PHASE_RUN,
+        max_operations=300,
         batch_size=30,
     )
     assert ended.counts == {(OpKind.READ, OK): 10}
@@ -223,8 +223,8 @@ def test_inserts_of_a_run_are_read_only_when_they_are_there() -> None:
     ended, _ = run(
         {"insertproportion": 0.5, "readproportion": 0.5, "requestdistribution": "latest"},
         prepare,
-        domain=PHASE_RUN,
-        count=3000,
+        phase=PHASE_RUN,
+        max_operations=3000,
         batch_size=10,
         clients=8,
     )
@@ -241,7 +241,9 @@ def test_wrong_data_are_reported() -> None:
         cluster.data[key] = encode_row({**row, "field1": b"wrong..."}, {"field0": 0, "field1": 1})
         del cluster.data[sorted(cluster.data)[9]]
 
-    ended, _ = run({"readproportion": 1, "dataintegrity": True}, prepare, domain=PHASE_RUN, count=600, batch_size=600)
+    ended, _ = run(
+        {"readproportion": 1, "dataintegrity": True}, prepare, phase=PHASE_RUN, max_operations=600, batch_size=600
+    )
     assert ended.counts == {(OpKind.READ, Outcome.FAILED): 1}
     assert min(ended.totals["violations"], ended.totals["missing_records"]) >= 1
     assert [name for _, _, name, _, _ in ended.errors] == ["wrong_data"]
@@ -249,7 +251,7 @@ def test_wrong_data_are_reported() -> None:
 
 def test_scans_are_not_batched() -> None:
     with pytest.raises(ValueError, match="a scan"):
-        run({"scanproportion": 0.5, "readproportion": 0.5}, domain=PHASE_RUN, batch_size=2)
+        run({"scanproportion": 0.5, "readproportion": 0.5}, phase=PHASE_RUN, batch_size=2)
 
 
 def test_time_to_live_and_column_family_are_sent_with_everything() -> None:
@@ -264,8 +266,8 @@ def test_time_to_live_and_column_family_are_sent_with_everything() -> None:
             _, cluster = run(
                 {f"{mix}proportion": 1},
                 lambda cluster: cluster.data.update(loaded()),
-                domain=PHASE_RUN,
-                count=20,
+                phase=PHASE_RUN,
+                max_operations=20,
                 batch_size=batch_size,
                 **options,
             )

@@ -35,9 +35,9 @@ async def load(cluster: ScriptedCluster, at: dict[int, Callable[[], None]], **ar
             change()
 
     cluster.on_request = look
-    given: dict[str, Any] = {"domain": PHASE_LOAD, "retries_inserts": True, "timeout_ns": 30_000_000_000}
+    given: dict[str, Any] = {"phase": PHASE_LOAD, "retries_inserts": True, "timeout_ns": 30_000_000_000}
     source = source_of(insertproportion=1, recordcount=COUNT)
-    return await asyncio.to_thread(run_engine, cluster.pd, source, count=COUNT, **{**given, **arguments})
+    return await asyncio.to_thread(run_engine, cluster.pd, source, max_operations=COUNT, **{**given, **arguments})
 
 
 def inserted(ended: Ended) -> int:
@@ -156,7 +156,7 @@ def test_a_region_that_cannot_be_found_does_not_stop_others() -> None:
             cluster.move_leader(1, 2)
             cluster.tombstones.add(2)
             ended = await load(
-                cluster, {}, domain=PHASE_RUN, retries_inserts=False, clients=COUNT, timeout_ns=2_000_000_000
+                cluster, {}, phase=PHASE_RUN, retries_inserts=False, clients=COUNT, timeout_ns=2_000_000_000
             )
             below = sum(key < b"usertable:user5" for key in cluster.data)
             assert 0 < below == len(cluster.data) == inserted(ended)

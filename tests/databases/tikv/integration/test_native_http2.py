@@ -34,7 +34,7 @@ def inserts(fault: str, **arguments: Any) -> tuple[Ended, H2Store]:
             await store.start()
             await cluster.relays[1].stop()
             cluster.relays[1] = store  # type: ignore[assignment]  # PD names it from now on
-            arguments.update(count=COUNT, clients=CLIENTS, timeout_ns=30_000_000_000)
+            arguments.update(max_operations=COUNT, clients=CLIENTS, timeout_ns=30_000_000_000)
             ended = await asyncio.to_thread(run_engine, cluster.pd, source_of(insertproportion=1), **arguments)
             return ended, store
 
@@ -43,7 +43,7 @@ def inserts(fault: str, **arguments: Any) -> tuple[Ended, H2Store]:
 
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_load_writes_again_what_was_lost(fault: str) -> None:
-    ended, store = inserts(fault, domain=PHASE_LOAD, retries_inserts=True)
+    ended, store = inserts(fault, phase=PHASE_LOAD, retries_inserts=True)
     assert ended.counts == {OK: COUNT}
     assert ended.errors == []
     assert store.connections == 2
@@ -54,7 +54,7 @@ def test_a_load_writes_again_what_was_lost(fault: str) -> None:
 def test_a_run_does_not_and_says_what_is_unknown(fault: str) -> None:
     """The number of unknown writes is at most the number of operations in flight. Answered operations are not
     unknown."""
-    ended, store = inserts(fault, domain=PHASE_RUN)
+    ended, store = inserts(fault, phase=PHASE_RUN)
     assert sum(ended.counts.values()) == COUNT
     assert set(ended.counts) <= {OK, UNKNOWN}
     assert ended.counts[UNKNOWN] <= CLIENTS
@@ -69,9 +69,7 @@ def test_a_run_does_not_and_says_what_is_unknown(fault: str) -> None:
 
 def test_a_connection_that_the_store_asks_to_leave_is_closed() -> None:
     """The run continues with another connection."""
-    ended, store = inserts(
-        "GOAWAY, answered and left open", domain=PHASE_RUN, schedule=Schedule(period=(10_000_000, 1))
-    )
+    ended, store = inserts("GOAWAY, answered and left open", phase=PHASE_RUN, schedule=Schedule(period=(10_000_000, 1)))
     assert ended.counts == {OK: COUNT}
     assert len(store.ends) == 2
     assert store.ends[0] < COUNT

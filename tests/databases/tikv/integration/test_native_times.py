@@ -22,7 +22,7 @@ MS = 1_000_000
 def one_operation(cluster, kind, **arguments):
     """Return how it ended, and the sums of its times."""
     source = source_of(recordcount=1, insertorder="ordered", **{f"{kind.name.lower()}proportion": 1})
-    arguments |= {"domain": PHASE_RUN, "count": 1, "connects_first": True}
+    arguments |= {"phase": PHASE_RUN, "max_operations": 1, "connects_first": True}
     ended, sums = [], Counter()
 
     async def test():
@@ -98,7 +98,7 @@ def test_an_abandoned_attempt_counts_in_the_times_of_its_store():
 def test_the_sample_of_keys_is_small_and_covers_the_whole_time():
     source = source_of(recordcount=40_000, insertorder="ordered", readproportion=1)
     with NullCluster() as cluster:
-        engine = run_engine(cluster.endpoint, source, count=40_000, threads=2, clients=64).engine
+        engine = run_engine(cluster.endpoint, source, max_operations=40_000, threads=2, clients=64).engine
     quarters = Counter(int(key.removeprefix(b"usertable:user")) // 10_000 for key, _, _ in engine.take_key_sample())
     assert 64 <= quarters.total() <= 256
     assert all(0.05 < quarters[part] / quarters.total() < 0.5 for part in range(4))

@@ -36,7 +36,7 @@ def ran(
     """Run one operation by default, an insert."""
     cluster = ScriptedTransactions(splits=splits, pds=pds)
     prepare(cluster)
-    given: dict[str, Any] = {"domain": PHASE_RUN, "count": 1, "clients": 1, "resolver": resolver or Settled()}
+    given: dict[str, Any] = {"phase": PHASE_RUN, "max_operations": 1, "clients": 1, "resolver": resolver or Settled()}
     ended: list[Ended] = []
 
     async def test() -> None:
@@ -121,14 +121,14 @@ def test_a_read_modify_write_reads_once_and_in_the_same_transaction() -> None:
 
 def test_a_scan_reads_all_regions_at_one_timestamp() -> None:
     mix = {"scanproportion": 1, "minscanlength": 5, "maxscanlength": 5}
-    ended, cluster = ran(mix=mix, splits=(b"usertable:user7", b"usertable:user8"), count=20)
+    ended, cluster = ran(mix=mix, splits=(b"usertable:user7", b"usertable:user8"), max_operations=20)
     assert ended.counts == {(OpKind.SCAN, Outcome.OK): 20}
     versions = [request.version for request in cluster.seen]
     assert len(versions) > len(set(versions)) == 20
 
 
 def test_a_batch_in_several_regions_is_one_transaction() -> None:
-    ended, cluster = ran(splits=(MIDDLE,), count=10, batch_size=10)
+    ended, cluster = ran(splits=(MIDDLE,), max_operations=10, batch_size=10)
     assert ended.counts == {(OpKind.INSERT, Outcome.OK): 1}
     prewrites = cluster.sent(kvrpcpb.PrewriteRequest)
     assert [request.try_one_pc for request in prewrites] == [False, False]
@@ -142,7 +142,7 @@ def test_a_batch_in_several_regions_is_one_transaction() -> None:
 
 
 def test_a_batch_in_two_phases_commits_its_primary_first() -> None:
-    ended, cluster = ran(splits=(MIDDLE,), count=10, batch_size=10, transactions=(False, False, 0))
+    ended, cluster = ran(splits=(MIDDLE,), max_operations=10, batch_size=10, transactions=(False, False, 0))
     assert ended.counts == {(OpKind.INSERT, Outcome.OK): 1}
     prewrites, commits = cluster.sent(kvrpcpb.PrewriteRequest), cluster.sent(kvrpcpb.CommitRequest)
     assert commits[0].keys[0] == prewrites[0].primary_lock
@@ -157,7 +157,7 @@ def test_one_region_refuses_async_commit() -> None:
     def prepare(cluster: ScriptedTransactions) -> None:
         cluster.answer("Prewrite", kvrpcpb.PrewriteResponse())
 
-    ended, cluster = ran(prepare=prepare, splits=(MIDDLE,), count=10, batch_size=10)
+    ended, cluster = ran(prepare=prepare, splits=(MIDDLE,), max_operations=10, batch_size=10)
     assert ended.counts == {(OpKind.INSERT, Outcome.OK): 1}
     assert cluster.tso_counts == [1, 1]
     assert {request.commit_version for request in cluster.sent(kvrpcpb.CommitRequest)} == {102}
@@ -167,7 +167,7 @@ def test_a_conflict_in_one_region_rolls_back_the_whole_batch() -> None:
     def prepare(cluster: ScriptedTransactions) -> None:
         cluster.answer("Prewrite", prewrite_error(CONFLICT))
 
-    ended, cluster = ran(prepare=prepare, splits=(MIDDLE,), count=10, batch_size=10)
+    ended, cluster = ran(prepare=prepare, splits=(MIDDLE,), max_operations=10, batch_size=10)
     assert [row[1:3] for row in ended.errors] == [(Outcome.FAILED, "write_conflict")]
     assert not cluster.sent(kvrpcpb.CommitRequest)
     assert sum(len(request.keys) for request in cluster.sent(kvrpcpb.BatchRollbackRequest)) == 10
@@ -240,7 +240,7 @@ def test_a_read_goes_on_as_the_resolver_says(answer: LockResolution, field: str,
 
     mix = {"scanproportion" if kind == "scan" else "readproportion": 1, "maxscanlength": 1}
     size = 3 if kind == "batch" else 1
-    ended, cluster = ran(prepare=prepare, mix=mix, resolver=resolver, count=size, batch_size=size)
+    ended, cluster = ran(prepare=prepare, mix=mix, resolver=resolver, max_operations=size, batch_size=size)
     assert {outcome for _, outcome in ended.counts} == {Outcome.OK}
     ((lock, start_ts, is_write),) = resolver.asked
     assert (lock.lock_version, start_ts, is_write) == (5, 101, False)
@@ -361,7 +361,7 @@ def test_a_batch_of_unknown_result_is_settled_with_all_keys() -> None:
         prepare=prepare,
         resolver=resolver,
         splits=(MIDDLE,),
-        count=10,
+        max_operations=10,
         batch_size=10,
         timeout_ns=1_500_000_000,
         connects_first=True,
@@ -375,7 +375,7 @@ def test_a_batch_of_unknown_result_is_settled_with_all_keys() -> None:
 
 
 def test_one_request_serves_all_clients_that_wait() -> None:
-    ended, cluster = ran(mix={"readproportion": 1}, count=400, clients=40)
+    ended, cluster = ran(mix={"readproportion": 1}, max_operations=400, clients=40)
     assert ended.counts == {(OpKind.READ, Outcome.OK): 400}
     assert sum(cluster.tso_counts) == 400
     assert len(cluster.tso_counts) <= 100
@@ -391,7 +391,7 @@ def test_timestamps_follow_pds_leader() -> None:
 
         cluster.on_request = move
 
-    ended, _ = ran(prepare=prepare, pds=2, count=200, clients=4)
+    ended, _ = ran(prepare=prepare, pds=2, max_operations=200, clients=4)
     assert ended.counts == {(OpKind.INSERT, Outcome.OK): 200}
     assert ended.errors == []
 
@@ -412,7 +412,7 @@ def test_a_timestamp_that_is_not_later_than_the_last_is_refused() -> None:
 
         cluster.on_request = turn_back
 
-    ended, cluster = ran(prepare=prepare, count=2)
+    ended, cluster = ran(prepare=prepare, max_operations=2)
     assert ended.counts == {(OpKind.INSERT, Outcome.OK): 2}
     assert [request.start_version for request in cluster.seen] == [101, 102]
     assert len(cluster.tso_counts) == 4

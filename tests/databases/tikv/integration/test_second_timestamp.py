@@ -21,7 +21,12 @@ def test_a_phase_takes_two_in_all_for_any_number_of_regions(kind, rows, is_fast)
     async def test():
         async with ScriptedTransactions(splits=(b"usertable:user5",)) as cluster:
             source = source_of(**{f"{kind}proportion": 1})
-            plan = {"domain": PHASE_RUN, "count": rows, "batch_size": rows, "transactions": (is_fast, is_fast, 0)}
+            plan = {
+                "phase": PHASE_RUN,
+                "max_operations": rows,
+                "batch_size": rows,
+                "transactions": (is_fast, is_fast, 0),
+            }
             ended = await asyncio.to_thread(run_engine, cluster.pd, source, None, Settled(), txn_timestamps=2, **plan)
             assert (ended.errors, cluster.timestamp) == ([], 102)
             sent = {(one.start_version, one.min_commit_ts) for one in cluster.sent(kvrpcpb.PrewriteRequest)}
