@@ -8,14 +8,9 @@ from typing import Any
 
 import click
 
+from ycsbpy.cli.flags.cluster import playground_options
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.options import (
-    FILE_NAME_TYPE,
-    BenchArguments,
-    add_html_report_option,
-    output_file_option,
-    playground_options,
-)
+from ycsbpy.cli.flags.options import FILE_NAME_TYPE, BenchArguments, add_html_report_option, output_file_option
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.subcommands.verify import verify_logged_writes
 from ycsbpy.cli.terminal import echo

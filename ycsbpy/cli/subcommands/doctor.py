@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from ycsbpy.cli.flags.cluster import configured_pd_endpoints, pd_option
 from ycsbpy.cli.flags.env_vars import list_env_vars
-from ycsbpy.cli.flags.options import configured_pd_endpoints, pd_option
 from ycsbpy.cli.flags.tls import tls_options
 from ycsbpy.cli.subcommands import doctor_checks
 from ycsbpy.cli.subcommands.doctor_checks import CheckStatus, DoctorCheck

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli.completion import completers
+from ycsbpy.cli.flags.cluster import playground_options
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.options import playground_options
 from ycsbpy.cli.terminal.columns import format_columns
 from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.databases.tikv.playground import statedir

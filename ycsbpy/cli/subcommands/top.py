@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from ycsbpy.cli.flags.cluster import connect_to_pd, pd_option
 from ycsbpy.cli.flags.duration_type import DurationRange
-from ycsbpy.cli.flags.options import connect_to_pd, pd_option
 from ycsbpy.cli.flags.tls import tls_options
 from ycsbpy.cli.terminal.cluster_view import format_store_table, live_cluster_view
 from ycsbpy.cli.terminal.keyboard import listen_for_quit_key

@@ -10,16 +10,15 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.cli.flags.cluster import connect_to_pd, pd_option
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.fraction_type import FRACTION_TYPE
 from ycsbpy.cli.flags.options import (
     FILE_NAME_TYPE,
     BenchArguments,
     bench_options,
-    connect_to_pd,
     database_options,
     override_flag_help,
-    pd_option,
     remove_options,
     workers_option,
 )

@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ycsbpy.cli.flags.cluster import playground_options
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.fraction_type import FRACTION_TYPE
-from ycsbpy.cli.flags.options import add_html_report_option, output_file_option, playground_options
+from ycsbpy.cli.flags.options import add_html_report_option, output_file_option
 from ycsbpy.cli.terminal.cluster_view import live_cluster_view
 from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.cli.terminal.progress import ProgressLine, progress_observer
