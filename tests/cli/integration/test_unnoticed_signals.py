@@ -13,7 +13,7 @@ from ycsbpy.processes.child import python_environment
 PROGRAM = """
 import _thread, asyncio, os, signal, threading
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.report.storage.writing_thread import WritingThread
+from ycsbpy.processes.writing_thread import WritingThread
 
 unread = open(os.pipe()[1], "wb", buffering=0)
 signal.signal(signal.SIGINT, signal.default_int_handler)

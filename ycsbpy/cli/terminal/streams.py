@@ -16,7 +16,7 @@ import click
 
 from ycsbpy.cli.terminal.echo import CliError
 from ycsbpy.errors import RunError
-from ycsbpy.report.storage.writing_thread import WritingThread
+from ycsbpy.processes.writing_thread import WritingThread
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -17,10 +17,10 @@ from ycsbpy._native.recording import LatencySampleQueue
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import series_name
 from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
+from ycsbpy.processes.writing_thread import WritingThread
 from ycsbpy.report.export.go_ycsb_styles import go_ycsb_name
 from ycsbpy.report.files import open_for_writing
 from ycsbpy.report.formatting.spreadsheet import format_csv_text
-from ycsbpy.report.storage.writing_thread import WritingThread
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
