@@ -87,7 +87,7 @@ async def run_phases(
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
                 await _run_unmeasured_phase(running, plan, workload, driver, clock)
-        checkpointer = None if stop.reason else await _start_checkpointing(running, workload, table)
+        checkpointer = None if stop.reason else await _start_checkpointing(running, table)
         if checkpointer is not None and table is not None and checkpointer.previously_loaded:
             await _rewrite_lost_records(running, checkpointer, table, driver, clock)
         if not stop.reason:
@@ -190,9 +190,7 @@ async def _run_unmeasured_phase(
         running.warn(line)
 
 
-async def _start_checkpointing(
-    running: RunningJob, workload: Workload, table: BenchmarkTable | None
-) -> Checkpointer | None:
+async def _start_checkpointing(running: RunningJob, table: BenchmarkTable | None) -> Checkpointer | None:
     """Start saving a load's progress in the database, so that ``--resume`` can continue it after an interruption.
 
     The load's settings and first checkpoint are stored now, and the returned ``Checkpointer`` stores the later
@@ -204,11 +202,11 @@ async def _start_checkpointing(
         return None
     from ycsbpy.tables.progress.repair import can_detect_lost_records
 
-    checkpointer = running.checkpointer = adapt(workload).make_checkpointer(job, table)
+    checkpointer = running.checkpointer = job.adapter.make_checkpointer(job, table)
     current_connection_log().listeners.append(checkpointer.failover_watch.record_possible_failover)
     if isinstance(checkpointer, ScenarioCheckpointer):
         await checkpointer.prepare(running.notify, partial(stop_after_lost_writes, running))
-    can_search = can_detect_lost_records(job.config, workload) and job.ingest_method is not IngestMethod.FILES
+    can_search = can_detect_lost_records(job.config, job.workload) and job.ingest_method is not IngestMethod.FILES
     if can_search or checkpointer.has_batch_log or checkpointer.is_unverifiable:
         table.failover_watch = checkpointer.failover_watch
     if table.uses_metadata:

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 
 def adapt(workload: Workload, *, is_ready_made: bool = False) -> WorkloadAdapter:
-    """Return the adapter for the workload's kind. ``is_ready_made`` says that it was passed as an object."""
+    """Return the adapter for the workload's kind. ``is_ready_made`` says that it was passed as an object.
+
+    Only its job knows that a load is ingested, so take the steps of a load from ``Job.adapter``.
+    """
     if isinstance(workload, CoreWorkload):
         return RecordsAdapter(workload, is_ready_made=is_ready_made)
     if isinstance(getattr(workload, "config", None), DataLoadingConfig):
