@@ -20,7 +20,7 @@ from ycsbpy.drivers.user_drivers import mistakes_as_driver_errors
 from ycsbpy.errors import NotSupportedError
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
+    from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Iterator, Sequence
     from contextlib import AbstractAsyncContextManager
 
     from ycsbpy.config import Command, Config, TikvSettings
@@ -30,11 +30,15 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.scenario_tables import ScenarioTableManager
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.events import ClusterEvent
+    from ycsbpy.measure.impacts import Impact
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Result
-    from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher
+    from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher, RunPhaseArguments
+
+    AddEvents = Callable[[Iterable[ClusterEvent]], None]
 
 
 class SelectedDriver(NamedTuple):
@@ -132,6 +136,35 @@ class PinnedBuild(NamedTuple):
 
     database: str
     driver_info: dict[str, str]
+
+
+class FollowedChange(Protocol):
+    """What a cluster has shown of one operation on it so far. Times are seconds since 1970.
+
+    ``active_s`` is the last sign of the change, or 0. ``obstacle`` says what keeps the cluster from settling.
+    """
+
+    active_s: float
+    obstacle: str
+    moves: int
+
+    def awaited(self, not_before_s: float = 0.0) -> str:
+        """Say what the cluster still lacks; empty once it has settled. The wait begins at ``not_before_s`` or later."""
+
+    def add_to(self, impact: Impact) -> Impact:
+        """Return ``impact`` with the time at which the cluster settled, and with the stores' counts."""
+
+
+class ClusterChangeWatcher(Protocol):
+    """Follows changes of a cluster during a phase, and decides when each has settled."""
+
+    @property
+    def stores(self) -> Collection[int]:
+        """The ids of the stores; empty while the cluster cannot be read."""
+
+    def begin_change(self) -> FollowedChange: ...
+
+    async def watch_phase(self, run_phase: PhaseRunner, request: RunPhaseArguments) -> Summary: ...
 
 
 class Database:
@@ -439,6 +472,10 @@ class Database:
         """Raise ``UsageError`` if benchmarks on this database and on one of ``others`` would interfere with each other.
         By default, they never do."""
 
+    async def read_server_builds(self) -> str:
+        """Return the builds of a cluster's stores, if the driver describes only the server that it asks first."""
+        return ""
+
     async def check_drop_is_safe(self, notify: Notify) -> None:
         """Raise ``UsageError`` if it is unsafe to delete the table, for example because a disk has too little space to
         log the deletions."""
@@ -464,16 +501,14 @@ class Database:
         """Return a function that runs the job's measured phase instead of the usual clients, if there is one."""
         return None
 
-    async def warn_of_clock_skew(self, running: RunningJob) -> None:
-        """Warn if the job depends on the time of day, and the cluster's clocks differ from this machine's."""
+    @asynccontextmanager
+    async def record_cluster_events(self, running: RunningJob, add_events: AddEvents) -> AsyncIterator[None]:
+        """Record the cluster's events, such as leader changes, for the duration of the context."""
+        yield
 
-    def tikv_cluster_settings(self) -> TikvSettings | None:
-        """Return the settings of the underlying TiKV cluster, if there is one, so that its events can be recorded."""
+    def create_settling_watcher(self, job: Job) -> ClusterChangeWatcher | None:
+        """Return a watcher that follows the stores as they change. This also works in the parent of workers."""
         return None
-
-    def tikv_cluster_to_watch(self, job: Job) -> TikvSettings | None:
-        """Return the settings of the underlying TiKV cluster, if any. This also works in the parent of workers."""
-        return self.tikv_cluster_settings()
 
     def list_store_watchers(self, job: Job) -> list[PhaseWatcher]:
         """Return the watchers that record the metrics of a cluster's stores, if the driver has no watcher for them."""

@@ -20,7 +20,6 @@ from ycsbpy.errors import ClusterError, RunError, YcsbpyError
 from ycsbpy.experiment.executed_code import describe_server_files, with_executed_files
 from ycsbpy.experiment.store_rules import DATA_VARIABLE, PORT_VARIABLE, env_var_name
 from ycsbpy.jobs.table_queries import fetch_table_config, is_table_empty
-from ycsbpy.observe.pd_http import PdHttp, StoreView, answer_or
 from ycsbpy.processes import subreaper
 from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.processes.listeners import choose_free_port, listener_inodes
@@ -123,9 +122,8 @@ class OwnStore:
         document = with_executed_files(document, await self.read_executed_files())
         if not self.run.case.job.declared_database.needs_tikv:
             return document
-        stores = await asyncio.to_thread(answer_or, PdHttp(self.config.items("tikv.pd")).stores, list[StoreView]())
-        names = dict.fromkeys(f"TiKV {store.version} of commit {store.git_hash[:12]}" for store in stores)
-        return replace(document, driver={**document.driver, "server": ", ".join(names)}) if names else document
+        builds = await make_database(self.run.case.database, self.config).read_server_builds()
+        return replace(document, driver={**document.driver, "server": builds}) if builds else document
 
     @contextmanager
     def blaming_ended_server(self) -> Iterator[None]:

@@ -31,12 +31,12 @@ from ycsbpy.wording import format_seconds
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
 
+    from ycsbpy.drivers.database import ClusterChangeWatcher, FollowedChange
     from ycsbpy.jobs.during_plan import Action, DuringPlan
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.measure.summary import Interval, Summary
-    from ycsbpy.observe.settling import ClusterChange, SettlingWatcher
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
 _STATUS_INTERVAL_S = 30.0
@@ -50,7 +50,7 @@ class DuringRun:
     The steps are a generator, which advances with each second's measurements and yields what it waits for.
     """
 
-    def __init__(self, plan: DuringPlan, running: RunningJob, watcher: SettlingWatcher | None) -> None:
+    def __init__(self, plan: DuringPlan, running: RunningJob, watcher: ClusterChangeWatcher | None) -> None:
         self._plan, self._running, self._watcher = plan, running, watcher
         self._index = TimeSeriesCache()
         self._origin_wall_ns, self._time_limit_s = 0, running.job.settings.time_limit_s or 0.0
@@ -155,7 +155,7 @@ class DuringRun:
             if not ((yield from self._run_command(action)) and (yield from self._wait_for_clients())):
                 return
 
-    def _begin_cluster_change(self) -> tuple[ClusterChange | None, str]:
+    def _begin_cluster_change(self) -> tuple[FollowedChange | None, str]:
         """Begin to follow PD for a new command. Also return the note for the case that PD shows nothing."""
         if self._watcher is None or self._change is None:
             has_pd = self._running.job.database == "tikv" or "TiDB" in self._running.driver_info.get("server", "")

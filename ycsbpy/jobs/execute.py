@@ -19,6 +19,7 @@ from ycsbpy.conclusion.report import conclude
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import DriverError
+from ycsbpy.jobs.event_log import EventLog
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.jobs.fresh_values import set_seed_for_field_values
 from ycsbpy.jobs.job_phases import run_phases
@@ -42,7 +43,6 @@ from ycsbpy.jobs.worker_parent import (
 from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
-from ycsbpy.observe.events import record_cluster_events
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.document import ADDRESS_AT_END
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
@@ -174,13 +174,8 @@ async def _connect(
 @asynccontextmanager
 async def _record_cluster_events(running: RunningJob, database: Database) -> AsyncIterator[None]:
     """Record cluster events, such as leader changes, for the duration of the context."""
-    cluster, job = database.tikv_cluster_settings(), running.job
-    polls_pd = not job.settings.shard.index and job.config.boolean("events")  # only one shard polls PD
-    pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and polls_pd else ((), None)
-    with record_cluster_events(running.observer, pd, tls) as events:
-        running.observer = events
-        running.store_poller = events.store_poller
-        await database.warn_of_clock_skew(running)
+    running.observer = events = EventLog(running.observer)
+    async with database.record_cluster_events(running, events.add):
         yield
     running.events += events.events
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.jobs.conflicts import allowed_conflicts_warning
+from ycsbpy.jobs.event_log import with_ddl_job_events
 from ycsbpy.measure.facts import JobFacts, with_observed
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.observe.events import with_ddl_job_events
 from ycsbpy.runner.phase_runner import run_watched
 from ycsbpy.runner.stop import BINDING_FAILED, LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.observe.store_poller import StorePoller
     from ycsbpy.report.document import Document
     from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher, RunPhaseArguments
@@ -72,8 +71,6 @@ class RunningJob:
     problems: list[Problem] = field(default_factory=list)
     passed_checks: list[str] = field(default_factory=list)
     events: list[ClusterEvent] = field(default_factory=list)
-    store_poller: StorePoller | None = None
-    """Lists PD's stores, if this process records the cluster's events."""
     timeouts: Mapping[str, float] = field(default_factory=dict)
     """The driver's timeouts, to explain a downtime."""
     columns: JobColumns | None = None

@@ -10,7 +10,6 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.probes import LivenessProber
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
@@ -23,7 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.observe.settling import SettlingWatcher
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher, RunPhaseArguments
 
 _MONITORING_TIME_BEFORE_RUN_S = 3.0
@@ -60,7 +58,9 @@ def list_watchers(running: RunningJob, database: Database, driver: DriverBase | 
             from ycsbpy.jobs.write_probes.probed_run import ProbedRun
 
             watchers.append(ProbedRun(running, database).run)
-        if (settling := _make_settling_watcher(running, database)) is not None:
+        follows_cluster = job.config.boolean("events") and (job.during is None or job.during.waits_for_pd)
+        settling = database.create_settling_watcher(job) if follows_cluster else None
+        if settling is not None:
             watchers.append(settling.watch_phase)
         if job.during is not None:
             from ycsbpy.jobs.during import DuringRun
@@ -77,22 +77,6 @@ def list_watchers(running: RunningJob, database: Database, driver: DriverBase | 
         watchers += database.list_store_watchers(job)
         watchers.append(partial(_watch_server, job, database))
     return [*watchers, *job.watchers]
-
-
-def _make_settling_watcher(running: RunningJob, database: Database) -> SettlingWatcher | None:
-    """Return the watcher that follows TiKV's stores as they change, if the job has a PD to ask."""
-    job = running.job
-    asks_pd = job.config.boolean("events") and (job.during is None or job.during.waits_for_pd)
-    if not asks_pd or (cluster := database.tikv_cluster_to_watch(job)) is None:
-        return None
-    from ycsbpy.observe.pd_http import PdHttp
-    from ycsbpy.observe.settling import SettlingWatcher
-
-    try:
-        pd = PdHttp(cluster.pd, tls=cluster.tls_files)
-    except ClusterError:  # the certificates may exist only on the workers' machines
-        return None
-    return SettlingWatcher(pd, finds_changes=job.during is None, poller=running.store_poller)
 
 
 async def _watch_server(job: Job, database: Database, run: PhaseRunner, request: RunPhaseArguments) -> Summary:

@@ -10,28 +10,27 @@ own requests.
 from __future__ import annotations
 
 import time
-from collections import Counter, deque
+from collections import Counter
 from contextlib import contextmanager
-from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.progress import CompositeProgressObserver
 from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT
+from ycsbpy.observe.pd_http import PdHttp
+from ycsbpy.observe.snapshot import regions_of, wanted_voters
+from ycsbpy.observe.store_poller import StorePoller
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
-    from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
-    from ycsbpy.measure.summary import Summary
-    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.drivers.database import AddEvents
+    from ycsbpy.jobs.job import Job
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
-    from ycsbpy.observe.store_poller import StoreListing, StorePoller
+    from ycsbpy.observe.store_poller import StoreListing
 
 PD_TIMEOUT_S = 2.0
 MAX_TRACKED_REGIONS = 1000
@@ -40,99 +39,38 @@ would cost PD too much."""
 _REGIONS_READ_PER_QUIET_POLL = 100
 """While nothing seems to change, the Regions are read after one poll of the stores for each this many Regions. This
 finds changes that cancel out in the stores' counts."""
-_RECENT_EVENT_COUNT = 3
-
-
-def with_ddl_job_events(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> list[ClusterEvent]:
-    """Merge cluster events with the starts and ends of the DDL jobs that the server ran during ``phases``. The result
-    is in time order, without duplicates."""
-    found = list(events)
-    for counters in filter(None, (get_server_counters(phase.diagnosis) for phase in phases if phase.diagnosis)):
-        for job in counters.ddl_jobs:
-            found.append(ClusterEvent(job.from_wall_ns, "ddl", f"{job.name} is running"))
-            if job.has_ended:
-                found.append(ClusterEvent(job.until_wall_ns, "ddl", f"{job.name} ended"))
-    return sorted(dict.fromkeys(found), key=lambda event: event.wall_ns)
-
-
-class EventLog(CompositeProgressObserver):
-    """Collects the cluster events of a job. It wraps an observer, and adds the latest events to progress updates."""
-
-    def __init__(self, observer: ProgressObserver, wall_ns: Callable[[], int] = time.time_ns) -> None:
-        super().__init__(observer)
-        self.store_poller: StorePoller | None = None
-        """The source of PD's events, if there is one. Others can subscribe to it."""
-        self._wall_ns = wall_ns
-        self._events: list[ClusterEvent] = []
-        self._latest: deque[ClusterEvent] = deque(maxlen=_RECENT_EVENT_COUNT)
-        self._lost_stores: dict[int, str] = {}
-
-    @property
-    def events(self) -> tuple[ClusterEvent, ...]:
-        """All events in chronological order."""
-        return tuple(sorted(self._events, key=lambda event: event.wall_ns))
-
-    def add(self, events: Iterable[ClusterEvent]) -> None:
-        """Add events. Other threads may call this."""
-        for event in events:
-            self._events.append(event)
-            self._latest.append(event)
-
-    def progress(self, progress: PhaseProgress) -> None:
-        """Record an event for each store that has stopped or resumed responding, and forward the progress update."""
-        lost = {store.store_id: store for store in progress.lost_stores}
-        now_ns = self._wall_ns()
-        for store_id, store in lost.items():
-            if store_id not in self._lost_stores:
-                at_ns = now_ns - max(0, time.monotonic_ns() - store.since_ns)
-                text = f"store {store_id} at {store.address} does not respond"
-                self.add([ClusterEvent(at_ns, "lost", text, store_id)])
-        for store_id, address in self._lost_stores.items():
-            if store_id not in lost:
-                self.add([ClusterEvent(now_ns, "back", f"store {store_id} at {address} responds again", store_id)])
-        self._lost_stores = {store_id: store.address for store_id, store in lost.items()}
-        super().progress(replace(progress, events=tuple(self._latest)))
 
 
 @contextmanager
-def record_cluster_events(
-    observer: ProgressObserver, endpoints: Sequence[str] = (), tls: TlsFiles | None = None
-) -> Iterator[EventLog]:
-    """Record cluster events within the context. Without PD endpoints, only store outages seen by clients are
-    recorded."""
-    log = EventLog(observer)
-    if not endpoints:
-        yield log
+def record_pd_events(job: Job, cluster: TikvSettings, add_events: AddEvents) -> Iterator[StorePoller | None]:
+    """Record the changes that PD shows within the context. Yield the poller of its stores, which others can share."""
+    if job.settings.shard.index or not job.config.boolean("events"):  # only one shard polls PD
+        yield None
         return
-    from ycsbpy.observe.pd_http import PdHttp
-    from ycsbpy.observe.store_poller import StorePoller
-
     try:
-        pd = PdHttp(endpoints, PD_TIMEOUT_S, tls)
+        pd = PdHttp(cluster.pd, PD_TIMEOUT_S, cluster.tls_files)
     except ClusterError as error:
-        log.add([ClusterEvent(time.time_ns(), "pd", str(error))])
-        yield log
+        add_events([ClusterEvent(time.time_ns(), "pd", str(error))])
+        yield None
         return
-    log.store_poller = StorePoller(pd)
-    with log.store_poller.subscribe(partial(_record_changes, pd, ClusterChangeDetector(), log)):
-        yield log
+    poller = StorePoller(pd)
+    with poller.subscribe(partial(_record_changes, pd, ClusterChangeDetector(), add_events)):
+        yield poller
 
 
-def _record_changes(pd: PdHttp, changes: ClusterChangeDetector, log: EventLog, listing: StoreListing) -> None:
-    from ycsbpy.observe.snapshot import regions_of, wanted_voters
-
+def _record_changes(pd: PdHttp, changes: ClusterChangeDetector, add_events: AddEvents, listing: StoreListing) -> None:
     problem = listing.problem
     if not problem:
         reads_regions = changes.should_poll_regions
-        log.add(changes.detect_store_changes(listing.stores, time.time_ns()))
+        add_events(changes.detect_store_changes(listing.stores, time.time_ns()))
         try:
             if changes.max_replicas is None:
                 changes.max_replicas = wanted_voters(pd)
             elif reads_regions:
-                log.add(changes.detect_region_changes(regions_of(pd.get("/regions")), time.time_ns()))
+                add_events(changes.detect_region_changes(regions_of(pd.get("/regions")), time.time_ns()))
         except ClusterError as error:
             problem = str(error)
-    log.add(changes.pd_availability_events(problem, time.time_ns()))
+    add_events(changes.pd_availability_events(problem, time.time_ns()))
 
 
 class ClusterChangeDetector:

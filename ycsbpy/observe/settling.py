@@ -24,7 +24,7 @@ from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.server_info import RegionCounts
 from ycsbpy.observe.downsampled import DownsampledList
 from ycsbpy.observe.health import LATE_HEARTBEAT_S, MAX_EMPTY_REGION_SIZE_MIB
-from ycsbpy.observe.pd_http import parse_stores
+from ycsbpy.observe.pd_http import PdHttp, parse_stores
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.observe.store_poller import StoreListing, StorePoller
 from ycsbpy.wording import format_count
@@ -32,8 +32,10 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from ycsbpy.config import TikvSettings
+    from ycsbpy.jobs.job import Job
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.observe.pd_http import PdHttp, StoreView
+    from ycsbpy.observe.pd_http import StoreView
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
@@ -133,6 +135,14 @@ class ClusterChange:
         notes = (*impact.notes, *filter(None, [self.store_limit_note]))
         settled_s = self.active_s - self.started_s if impact.has_ended else None
         return replace(impact, settled_s=settled_s, replicas=replicas, leaders=leaders, notes=notes)
+
+
+def create_settling_watcher(job: Job, cluster: TikvSettings, poller: StorePoller | None) -> SettlingWatcher | None:
+    try:
+        pd = PdHttp(cluster.pd, tls=cluster.tls_files)
+    except ClusterError:  # the certificates may exist only on the workers' machines
+        return None
+    return SettlingWatcher(pd, finds_changes=job.during is None, poller=poller)
 
 
 class SettlingWatcher(NullObserver):

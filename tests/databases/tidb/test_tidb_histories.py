@@ -13,9 +13,9 @@ from ycsbpy.databases.tidb import ddl_jobs
 from ycsbpy.databases.tidb.counters import read_tidb_stats
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.errors import ClusterError
+from ycsbpy.jobs.event_log import with_ddl_job_events
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.statement_names import normalize_statement, statement_name
-from ycsbpy.observe.events import with_ddl_job_events
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.page.diagnosis_sections import render_diagnosis_section

@@ -15,9 +15,10 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
 
     from ycsbpy.databases.mysql.driver import MysqlDriver
-    from ycsbpy.drivers.database import JobToValidate, ServerStatsWatcher
+    from ycsbpy.drivers.database import AddEvents, ClusterChangeWatcher, JobToValidate, ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.observe.store_poller import StorePoller
 
 
 class TidbDatabase(MysqlDatabase):
@@ -25,6 +26,7 @@ class TidbDatabase(MysqlDatabase):
     _tikv_settings: TikvSettings | None = None
     """The TiKV cluster's settings, once it is verified to belong to this TiDB."""
     _scenario_tables: Sequence[str] = ()
+    _store_poller: StorePoller | None = None
 
     def shard_term(self) -> str:
         return "Region" if "TiDB" in self.driver.describe()["server"] else super().shard_term()
@@ -66,12 +68,23 @@ class TidbDatabase(MysqlDatabase):
         tables = self._scenario_tables or [job.workload.table]
         return ClusterWatcher(watcher, self.driver, self._tikv_settings, tables)
 
-    def tikv_cluster_settings(self) -> TikvSettings | None:
-        return self._tikv_settings
+    @asynccontextmanager
+    async def record_cluster_events(self, running: RunningJob, add_events: AddEvents) -> AsyncIterator[None]:
+        if self._tikv_settings is None:
+            yield
+            return
+        from ycsbpy.observe.events import record_pd_events
 
-    def tikv_cluster_to_watch(self, job: Job) -> TikvSettings | None:
+        with record_pd_events(running.job, self._tikv_settings, add_events) as self._store_poller:
+            yield
+
+    def create_settling_watcher(self, job: Job) -> ClusterChangeWatcher | None:
         cluster = _tikv_settings_from_command_line(job)
-        return cluster if cluster is not None and self.driver.is_tidb else None
+        if cluster is None or not self.driver.is_tidb:
+            return None
+        from ycsbpy.observe.settling import create_settling_watcher
+
+        return create_settling_watcher(job, cluster, self._store_poller)
 
 
 def _tikv_settings_from_command_line(job: Job) -> TikvSettings | None:

@@ -31,12 +31,14 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.ingest.checks import IngestPlan
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.database import JobToValidate
+    from ycsbpy.drivers.database import AddEvents, ClusterChangeWatcher, JobToValidate
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import ProgressObserver
+    from ycsbpy.observe.store_poller import StorePoller
     from ycsbpy.ops import Result
+    from ycsbpy.proto import metapb_pb2 as metapb
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher
 
 _PYTHON_DRIVER = SelectedDriver("python", TikvPythonDriver)
@@ -49,7 +51,9 @@ class TikvDatabase(Database):
     _explicit_settings: TikvSettings | None = None
     _discovered_pd: tuple[str, str] | None = None
     """The discovered PD addresses, and how they were found."""
+    _stores_for_files: Sequence[metapb.Store] = ()
     _ingest_plan: IngestPlan | None = None
+    _store_poller: StorePoller | None = None
 
     @property
     def has_native_engine(self) -> bool:
@@ -184,9 +188,10 @@ class TikvDatabase(Database):
         return not self._cluster().is_tikv_emulator
 
     async def can_ingest_files(self, running: RunningJob) -> bool:
-        from ycsbpy.databases.tikv.ingest.checks import can_ingest_files
+        from ycsbpy.databases.tikv.ingest.checks import find_stores_for_files
 
-        return await can_ingest_files(running, self._cluster(), self.choice.driver_class)
+        self._stores_for_files = await find_stores_for_files(running, self._cluster(), self.choice.driver_class)
+        return bool(self._stores_for_files)
 
     async def find_unavailable_servers(self) -> Sequence[str]:
         if self.is_fresh:
@@ -206,7 +211,7 @@ class TikvDatabase(Database):
         if sends_files:
             from ycsbpy.databases.tikv.ingest.checks import plan_ingest
 
-            self._ingest_plan = await plan_ingest(job, self.tikv, running.warn)
+            self._ingest_plan = await plan_ingest(job, self.tikv, self._stores_for_files, running.warn)
         if intent.writes_data:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
             await guard.check_ttl_supported(intent.table, by_workload=sets_ttl)
@@ -236,6 +241,12 @@ class TikvDatabase(Database):
     def identity(self) -> str:
         """The cluster ID, or else the PD addresses. Available once the cluster has been found."""
         return self.cluster_info.get("cluster_id", self.cluster_info["pd"])
+
+    async def read_server_builds(self) -> str:
+        from ycsbpy.observe.pd_http import PdHttp, StoreView, answer_or
+
+        stores = await asyncio.to_thread(answer_or, PdHttp(self.config.items("tikv.pd")).stores, list[StoreView]())
+        return ", ".join(dict.fromkeys(f"TiKV {store.version} of commit {store.git_hash[:12]}" for store in stores))
 
     async def check_drop_is_safe(self, notify: Notify) -> None:
         self.check_writes_are_safe(notify)
@@ -273,12 +284,23 @@ class TikvDatabase(Database):
 
         return partial(run_ingest_phase, running, self.tikv, self._ingest_plan)
 
-    async def warn_of_clock_skew(self, running: RunningJob) -> None:
-        if running.job.outputs.write_log or running.job.settings.start_at_ns is not None:
-            from ycsbpy.observe.clock_check import clock_skew_warnings
+    @asynccontextmanager
+    async def record_cluster_events(self, running: RunningJob, add_events: AddEvents) -> AsyncIterator[None]:
+        from ycsbpy.observe.events import record_pd_events
 
-            for warning in await asyncio.to_thread(clock_skew_warnings, self.tikv.pd, self.tikv.tls_files):
-                running.warn(warning)
+        job = running.job
+        with record_pd_events(job, self.tikv, add_events) as self._store_poller:
+            if job.outputs.write_log or job.settings.start_at_ns is not None:
+                from ycsbpy.observe.clock_check import clock_skew_warnings
+
+                for warning in await asyncio.to_thread(clock_skew_warnings, self.tikv.pd, self.tikv.tls_files):
+                    running.warn(warning)
+            yield
+
+    def create_settling_watcher(self, job: Job) -> ClusterChangeWatcher | None:
+        from ycsbpy.observe.settling import create_settling_watcher
+
+        return create_settling_watcher(job, self.tikv, self._store_poller)
 
     def list_store_watchers(self, job: Job) -> list[PhaseWatcher]:
         if not job.config.boolean("diagnosis"):
@@ -286,9 +308,6 @@ class TikvDatabase(Database):
         from ycsbpy.databases.tikv.diagnosis.phases import watch_stores
 
         return [partial(watch_stores, self.tikv.pd, self.tikv.tls_files)]
-
-    def tikv_cluster_settings(self) -> TikvSettings:
-        return self.tikv
 
     @contextmanager
     def attach_dashboard_observer(self, observer: ProgressObserver) -> Iterator[ProgressObserver]:

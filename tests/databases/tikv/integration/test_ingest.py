@@ -356,7 +356,7 @@ def test_settings_that_files_cannot_follow_get_batches_even_with_force(propertie
     config = make_config({"tikv.pd": "127.0.0.1:1", "force": True, **properties})
     running = Mock(job=Mock(config=config))
     cluster = Mock(is_tikv_emulator=False, tikv_settings=TikvSettings.from_config(config))
-    assert not asyncio.run(checks.can_ingest_files(running, cluster, TikvPythonDriver))
+    assert not asyncio.run(checks.find_stores_for_files(running, cluster, TikvPythonDriver))
     running.warn.assert_called_once()
 
 

@@ -9,10 +9,11 @@ from http.client import BadStatusLine
 import pytest
 
 from ycsbpy.errors import ClusterError
+from ycsbpy.jobs.event_log import EventLog
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.summary import LostStore
-from ycsbpy.observe.events import MAX_TRACKED_REGIONS, ClusterChangeDetector, EventLog, record_cluster_events
+from ycsbpy.observe.events import MAX_TRACKED_REGIONS, ClusterChangeDetector
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, StoreFacts, stores_of
 from ycsbpy.ops import Phase
@@ -153,9 +154,9 @@ def test_a_store_that_does_not_answer_the_clients_is_an_event_at_once() -> None:
     watching = Watching()
     progress = PhaseProgress(Phase.RUN, 0, None, 0, None, 0, None)
     silent = LostStore(4, "10.0.0.4:20160", time.monotonic_ns() - 10**9, 16)
-    with record_cluster_events(watching) as log:
-        for lost in ((), (silent,), (silent,), ()):
-            log.progress(replace(progress, lost_stores=lost))
+    log = EventLog(watching)
+    for lost in ((), (silent,), (silent,), ()):
+        log.progress(replace(progress, lost_stores=lost))
     assert texts(list(log.events)) == [
         ("lost", "store 4 at 10.0.0.4:20160 does not respond"),
         ("back", "store 4 at 10.0.0.4:20160 responds again"),

@@ -4,9 +4,9 @@ import asyncio
 import threading
 from types import SimpleNamespace
 
+from ycsbpy.config import make_config
+from ycsbpy.drivers.registry import make_database
 from ycsbpy.jobs.watchers import list_watchers
-from ycsbpy.measure.progress import NullObserver
-from ycsbpy.observe.events import record_cluster_events
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.settling import SettlingWatcher
 
@@ -31,18 +31,23 @@ def test_one_thread_lists_the_stores_for_events_and_settling(monkeypatch):
 
     monkeypatch.setattr(PdHttp, "get", get)
     monkeypatch.setattr(SettlingWatcher, "update", update_and_tell)
-    cluster = SimpleNamespace(pd=["127.0.0.1:1"], tls_files=None)
     job = SimpleNamespace(
-        settings=SimpleNamespace(shard=SimpleNamespace(index=0)),
+        settings=SimpleNamespace(shard=SimpleNamespace(index=0), start_at_ns=None),
+        outputs=SimpleNamespace(write_log=None),
         config=SimpleNamespace(boolean=lambda _name: True),
         capacity_search=None,
         during=None,
         command="load",
     )
-    with record_cluster_events(NullObserver(), cluster.pd) as log:
-        running = SimpleNamespace(job=job, is_worker=False, store_poller=log.store_poller)
-        [watcher] = list_watchers(running, SimpleNamespace(tikv_cluster_to_watch=lambda _: cluster), None)
-        asyncio.run(watcher(run_phase, SimpleNamespace(with_observer=lambda _: None)))
+    running = SimpleNamespace(job=job, is_worker=False)
+    database = make_database("tikv", make_config({"tikv.pd": "127.0.0.1:1"}))
+
+    async def run_job():
+        async with database.record_cluster_events(running, list):
+            [watcher] = list_watchers(running, database, None)
+            await watcher(run_phase, SimpleNamespace(with_observer=lambda _: None))
+
+    asyncio.run(run_job())
     [thread] = askers
     thread.join(60)
     assert not thread.is_alive()

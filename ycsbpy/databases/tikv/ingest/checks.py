@@ -53,24 +53,32 @@ class IngestPlan(NamedTuple):
     concurrency: int
 
 
-async def can_ingest_files(running: RunningJob, cluster: Cluster, driver: type[DriverBase]) -> bool:
-    """Return whether the cluster can safely take files, and say why if it cannot. Raises ``ClusterError``."""
-    job = running.job
+async def find_stores_for_files(
+    running: RunningJob, cluster: Cluster, driver: type[DriverBase]
+) -> Sequence[metapb.Store]:
+    """Return the cluster's stores if they can safely take files. Otherwise say why not, and return none.
+
+    Raises ``ClusterError``.
+    """
+    job, settings = running.job, cluster.tikv_settings
     if cluster.is_tikv_emulator:
         running.notify("note: the embedded cluster takes no files, so the load writes batches")
-        return False
-    reason = await _why_no_files(job.config, cluster.tikv_settings, driver)
+        return ()
+    reason = _why_settings_allow_no_files(job.config, settings, driver)
+    stores = () if reason else await _list_stores(settings)
+    reason = reason or next(filter(None, map(why_store_is_too_old, stores)), "")
     if not reason:
-        reason = await describe_danger_to_other_data(cluster.tikv_settings, job.workload.table)
+        reason = await describe_danger_to_other_data(settings, stores, job.workload.table)
         if reason and is_forced(job.config):
             running.report_problem(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{reason} (--force)"))
-            return True
+            return stores
     if reason:
         running.warn(f"{reason}, so the load writes batches instead of files")
-    return not reason
+        return ()
+    return stores
 
 
-async def _why_no_files(config: Config, settings: TikvSettings, driver: type[DriverBase]) -> str:
+def _why_settings_allow_no_files(config: Config, settings: TikvSettings, driver: type[DriverBase]) -> str:
     """Return why files cannot be sent, even with ``--force``, or an empty string."""
     if not issubclass(driver, TikvDriver):
         return f"the driver {driver.name} writes rows of its own"
@@ -80,7 +88,7 @@ async def _why_no_files(config: Config, settings: TikvSettings, driver: type[Dri
         return "on API V2, an early update could hide beneath an ingested record"
     if settings.cf != "default":
         return f"files cannot go to the column family {settings.cf}"
-    return next(filter(None, map(why_store_is_too_old, await _list_stores(settings))), "")
+    return ""
 
 
 async def _list_stores(settings: TikvSettings) -> Sequence[metapb.Store]:
@@ -88,11 +96,10 @@ async def _list_stores(settings: TikvSettings) -> Sequence[metapb.Store]:
         return await asyncio.to_thread(directory.stores)
 
 
-async def plan_ingest(job: Job, settings: TikvSettings, warn: Notify) -> IngestPlan:
-    """Size an ingest for the cluster. Raises ``ClusterError``."""
+async def plan_ingest(job: Job, settings: TikvSettings, stores: Sequence[metapb.Store], warn: Notify) -> IngestPlan:
+    """Size an ingest for the cluster's stores."""
     config, workload = job.config, job.workload
     assert isinstance(workload, CoreWorkload)
-    stores = await _list_stores(settings)
     _warn_of_unused_settings(config, warn)
     needed = count_regions_by_size(workload, await asyncio.to_thread(_fetch_region_bytes, stores, settings))
     wanted = job.settings.pre_split

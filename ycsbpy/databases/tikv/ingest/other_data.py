@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import re
-from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
@@ -21,7 +20,10 @@ from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.drivers.rowcodec import table_range
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ycsbpy.config import TikvSettings
+    from ycsbpy.proto import metapb_pb2 as metapb
 
 _RACING_VERSIONS = re.compile(r"v?(7\.5\.6-|7\.5\.7\b|8\.5\.[3-7]\b|9\.0\.0-)")
 """Besides these releases, some hotfixes of 7.5.6 and the previews of 9.0 have the race."""
@@ -33,10 +35,8 @@ def ingests_race_with_writes(version: str) -> bool:
     return _RACING_VERSIONS.match(version) is not None
 
 
-async def describe_danger_to_other_data(settings: TikvSettings, table: str) -> str:
+async def describe_danger_to_other_data(settings: TikvSettings, stores: Sequence[metapb.Store], table: str) -> str:
     """Return why an ingest into ``table`` endangers other data, or an empty string. Raises ``ClusterError``."""
-    with closing(PdDirectory(settings)) as directory:
-        stores = await asyncio.to_thread(directory.stores)
     racing = [store.version for store in stores if ingests_race_with_writes(store.version)]
     if not racing:
         return ""
