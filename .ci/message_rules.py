@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 _UNCHECKED = (
     *("config/", "docgen/", "minicluster/", "proto/", "scenario/", "workload/"),
-    *("observe/health.py", "observe/verification.py", "observe/timeline.py", "observe/region_panel.py"),
+    *(f"databases/tikv/observe/{name}.py" for name in ("health", "verification", "timeline", "region_panel")),
 )
 """This code has no part in the result of a job."""
 _CONCLUDING = ("conclusion/", "diagnosis/", "databases/tikv/diagnosis/", "databases/tidb/diagnosis.py")

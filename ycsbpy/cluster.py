@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from ycsbpy.databases.tikv.observe.health import Verdict
+    from ycsbpy.databases.tikv.observe.snapshot import Snapshot, StoreFacts
+    from ycsbpy.databases.tikv.observe.verification import verify_balance, verify_replication
+    from ycsbpy.databases.tikv.observe.waiting import VerificationResult
     from ycsbpy.databases.tikv.playground.playground import Playground
     from ycsbpy.databases.tikv.playground.topology import Display, Instance, Spec, Topology
-    from ycsbpy.observe.health import Verdict
-    from ycsbpy.observe.snapshot import Snapshot, StoreFacts
-    from ycsbpy.observe.verification import verify_balance, verify_replication
-    from ycsbpy.observe.waiting import VerificationResult
 
 __all__ = [
     "Display",
@@ -30,14 +30,14 @@ LAZY_EXPORTS = {
     "Display": "ycsbpy.databases.tikv.playground.topology",
     "Instance": "ycsbpy.databases.tikv.playground.topology",
     "Playground": "ycsbpy.databases.tikv.playground.playground",
-    "Snapshot": "ycsbpy.observe.snapshot",
+    "Snapshot": "ycsbpy.databases.tikv.observe.snapshot",
     "Spec": "ycsbpy.databases.tikv.playground.topology",
-    "StoreFacts": "ycsbpy.observe.snapshot",
+    "StoreFacts": "ycsbpy.databases.tikv.observe.snapshot",
     "Topology": "ycsbpy.databases.tikv.playground.topology",
-    "Verdict": "ycsbpy.observe.health",
-    "VerificationResult": "ycsbpy.observe.waiting",
-    "verify_balance": "ycsbpy.observe.verification",
-    "verify_replication": "ycsbpy.observe.verification",
+    "Verdict": "ycsbpy.databases.tikv.observe.health",
+    "VerificationResult": "ycsbpy.databases.tikv.observe.waiting",
+    "verify_balance": "ycsbpy.databases.tikv.observe.verification",
+    "verify_replication": "ycsbpy.databases.tikv.observe.verification",
 }
 
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from unit_pictures import GOOD, WRONG
 
 from ycsbpy.cli.terminal.progress import PROGRESS_LOG_INTERVAL_S, LogProgressObserver, MessageThrottle, ProgressLine
+from ycsbpy.databases.tikv.observe.health import replication
 from ycsbpy.measure.progress import PhaseProgress
-from ycsbpy.observe.health import replication
 from ycsbpy.ops import Phase
 
 if TYPE_CHECKING:

@@ -14,11 +14,11 @@ from unit_pictures import GOOD
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.commands.walk import Plan, Proof, Step, metrics_during_scale_out
 from ycsbpy.commands.walk_page import render_tutorial_report_html
+from ycsbpy.databases.tikv.observe.timeline import ClusterStateSample, Timeline
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import Window, WindowSeries
-from ycsbpy.observe.timeline import ClusterStateSample, Timeline
 
 
 def failed() -> Proof:

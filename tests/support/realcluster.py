@@ -18,13 +18,13 @@ from processes import until
 from standins import free_port
 
 from ycsbpy.config.tls import TlsFiles
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp, StoreView
+from ycsbpy.databases.tikv.observe.verification import verify_replication
 from ycsbpy.databases.tikv.playground import server_config
 from ycsbpy.databases.tikv.playground.backends.local_processes import SHUTDOWN_SIGNAL, environment_without_proxies
 from ycsbpy.databases.tikv.playground.server_config import ServerFolderAndPorts
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.cluster import RunningStore
-from ycsbpy.observe.pd_http import PdHttp, StoreView
-from ycsbpy.observe.verification import verify_replication
 from ycsbpy.processes.child import Child, ProcessSupervisor
 
 if TYPE_CHECKING:

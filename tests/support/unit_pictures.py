@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
+from ycsbpy.databases.tikv.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
 
 __all__ = ["GOOD", "WRONG"]
 

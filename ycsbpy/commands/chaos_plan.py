@@ -24,12 +24,12 @@ from ycsbpy.databases.tikv.chaos import (
     run_jobs_under_faults,
 )
 from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.verification import verify_replication
 from ycsbpy.databases.tikv.playground.playground import Playground
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.execute import most_severe_error, run_job
 from ycsbpy.jobs.job import Job
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.verification import verify_replication
 from ycsbpy.ops import Phase, is_error_from_python_exception
 from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD, WORKERS_PROPERTY, workers_setting
 

@@ -30,6 +30,10 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.commands.verify_data import FULL_TABLE_READ_PROPERTIES, check_all_records_read
 from ycsbpy.config import load_config
 from ycsbpy.config.user_folders import state_folder
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import take_snapshot
+from ycsbpy.databases.tikv.observe.timeline import ClusterStateSample, PdSampler, Timeline
+from ycsbpy.databases.tikv.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.databases.tikv.playground.logs import save_logs
 from ycsbpy.databases.tikv.playground.playground import Playground
 from ycsbpy.databases.tikv.playground.topology import Spec
@@ -42,10 +46,6 @@ from ycsbpy.jobs.execute import most_severe_error, run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.summary import LatencyStats
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import take_snapshot
-from ycsbpy.observe.timeline import ClusterStateSample, PdSampler, Timeline
-from ycsbpy.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.plan import AUTOMATIC_READS_PER_BATCH
 from ycsbpy.runner.stop import StopSignal
@@ -56,11 +56,11 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
     from ycsbpy.config import Command
+    from ycsbpy.databases.tikv.observe.health import Verdict
+    from ycsbpy.databases.tikv.observe.snapshot import Snapshot
+    from ycsbpy.databases.tikv.observe.waiting import VerificationResult
     from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.observe.health import Verdict
-    from ycsbpy.observe.snapshot import Snapshot
-    from ycsbpy.observe.waiting import VerificationResult
     from ycsbpy.report.document import Document
 
 __all__ = ["Plan", "Proof", "Step", "walk"]

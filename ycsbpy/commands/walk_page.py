@@ -10,15 +10,15 @@ from dataclasses import replace
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.measure.dataclass_json import from_json_value
-from ycsbpy.measure.impacts import Impact
-from ycsbpy.observe.region_panel import (
+from ycsbpy.databases.tikv.observe.region_panel import (
     event_markers,
     leaders_per_store_chart,
     render_events,
     render_region_charts,
     replicas_per_store_chart,
 )
+from ycsbpy.measure.dataclass_json import from_json_value
+from ycsbpy.measure.impacts import Impact
 from ycsbpy.report.chart import ChartLine, ChartPanel, render_chart
 from ycsbpy.report.document import environment
 from ycsbpy.report.page.impact_section import render_impact
@@ -27,7 +27,7 @@ from ycsbpy.wording import format_count, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.commands.walk import Proof, Step
-    from ycsbpy.observe.timeline import Timeline
+    from ycsbpy.databases.tikv.observe.timeline import Timeline
 
 COLUMN_TITLE_BY_STEP = {
     "replication": "After the first load",

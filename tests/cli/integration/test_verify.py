@@ -17,9 +17,9 @@ from terminal import CTRL_C, Terminal
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.cli.subcommands import verify as cmd_verify
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import Snapshot, take_snapshot
 from ycsbpy.minicluster import MiniCluster
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import Snapshot, take_snapshot
 from ycsbpy.processes.child import python_environment
 from ycsbpy.report.document import read_document
 

@@ -14,8 +14,8 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.config.tls import TlsFiles
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.observe.pd_http import PdHttp
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

@@ -9,10 +9,10 @@ import ycsbpy
 from ycsbpy.cluster import verify_replication
 from ycsbpy.databases.tikv.client import pd_directory
 from ycsbpy.databases.tikv.client.pd_client import PdClient
+from ycsbpy.databases.tikv.observe import leader_reads, snapshot
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 from ycsbpy.databases.tikv.tables import deletion
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe import leader_reads, snapshot
-from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.proto.memcomparable import memcomparable
 
 pytestmark = pytest.mark.real

@@ -9,9 +9,9 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import take_snapshot
 from ycsbpy.minicluster import MiniCluster
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.report.document import read_document
 
 if TYPE_CHECKING:

@@ -17,11 +17,11 @@ from standins import free_port, make_binaries
 from ycsbpy.cluster import Playground, Spec
 from ycsbpy.commands import walk as walk_module
 from ycsbpy.commands.walk import Plan, Step, walk
+from ycsbpy.databases.tikv.observe.health import replication
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import take_snapshot
 from ycsbpy.databases.tikv.playground import statedir
 from ycsbpy.errors import ClusterError, RunError
-from ycsbpy.observe.health import replication
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.child import python_environment
 from ycsbpy.processes.reaper import start_time
 

@@ -9,8 +9,8 @@ from tidb_recordings import answers
 
 from ycsbpy.databases.tidb import nodes
 from ycsbpy.databases.tidb.cluster import check_same_cluster, count_regions
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.observe.pd_http import PdHttp
 
 REGISTER = {"/tidb/server/info/8ee55783": json.dumps({"ip": "10.0.0.7", "status_port": 10080})}
 

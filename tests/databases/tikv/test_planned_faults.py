@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any, cast
 from ycsbpy.databases.tikv import chaos
 from ycsbpy.databases.tikv.chaos import Fault, FaultInjector, generate_fault_schedule
 from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import PeerFacts, RegionFacts, Snapshot
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, Snapshot
 
 if TYPE_CHECKING:
     from collections.abc import Callable

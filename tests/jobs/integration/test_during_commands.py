@@ -14,9 +14,9 @@ import pytest
 from processes import until
 
 import ycsbpy
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import take_snapshot
 from ycsbpy.minicluster import MiniCluster
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import take_snapshot
 
 RUN = [sys.executable, "-m", "ycsbpy", "run", "memory", "-P", "workloada", "--target", "500"]
 
@@ -85,7 +85,7 @@ def test_workers_that_miss_the_start_say_so(cluster):
 
 @pytest.mark.long
 def test_the_counts_of_a_scale_out_agree_with_the_regions(monkeypatch, tmp_path):
-    monkeypatch.setattr("ycsbpy.observe.settling.QUIET_S", 6.0)
+    monkeypatch.setattr("ycsbpy.databases.tikv.observe.settling.QUIET_S", 6.0)
     with MiniCluster() as cluster:
         cluster.wait_replicated()
         common, pd = {"pd": cluster.endpoints[0], "threads": 4, "diagnosis": False}, PdHttp(cluster.endpoints)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 
 PD_FLAG_HELP = (
     "PD's address. [default: tikv.pd in the file of --config, else a running playground, else 127.0.0.1:2379]"
@@ -91,8 +91,8 @@ def connect_to_pd(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
     """
     import asyncio
 
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp
     from ycsbpy.databases.tikv.playground.locate import ClusterSource, find_tikv_cluster
-    from ycsbpy.observe.pd_http import PdHttp
 
     if tls is None:
         tls = _default_tls_files()

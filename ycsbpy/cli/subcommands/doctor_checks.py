@@ -315,8 +315,8 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
 
     A missing cluster is a failure only if the user specified a PD. ``tls`` overrides the configured TLS settings.
     """
+    from ycsbpy.databases.tikv.observe.clock_check import clock_skew_warnings
     from ycsbpy.databases.tikv.playground.locate import ClusterSource, find_tikv_cluster
-    from ycsbpy.observe.clock_check import clock_skew_warnings
 
     tikv = TikvSettings.from_config(config)
     tls = tikv.tls_files if tls is None else tls
@@ -352,7 +352,7 @@ async def _check_reach_of_stores(tikv: TikvSettings) -> list[DoctorCheck]:
 
 
 def _check_stores(endpoints: tuple[str, ...], tls: TlsFiles | None) -> DoctorCheck:
-    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 
     try:
         listed = PdHttp(endpoints, tls=tls).stores()

@@ -13,15 +13,15 @@ from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.tls import tls_options
 from ycsbpy.cli.terminal.cluster_view import format_store_table, live_cluster_view
 from ycsbpy.cli.terminal.keyboard import listen_for_quit_key
+from ycsbpy.databases.tikv.observe.timeline import Timeline, fetch_region_counts
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.timeline import Timeline, fetch_region_counts
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 
 
 @click.command()

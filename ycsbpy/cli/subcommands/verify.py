@@ -28,8 +28,14 @@ from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.cluster_view import format_store_table
 from ycsbpy.cli.terminal.progress import ProgressLine, progress_observer
 from ycsbpy.cli.terminal.signals import sigterm_as_interrupt
+from ycsbpy.databases.tikv.observe.verification import (
+    BALANCED_WITHIN_S,
+    REST_S,
+    STABLE_S,
+    verify_balance,
+    verify_replication,
+)
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.verification import BALANCED_WITHIN_S, REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -38,8 +44,8 @@ if TYPE_CHECKING:
     from ycsbpy.commands.verify_data import Verification
     from ycsbpy.config import Config
     from ycsbpy.config.tls import TlsFiles
+    from ycsbpy.databases.tikv.observe.waiting import VerificationResult
     from ycsbpy.jobs.job import Job
-    from ycsbpy.observe.waiting import VerificationResult
     from ycsbpy.report.document import Document
 
 _MAX_KEYS_SHOWN = 20

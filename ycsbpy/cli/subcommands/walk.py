@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from rich.live import Live
 
     from ycsbpy.commands.walk import Step
-    from ycsbpy.observe.health import Verdict
-    from ycsbpy.observe.timeline import Timeline
+    from ycsbpy.databases.tikv.observe.health import Verdict
+    from ycsbpy.databases.tikv.observe.timeline import Timeline
 
 POSITIVE_INT = click.IntRange(1)
 

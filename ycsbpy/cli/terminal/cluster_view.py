@@ -14,8 +14,8 @@ if TYPE_CHECKING:
 
     from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 
-    from ycsbpy.observe.snapshot import StoreFacts
-    from ycsbpy.observe.timeline import Timeline
+    from ycsbpy.databases.tikv.observe.snapshot import StoreFacts
+    from ycsbpy.databases.tikv.observe.timeline import Timeline
 
 STORE_TABLE_HEADER = ("Store", "Address", "State", "Regions", "Leaders", "Size (MiB)", "Score")
 LIVE_VIEW_HEADER = (*STORE_TABLE_HEADER[:5], "MiB", *STORE_TABLE_HEADER[6:])

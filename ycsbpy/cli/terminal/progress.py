@@ -22,9 +22,9 @@ from ycsbpy.wording import WarningLine, format_count
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from ycsbpy.databases.tikv.observe.health import Verdict
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
-    from ycsbpy.observe.health import Verdict
     from ycsbpy.report.terminal.live_progress import LiveProgress
 
 PROGRESS_LOG_INTERVAL_S = 10.0

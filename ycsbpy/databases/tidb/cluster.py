@@ -18,13 +18,13 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.databases.tidb.nodes import node_metric_deltas, read_node_metrics, registered_nodes, with_tidb_request_times
 from ycsbpy.databases.tikv.diagnosis.phases import ScrapeResult, StoreWatcher
+from ycsbpy.databases.tikv.observe.downsampled import DownsampledList
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_info import DatabaseSetup, RegionCounts
 from ycsbpy.measure.store_info import shift_timestamps
-from ycsbpy.observe.downsampled import DownsampledList
-from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.proto.memcomparable import memcomparable
 
 if TYPE_CHECKING:

@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
 
     from ycsbpy.databases.mysql.driver import MysqlDriver
+    from ycsbpy.databases.tikv.observe.store_poller import StorePoller
     from ycsbpy.drivers.database import AddEvents, ClusterChangeWatcher, JobToValidate, ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.observe.store_poller import StorePoller
 
 
 class TidbDatabase(MysqlDatabase):
@@ -73,7 +73,7 @@ class TidbDatabase(MysqlDatabase):
         if self._tikv_settings is None:
             yield
             return
-        from ycsbpy.observe.events import record_pd_events
+        from ycsbpy.databases.tikv.observe.events import record_pd_events
 
         with record_pd_events(running.job, self._tikv_settings, add_events) as self._store_poller:
             yield
@@ -82,7 +82,7 @@ class TidbDatabase(MysqlDatabase):
         cluster = _tikv_settings_from_command_line(job)
         if cluster is None or not self.driver.is_tidb:
             return None
-        from ycsbpy.observe.settling import create_settling_watcher
+        from ycsbpy.databases.tikv.observe.settling import create_settling_watcher
 
         return create_settling_watcher(job, cluster, self._store_poller)
 

@@ -17,8 +17,8 @@ from ycsbpy.measure.store_info import host_of
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp
     from ycsbpy.measure.store_info import Store
-    from ycsbpy.observe.pd_http import PdHttp
 
 _NODE_REGISTRY_PREFIX = "/tidb/server/info/"
 _METRICS_TIMEOUT_S = 3.0

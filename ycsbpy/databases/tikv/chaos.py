@@ -18,13 +18,13 @@ from itertools import cycle
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.conclusion.report import conclude, with_later_warnings
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import take_snapshot
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.connections import cut_connections
 from ycsbpy.report.document import job_facts_of
 from ycsbpy.runner.stop import INTERRUPT
@@ -35,10 +35,10 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
     from ycsbpy.databases.tikv.client.keyspace import KeyCodec
+    from ycsbpy.databases.tikv.observe.snapshot import RegionFacts
     from ycsbpy.databases.tikv.playground.playground import Playground
     from ycsbpy.databases.tikv.playground.topology import Instance
     from ycsbpy.jobs.job import Job, Notify
-    from ycsbpy.observe.snapshot import RegionFacts
     from ycsbpy.report.document import Document
 
 """The message that a successful replication check returns."""

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.tikv.ingest.checks import IngestPlan
+    from ycsbpy.databases.tikv.observe.store_poller import StorePoller
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.database import AddEvents, ClusterChangeWatcher, JobToValidate
@@ -36,7 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import ProgressObserver
-    from ycsbpy.observe.store_poller import StorePoller
     from ycsbpy.ops import Result
     from ycsbpy.proto import metapb_pb2 as metapb
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher
@@ -243,7 +243,7 @@ class TikvDatabase(Database):
         return self.cluster_info.get("cluster_id", self.cluster_info["pd"])
 
     async def read_server_builds(self) -> str:
-        from ycsbpy.observe.pd_http import PdHttp, StoreView, answer_or
+        from ycsbpy.databases.tikv.observe.pd_http import PdHttp, StoreView, answer_or
 
         stores = await asyncio.to_thread(answer_or, PdHttp(self.config.items("tikv.pd")).stores, list[StoreView]())
         return ", ".join(dict.fromkeys(f"TiKV {store.version} of commit {store.git_hash[:12]}" for store in stores))
@@ -286,19 +286,19 @@ class TikvDatabase(Database):
 
     @asynccontextmanager
     async def record_cluster_events(self, running: RunningJob, add_events: AddEvents) -> AsyncIterator[None]:
-        from ycsbpy.observe.events import record_pd_events
+        from ycsbpy.databases.tikv.observe.events import record_pd_events
 
         job = running.job
         with record_pd_events(job, self.tikv, add_events) as self._store_poller:
             if job.outputs.write_log or job.settings.start_at_ns is not None:
-                from ycsbpy.observe.clock_check import clock_skew_warnings
+                from ycsbpy.databases.tikv.observe.clock_check import clock_skew_warnings
 
                 for warning in await asyncio.to_thread(clock_skew_warnings, self.tikv.pd, self.tikv.tls_files):
                     running.warn(warning)
             yield
 
     def create_settling_watcher(self, job: Job) -> ClusterChangeWatcher | None:
-        from ycsbpy.observe.settling import create_settling_watcher
+        from ycsbpy.databases.tikv.observe.settling import create_settling_watcher
 
         return create_settling_watcher(job, self.tikv, self._store_poller)
 

@@ -11,7 +11,10 @@ def test_the_imports_of_a_plain_run(server, table):
     words = arguments(server, "run -P workloadc", {"table": table, "recordcount": 20, "operationcount": 20})
     imported = imported_by(*words, has_phases=True)
     assert (
-        imported.among(*NOT_IN_A_PLAIN_RUN, "ycsbpy.databases.tikv", "ycsbpy.cluster", "ycsbpy.observe.pd_http") == []
+        imported.among(
+            *NOT_IN_A_PLAIN_RUN, "ycsbpy.databases.tikv", "ycsbpy.cluster", "ycsbpy.databases.tikv.observe.pd_http"
+        )
+        == []
     )
     assert imported.in_phases == [[]]
     assert len(imported.ours) <= 362

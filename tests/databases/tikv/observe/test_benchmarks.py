@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from ycsbpy.databases.tikv.observe.benchmarks import MAX_SAMPLES, BenchmarkMetrics
 from ycsbpy.errors import UsageError
-from ycsbpy.observe.benchmarks import MAX_SAMPLES, BenchmarkMetrics
 
 
 def report(at: float, benchmark: str = "a", name: str = "run", **more: Any) -> dict[str, Any]:

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from ycsbpy.observe import clock_check
-from ycsbpy.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe import clock_check
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 
 
 @pytest.mark.parametrize(

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from ycsbpy.observe.health import Spread, balance, replication, with_moves_first
-from ycsbpy.observe.placement import PlacementRule
-from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
+from ycsbpy.databases.tikv.observe.health import Spread, balance, replication, with_moves_first
+from ycsbpy.databases.tikv.observe.placement import PlacementRule
+from ycsbpy.databases.tikv.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
 
 ROLES = {"v": "Voter", "l": "Learner", "i": "IncomingVoter", "d": "DemotingVoter"}
 

@@ -8,14 +8,14 @@ from http.client import BadStatusLine
 
 import pytest
 
+from ycsbpy.databases.tikv.observe.events import MAX_TRACKED_REGIONS, ClusterChangeDetector
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import PeerFacts, RegionFacts, StoreFacts, stores_of
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.event_log import EventLog
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.summary import LostStore
-from ycsbpy.observe.events import MAX_TRACKED_REGIONS, ClusterChangeDetector
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, StoreFacts, stores_of
 from ycsbpy.ops import Phase
 
 STORES = tuple(StoreFacts(store_id, f"10.0.0.{store_id}:20160", leaders=2) for store_id in (1, 4, 5))

@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from ycsbpy.observe.health import replication
-from ycsbpy.observe.snapshot import REGIONS_PER_PAGE, take_snapshot
+from ycsbpy.databases.tikv.observe.health import replication
+from ycsbpy.databases.tikv.observe.snapshot import REGIONS_PER_PAGE, take_snapshot
 
 DEFAULT = {"group_id": "pd", "id": "default", "start_key": "", "end_key": "", "role": "voter", "count": 3}
 BY_ZONE = {**DEFAULT, "location_labels": ["zone", "host"], "isolation_level": "zone"}

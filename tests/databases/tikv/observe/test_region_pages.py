@@ -5,8 +5,8 @@ from urllib.parse import parse_qsl
 
 import pytest
 
-from ycsbpy.observe import snapshot
-from ycsbpy.observe.health import replication
+from ycsbpy.databases.tikv.observe import snapshot
+from ycsbpy.databases.tikv.observe.health import replication
 
 PEERS = [{"id": number, "store_id": number} for number in (1, 2, 3)]
 

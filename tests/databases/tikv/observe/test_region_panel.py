@@ -8,9 +8,9 @@ from io import StringIO
 import pytest
 
 from ycsbpy.cli.terminal.cluster_view import SPARKLINE_WIDTH, live_cluster_view, sparkline
-from ycsbpy.observe.region_panel import render_region_overview
-from ycsbpy.observe.snapshot import StoreFacts
-from ycsbpy.observe.timeline import ClusterStateSample, Timeline
+from ycsbpy.databases.tikv.observe.region_panel import render_region_overview
+from ycsbpy.databases.tikv.observe.snapshot import StoreFacts
+from ycsbpy.databases.tikv.observe.timeline import ClusterStateSample, Timeline
 from ycsbpy.report.page.template import render_html_page, render_standalone_page
 
 

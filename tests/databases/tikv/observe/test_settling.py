@@ -5,10 +5,10 @@ from datetime import UTC, datetime
 
 import pytest
 
+from ycsbpy.databases.tikv.observe.settling import SettlingWatcher
+from ycsbpy.databases.tikv.observe.store_poller import StorePoller
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.impacts import Impact
-from ycsbpy.observe.settling import SettlingWatcher
-from ycsbpy.observe.store_poller import StorePoller
 
 START_S = 1000
 UP = {"state_name": "Up", "node_state": 1}

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import PeerFacts, take_snapshot, wanted_voters
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import PeerFacts, take_snapshot, wanted_voters
 
 STORE = {
     "store": {"id": 74, "address": "127.0.0.1:1074", "version": "8.5.0", "node_state": 1, "state_name": "Up"},

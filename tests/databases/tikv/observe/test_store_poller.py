@@ -5,10 +5,10 @@ import threading
 from types import SimpleNamespace
 
 from ycsbpy.config import make_config
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.settling import SettlingWatcher
 from ycsbpy.drivers.registry import make_database
 from ycsbpy.jobs.watchers import list_watchers
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.settling import SettlingWatcher
 
 
 def test_one_thread_lists_the_stores_for_events_and_settling(monkeypatch):

@@ -7,9 +7,8 @@ from typing import Any
 import pytest
 from unit_pictures import GOOD
 
-from ycsbpy.errors import ClusterError
-from ycsbpy.observe.snapshot import StoreFacts
-from ycsbpy.observe.timeline import (
+from ycsbpy.databases.tikv.observe.snapshot import StoreFacts
+from ycsbpy.databases.tikv.observe.timeline import (
     MAX_EVENTS,
     MAX_SAMPLES,
     REBALANCE_DONE_AFTER_IDLE_S,
@@ -17,6 +16,7 @@ from ycsbpy.observe.timeline import (
     Timeline,
     fetch_region_counts,
 )
+from ycsbpy.errors import ClusterError
 
 
 class Told:

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 import pytest
 from unit_pictures import GOOD, WRONG
 
+from ycsbpy.databases.tikv.observe.health import replication
+from ycsbpy.databases.tikv.observe.waiting import VerificationResult, wait_for
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.health import replication
-from ycsbpy.observe.waiting import VerificationResult, wait_for
 
 if TYPE_CHECKING:
-    from ycsbpy.observe.snapshot import Snapshot
+    from ycsbpy.databases.tikv.observe.snapshot import Snapshot
 
 
 class World:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
+from ycsbpy.databases.tikv.observe.pd_http import StoreView
 from ycsbpy.databases.tikv.playground.backends import local_processes
 from ycsbpy.databases.tikv.playground.backends.base import ClusterLaunchContext
 from ycsbpy.databases.tikv.playground.backends.local_processes import (
@@ -19,7 +20,6 @@ from ycsbpy.databases.tikv.playground.backends.local_processes import (
 from ycsbpy.databases.tikv.playground.marker_file import read_data_dir_topology, write_data_dir_topology
 from ycsbpy.databases.tikv.playground.topology import Role, Spec, Topology
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.pd_http import StoreView
 
 if TYPE_CHECKING:
     from collections.abc import Callable

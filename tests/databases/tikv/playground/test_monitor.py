@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from processes import reserved_port
 from tornado.httpclient import AsyncHTTPClient
 
+from ycsbpy.databases.tikv.observe.benchmarks import BenchmarkMetrics
 from ycsbpy.databases.tikv.playground.monitor import prometheus_targets, serve_dashboard, write_prometheus_config
 from ycsbpy.databases.tikv.playground.topology import Instance, Role, Topology
-from ycsbpy.observe.benchmarks import BenchmarkMetrics
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, cast
 import pytest
 from processes import until
 
+from ycsbpy.databases.tikv.observe.pd_http import StoreView
 from ycsbpy.databases.tikv.playground import statedir
 from ycsbpy.databases.tikv.playground.backends import tiup
 from ycsbpy.databases.tikv.playground.backends.base import ClusterLaunchContext
@@ -27,7 +28,6 @@ from ycsbpy.databases.tikv.playground.backends.tiup import (
 from ycsbpy.databases.tikv.playground.ports import PortRegistry
 from ycsbpy.databases.tikv.playground.topology import Instance, Role, Spec
 from ycsbpy.errors import ClusterError, NotSupportedError
-from ycsbpy.observe.pd_http import StoreView
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import ProcessSupervisor
 

@@ -18,6 +18,7 @@ from ycsbpy.databases.tikv.diagnosis.cluster_metrics import (
     thread_pool_size,
 )
 from ycsbpy.databases.tikv.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS
+from ycsbpy.databases.tikv.observe.health import ACCEPTED_LEADER_DIFFERENCE
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.call_rules import (
     detect_client_cpu_bottleneck,
@@ -40,7 +41,6 @@ from ycsbpy.measure.diagnosis import FEW_CLIENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.outages.stalls import has_outage
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE
 from ycsbpy.measure.store_info import SLOW_FSYNC_THRESHOLD_S
-from ycsbpy.observe.health import ACCEPTED_LEADER_DIFFERENCE
 from ycsbpy.runner.contention import count_conflict_failures, count_conflicts, time_lost_to_conflicts
 from ycsbpy.wording import format_count, format_latency, format_seconds
 

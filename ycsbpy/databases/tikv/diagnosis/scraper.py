@@ -24,10 +24,10 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.tikv.diagnosis.store_metrics import MetricDeltas, parse_metrics
 from ycsbpy.databases.tikv.diagnosis.store_ping import round_trip_s
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp, StoreView, parse_stores, ssl_context
+from ycsbpy.databases.tikv.observe.snapshot import wanted_voters
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.store_info import Store, host_of, is_on_this_machine, stores_to_json
-from ycsbpy.observe.pd_http import PdHttp, StoreView, parse_stores, ssl_context
-from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.processes.cpus import read_host_cpu_ticks
 from ycsbpy.webclient import http_request
 

@@ -13,8 +13,8 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.databases.tikv.observe.downsampled import DownsampledList
 from ycsbpy.measure.store_info import SLOW_FSYNC_THRESHOLD_S, Store, StoreMetricsSample
-from ycsbpy.observe.downsampled import DownsampledList
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

@@ -10,7 +10,7 @@ from contextlib import ExitStack, suppress
 from time import monotonic
 from typing import TYPE_CHECKING
 
-from ycsbpy.observe.pd_http import ssl_context
+from ycsbpy.databases.tikv.observe.pd_http import ssl_context
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

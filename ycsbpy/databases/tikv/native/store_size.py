@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.databases.tikv.diagnosis.scraper import fetch_status_page, fetch_store_settings, status_address
 from ycsbpy.databases.tikv.native.client_size import StoreSize
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp, answer_or
 from ycsbpy.measure.store_info import is_on_this_machine
-from ycsbpy.observe.pd_http import PdHttp, answer_or
 
 if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
-    from ycsbpy.observe.pd_http import StoreView
+    from ycsbpy.databases.tikv.observe.pd_http import StoreView
 
 _MAX_STORES_ASKED = 16
 _SETTINGS_TIMEOUT_S = 2.0

@@ -33,6 +33,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.databases.tikv.observe.benchmarks import BenchmarkMetrics
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp, StoreView
 from ycsbpy.databases.tikv.playground import backends, monitor, statedir
 from ycsbpy.databases.tikv.playground.backends.base import ClusterLaunchContext
 from ycsbpy.databases.tikv.playground.control import ControlServer, to_json_line
@@ -50,8 +52,6 @@ from ycsbpy.databases.tikv.playground.topology import (
     has_default_store_count,
 )
 from ycsbpy.errors import ClusterError, Interrupted, UsageError, YcsbpyError
-from ycsbpy.observe.benchmarks import BenchmarkMetrics
-from ycsbpy.observe.pd_http import PdHttp, StoreView
 from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.processes.folders import ensure_writable_folder
 from ycsbpy.processes.open_files import raise_file_limit

@@ -19,9 +19,9 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.databases.tikv.observe.grpc_channel import describe_rpc_error, open_channel
 from ycsbpy.databases.tikv.playground.ports import with_port_offset
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.observe.grpc_channel import describe_rpc_error, open_channel
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -196,7 +196,7 @@ def _query_pd(endpoint: str, timeout_s: float, tls: TlsFiles | None) -> PdInfo:
 
 def _fetch_pd_version(endpoint: str, tls: TlsFiles | None) -> str:
     """Fetch PD's version from its HTTP API. Return an empty string on failure."""
-    from ycsbpy.observe.pd_http import PdHttp, answer_or
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp, answer_or
 
     response = answer_or(lambda: PdHttp([endpoint], 1.0, tls).get("/version"), None)
     return str(response.get("version", "")) if isinstance(response, dict) else ""

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
     from pathlib import Path
 
+    from ycsbpy.databases.tikv.observe.benchmarks import BenchmarkMetrics
     from ycsbpy.databases.tikv.playground.topology import Topology
-    from ycsbpy.observe.benchmarks import BenchmarkMetrics
 
 SCRAPE_INTERVAL = "15s"
 
@@ -71,7 +71,7 @@ async def serve_dashboard(
 ) -> AsyncIterator[str]:
     """Serve ``/dashboard`` and ``/topology``; yields the address of the dashboard."""
     from ycsbpy import webserver
-    from ycsbpy.observe.dashboard import create_dashboard_http_handlers
+    from ycsbpy.databases.tikv.observe.dashboard import create_dashboard_http_handlers
 
     try:
         listener = webserver.listen(host, port)

@@ -12,12 +12,12 @@ from contextlib import asynccontextmanager, closing, suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.tikv.diagnosis.scraper import fetch_store_settings
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp, answer_or
+from ycsbpy.databases.tikv.observe.snapshot import wanted_voters
 from ycsbpy.databases.tikv.playground.server_config import GIB, size_in_bytes
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver
-from ycsbpy.observe.pd_http import PdHttp, answer_or
-from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.stop import LOW_DISK
 from ycsbpy.wording import format_bytes, format_count
 

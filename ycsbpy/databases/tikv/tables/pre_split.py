@@ -11,11 +11,11 @@ from collections import defaultdict, deque
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp, answer_or
+from ycsbpy.databases.tikv.observe.snapshot import wanted_voters
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.rowcodec import record_key
 from ycsbpy.errors import ClusterError, NotSupportedError
-from ycsbpy.observe.pd_http import PdHttp, answer_or
-from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.blocking import run_in_thread_until_done
 from ycsbpy.wording import format_count
 from ycsbpy.workload.region_boundaries import (

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 from scripted_cluster import ScriptedCluster, run
 
-from ycsbpy.observe import leader_reads
-from ycsbpy.observe.health import LeaderReads, Verdict, with_reads
-from ycsbpy.observe.leader_reads import probe_region_leaders
-from ycsbpy.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
+from ycsbpy.databases.tikv.observe import leader_reads
+from ycsbpy.databases.tikv.observe.health import LeaderReads, Verdict, with_reads
+from ycsbpy.databases.tikv.observe.leader_reads import probe_region_leaders
+from ycsbpy.databases.tikv.observe.snapshot import PeerFacts, RegionFacts, Snapshot, StoreFacts
 
 if TYPE_CHECKING:
     import pytest

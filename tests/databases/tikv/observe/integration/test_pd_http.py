@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.pd_http import PdHttp
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

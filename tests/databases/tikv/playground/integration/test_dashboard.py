@@ -21,8 +21,8 @@ from terminal import CTRL_C, Terminal
 
 import ycsbpy
 from ycsbpy.cluster import Playground, Spec
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import take_snapshot
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import take_snapshot
 from ycsbpy.processes.child import python_environment
 
 if TYPE_CHECKING:

@@ -127,7 +127,7 @@ def test_the_version_of_a_real_pd_comes_over_http(monkeypatch: pytest.MonkeyPatc
     answer = pdpb.GetMembersResponse(header={"cluster_id": 1}, leader={"client_urls": [f"http://{CLOSED}"]})
     with grpc_server(answer) as address:
         assert probe_pd([address], 5.0).version == ""  # this server speaks only gRPC
-        monkeypatch.setattr("ycsbpy.observe.pd_http.PdHttp.get", lambda _, path: pages[path])
+        monkeypatch.setattr("ycsbpy.databases.tikv.observe.pd_http.PdHttp.get", lambda _, path: pages[path])
         assert probe_pd([address], 5.0).version == "v8.5.0"
 
 

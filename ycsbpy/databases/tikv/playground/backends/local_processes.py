@@ -18,12 +18,12 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp, answer_or
 from ycsbpy.databases.tikv.playground import marker_file
 from ycsbpy.databases.tikv.playground.ports import with_port_offset
 from ycsbpy.databases.tikv.playground.server_config import ServerFolderAndPorts
 from ycsbpy.databases.tikv.playground.topology import Instance, Role
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import log_tail
 

@@ -24,6 +24,7 @@ from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp, answer_or
 from ycsbpy.databases.tikv.playground import statedir
 from ycsbpy.databases.tikv.playground.backends.base import BackendAvailability
 from ycsbpy.databases.tikv.playground.backends.local_processes import (
@@ -37,7 +38,6 @@ from ycsbpy.databases.tikv.playground.ports import with_port_offset
 from ycsbpy.databases.tikv.playground.server_config import pd_config, read_toml, tikv_config, write_toml
 from ycsbpy.databases.tikv.playground.topology import Instance, Role
 from ycsbpy.errors import ClusterError, NotSupportedError
-from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import log_tail
 from ycsbpy.processes.folders import ensure_writable_folder
@@ -47,9 +47,9 @@ from ycsbpy.wording import WarningLine, format_command
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
+    from ycsbpy.databases.tikv.observe.pd_http import StoreView
     from ycsbpy.databases.tikv.playground.backends.base import ClusterLaunchContext
     from ycsbpy.databases.tikv.playground.topology import Spec, Topology
-    from ycsbpy.observe.pd_http import StoreView
     from ycsbpy.processes.child import Child
 
 TIUP_TAG_PREFIX = "ycsbpy-"

@@ -10,8 +10,8 @@ from itertools import groupby
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.databases.tikv.observe.downsampled import DownsampledList
 from ycsbpy.errors import UsageError
-from ycsbpy.observe.downsampled import DownsampledList
 from ycsbpy.report.chart import COLOUR_COUNT, ChartLine, ChartPanel
 
 if TYPE_CHECKING:

@@ -28,8 +28,8 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.observe.grpc_channel import describe_rpc_error, open_channel
-from ycsbpy.observe.health import LeaderReads
+from ycsbpy.databases.tikv.observe.grpc_channel import describe_rpc_error, open_channel
+from ycsbpy.databases.tikv.observe.health import LeaderReads
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.proto import tikvpb_pb2 as tikvpb
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ycsbpy.config.tls import TlsFiles
-    from ycsbpy.observe.snapshot import RegionFacts, Snapshot
+    from ycsbpy.databases.tikv.observe.snapshot import RegionFacts, Snapshot
 
 READ_TIMEOUT_S = 20.0
 """The timeout for one round of the health check, which reads one key from each of up to ``MAX_REGIONS_PROBED_AT_ONCE``

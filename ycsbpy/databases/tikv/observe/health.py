@@ -23,14 +23,14 @@ from bisect import bisect_right
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.observe.packed import CompressedSequence
-from ycsbpy.observe.placement import rules_by_range
+from ycsbpy.databases.tikv.observe.packed import CompressedSequence
+from ycsbpy.databases.tikv.observe.placement import rules_by_range
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
-    from ycsbpy.observe.snapshot import RegionFacts, Snapshot, StoreFacts
+    from ycsbpy.databases.tikv.observe.snapshot import RegionFacts, Snapshot, StoreFacts
 
 MAX_EMPTY_REGION_SIZE_MIB = 1
 LARGE_CLUSTER_MIN_REGIONS = 100

@@ -13,16 +13,16 @@ from contextlib import contextmanager
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.region_panel import render_region_overview
-from ycsbpy.observe.timeline import PdSampler, Timeline
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.region_panel import render_region_overview
+from ycsbpy.databases.tikv.observe.timeline import PdSampler, Timeline
 from ycsbpy.report.page.template import read_page_css, read_page_javascript, render_html_page
 from ycsbpy.webserver import Response, json_response
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.observe.benchmarks import BenchmarkMetrics
+    from ycsbpy.databases.tikv.observe.benchmarks import BenchmarkMetrics
     from ycsbpy.webserver import Handler
 
 POLL_INTERVAL_S = 2.0

@@ -15,8 +15,8 @@ from ycsbpy.wording import format_elapsed_hms
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ycsbpy.observe.snapshot import StoreFacts
-    from ycsbpy.observe.timeline import Timeline
+    from ycsbpy.databases.tikv.observe.snapshot import StoreFacts
+    from ycsbpy.databases.tikv.observe.timeline import Timeline
 
 NORMAL_STORE_STATES = {"Up", "Tombstone"}
 NEW_STORE_MESSAGE_PATTERN = re.compile(r"store (\d+) joined")

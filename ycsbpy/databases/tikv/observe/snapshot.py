@@ -13,15 +13,15 @@ from itertools import starmap
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
+from ycsbpy.databases.tikv.observe.packed import CompressedSequence, CompressedSequenceChunk
+from ycsbpy.databases.tikv.observe.pd_http import parse_stores
+from ycsbpy.databases.tikv.observe.placement import PlacementRule, read_rules, required_voters_per_region
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.packed import CompressedSequence, CompressedSequenceChunk
-from ycsbpy.observe.pd_http import parse_stores
-from ycsbpy.observe.placement import PlacementRule, read_rules, required_voters_per_region
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from ycsbpy.observe.pd_http import PdHttp, StoreView
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp, StoreView
 
 REGIONS_PER_PAGE = 5000
 """The number of Regions to request at a time. PD allows 10,240."""

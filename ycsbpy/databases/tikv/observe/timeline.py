@@ -14,9 +14,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.databases.tikv.observe.downsampled import DownsampledList
+from ycsbpy.databases.tikv.observe.snapshot import StoreFacts, stores_of
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.downsampled import DownsampledList
-from ycsbpy.observe.snapshot import StoreFacts, stores_of
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from types import TracebackType
     from typing import Self
 
-    from ycsbpy.observe.pd_http import PdHttp
-    from ycsbpy.observe.snapshot import Snapshot
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+    from ycsbpy.databases.tikv.observe.snapshot import Snapshot
 
 MAX_SAMPLES = 1_800
 MAX_EVENTS = 200

@@ -21,18 +21,18 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.observe.health import balance, replication, with_moves_first, with_reads
-from ycsbpy.observe.leader_reads import probe_region_leaders
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import fetch_topology_of_key_range, take_snapshot, with_current_stores
-from ycsbpy.observe.waiting import wait_for
+from ycsbpy.databases.tikv.observe.health import balance, replication, with_moves_first, with_reads
+from ycsbpy.databases.tikv.observe.leader_reads import probe_region_leaders
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import fetch_topology_of_key_range, take_snapshot, with_current_stores
+from ycsbpy.databases.tikv.observe.waiting import wait_for
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
 
-    from ycsbpy.observe.health import Verdict
-    from ycsbpy.observe.snapshot import Snapshot
-    from ycsbpy.observe.waiting import VerificationResult
+    from ycsbpy.databases.tikv.observe.health import Verdict
+    from ycsbpy.databases.tikv.observe.snapshot import Snapshot
+    from ycsbpy.databases.tikv.observe.waiting import VerificationResult
 
 BALANCED_WITHIN_S = 300.0
 STABLE_S = 10.0

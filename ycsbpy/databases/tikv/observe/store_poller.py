@@ -6,13 +6,13 @@ import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ycsbpy.databases.tikv.observe.snapshot import StoreFacts, stores_of
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.snapshot import StoreFacts, stores_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 
 POLL_INTERVAL_S = 1.0
 

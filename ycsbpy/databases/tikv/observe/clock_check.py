@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from ycsbpy.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:

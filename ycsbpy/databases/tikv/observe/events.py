@@ -15,22 +15,22 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp
+from ycsbpy.databases.tikv.observe.snapshot import regions_of, wanted_voters
+from ycsbpy.databases.tikv.observe.store_poller import StorePoller
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.recovery import REPLICAS_RESTORED_TEXT
-from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.observe.snapshot import regions_of, wanted_voters
-from ycsbpy.observe.store_poller import StorePoller
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from ycsbpy.config import TikvSettings
+    from ycsbpy.databases.tikv.observe.snapshot import RegionFacts, StoreFacts
+    from ycsbpy.databases.tikv.observe.store_poller import StoreListing
     from ycsbpy.drivers.database import AddEvents
     from ycsbpy.jobs.job import Job
-    from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
-    from ycsbpy.observe.store_poller import StoreListing
 
 PD_TIMEOUT_S = 2.0
 MAX_TRACKED_REGIONS = 1000

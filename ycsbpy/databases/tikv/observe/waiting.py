@@ -16,8 +16,8 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ycsbpy.observe.health import Verdict
-    from ycsbpy.observe.snapshot import Snapshot
+    from ycsbpy.databases.tikv.observe.health import Verdict
+    from ycsbpy.databases.tikv.observe.snapshot import Snapshot
 
 SNAPSHOT_INTERVAL_S = 2.0
 POLL_INTERVAL_WHILE_REBALANCING_S = 15.0

@@ -17,26 +17,26 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.databases.tikv.observe.downsampled import DownsampledList
+from ycsbpy.databases.tikv.observe.health import LATE_HEARTBEAT_S, MAX_EMPTY_REGION_SIZE_MIB
+from ycsbpy.databases.tikv.observe.pd_http import PdHttp, parse_stores
+from ycsbpy.databases.tikv.observe.snapshot import wanted_voters
+from ycsbpy.databases.tikv.observe.store_poller import StoreListing, StorePoller
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.facts import with_facts
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.progress import NullObserver, PhaseProgress
 from ycsbpy.measure.server_info import RegionCounts
-from ycsbpy.observe.downsampled import DownsampledList
-from ycsbpy.observe.health import LATE_HEARTBEAT_S, MAX_EMPTY_REGION_SIZE_MIB
-from ycsbpy.observe.pd_http import PdHttp, parse_stores
-from ycsbpy.observe.snapshot import wanted_voters
-from ycsbpy.observe.store_poller import StoreListing, StorePoller
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from ycsbpy.config import TikvSettings
+    from ycsbpy.databases.tikv.observe.pd_http import StoreView
+    from ycsbpy.databases.tikv.observe.snapshot import StoreFacts
     from ycsbpy.jobs.job import Job
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.observe.pd_http import StoreView
-    from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
 QUIET_S = 60.0

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from ycsbpy.observe.pd_http import PdHttp
+    from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 
 
 @dataclass(frozen=True, slots=True)
