@@ -174,7 +174,7 @@ def test_connections_that_lack_memory_are_logged_once_without_a_traceback(caplog
 
 def test_a_full_memory_fails_only_its_run_of_a_sweep(monkeypatch):
     monkeypatch.setattr(memory_limit, "available_memory_bytes", lambda: 0)
-    monkeypatch.setattr("ycsbpy.drivers.memory_access._out_of_memory_guard", memory_limit.MemoryLimitChecker("it"))
+    monkeypatch.setattr("ycsbpy.drivers.memory._out_of_memory_guard", memory_limit.MemoryLimitChecker("it"))
     small = {"database": "memory", "recordcount": 10, "insertproportion": 1, "quiet": True}
     result = ycsbpy.sweep("workloada", vary={"operationcount": [10**9, 10]}, **small)
     assert "out of memory" in result.problems[0].text

@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from ycsbpy.drivers.memory_access import InMemoryKeyValueApi, MemoryKeyValueStore
+from ycsbpy.drivers.memory import InMemoryKeyValueApi, MemoryKeyValueStore
 from ycsbpy.drivers.write_overlay import UncommittedWrites
 
 

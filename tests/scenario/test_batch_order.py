@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from ycsbpy.scenario.batch_order import RoundRobinOverKeyRanges
+from ycsbpy.scenario.load import RoundRobinOverKeyRanges
 
 
 @pytest.mark.parametrize("keeps_shards", [False, True])

@@ -12,7 +12,7 @@ from reportkit import let_start_together
 import ycsbpy
 from ycsbpy import Scenario
 from ycsbpy.cli.app import app
-from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
+from ycsbpy.drivers.memory import InMemoryKeyValueApi
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes

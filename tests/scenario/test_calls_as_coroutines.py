@@ -11,7 +11,7 @@ import pytest
 import ycsbpy
 from ycsbpy import Db, Scenario
 from ycsbpy._native.workload import _MeasuredDbCall, _ScenarioOperationCoroutine
-from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
+from ycsbpy.drivers.memory import InMemoryKeyValueApi
 
 
 def run(function, *, transaction=False, count=1, **more):

@@ -10,7 +10,7 @@ import ycsbpy
 from ycsbpy import Rollback, Scenario
 from ycsbpy.cli.app import app
 from ycsbpy.drivers.access import AccessError
-from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
+from ycsbpy.drivers.memory import InMemoryKeyValueApi
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Outcome
 

@@ -15,7 +15,7 @@ import ycsbpy
 from ycsbpy import Outcome, Phase, Result, Scenario
 from ycsbpy.cli.app import app
 from ycsbpy.drivers.access import AccessError
-from ycsbpy.drivers.memory_access import InMemoryKeyValueApi
+from ycsbpy.drivers.memory import InMemoryKeyValueApi
 from ycsbpy.errors import DataIntegrityError, RunError, UsageError
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.scenario.config import load_config_with_scenario
