@@ -95,9 +95,6 @@ class DriverBase(ABC):
     Import ``Property`` and ``Kind`` from ``ycsbpy.config``.
     """
 
-    _ycsbpy_why_no_engine: ClassVar[str] = ""
-    """Why the native engine cannot be used, for a wrapper whose ``name`` means nothing to the user."""
-
     @classmethod
     def from_config(cls, config: Config) -> Self:
         """Create a driver, not yet connected. Raises ``NotSupportedError`` for properties that it does not support.

@@ -107,9 +107,6 @@ class Catalog(ABC):
 
     separator: ClassVar[str] = ":"
     """The separator between the table name and the record key, for messages that show a stored key."""
-    _ycsbpy_drop_is_atomic: ClassVar[bool] = False
-    """Whether ``drop`` is all or nothing."""
-    # A built-in catalog has ``_ycsbpy_sample(table) -> TableSample`` if its driver's scans cannot show every row.
 
     @abstractmethod
     async def notes(self, table: str) -> dict[str, str]:
@@ -158,3 +155,14 @@ class Catalog(ABC):
         2. Drop the table.
         3. Report the drop by calling ``selection.dropped_whole``.
         """
+
+
+class BuiltInCatalog(Catalog):
+    """A catalog with members that are not part of the public interface, where they could clash with a plugin's."""
+
+    is_drop_atomic: ClassVar[bool] = False
+    """Whether ``drop`` is all or nothing."""
+
+    async def sample(self, table: str) -> TableSample | None:
+        """Return some rows of a table, or ``None`` if the driver's scans can show every row."""
+        return None

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.catalog import BuiltInCatalog
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.errors import UsageError
 
@@ -65,7 +65,7 @@ class TableColumns:
     """Whether ``dropdata`` must keep the table's definition, because nothing shows that ycsbpy has written it."""
 
 
-class ColumnCatalog(Catalog):
+class ColumnCatalog(BuiltInCatalog):
     """A catalog whose tables need a column for each field."""
 
     @abstractmethod

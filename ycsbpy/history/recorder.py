@@ -72,7 +72,7 @@ class HistoryFile:
 
     def wrap_driver(self, driver: Driver | SyncDriver) -> Driver:
         """Return a driver that passes calls on to ``driver`` and records them."""
-        return _RecordingDriver(require_async_driver(driver), self)
+        return RecordingDriver(require_async_driver(driver), self)
 
     def record_call(self, kind: str, key: bytes, value: str | None, began_ns: int, outcome: Outcome) -> None:
         """Record a call that began at ``began_ns`` and has just ended."""
@@ -94,7 +94,7 @@ class HistoryFile:
             raise RunError(f"{self._path}: the history is incomplete: {self._write_error.strerror}")
 
 
-class _RecordingDriver(Driver):
+class RecordingDriver(Driver):
     """A driver wrapper that logs each call to a history file, for the linearizability check.
 
     The check needs every write to replace the whole record, so updates are sent as inserts. A read-modify-write is
@@ -102,7 +102,6 @@ class _RecordingDriver(Driver):
     """
 
     name: ClassVar[str] = "history"
-    _ycsbpy_why_no_engine: ClassVar[str] = "--history records each call"
 
     def __init__(self, inner: Driver, history: HistoryFile) -> None:
         self._inner = inner

@@ -13,7 +13,7 @@ from ycsbpy.databases.mongodb.connector import UNAUTHORIZED_ERROR_CODE, short_er
 from ycsbpy.databases.mongodb.databases import ADMIN_DB, METADATA_COLLECTION, first_cursor_batch
 from ycsbpy.databases.mongodb.layout import CollectionLayout, read_collection_layout
 from ycsbpy.databases.mongodb.write_concern import is_mongos
-from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, UNMEASURED_S, Catalog, TableSample
+from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, UNMEASURED_S, BuiltInCatalog, TableSample
 from ycsbpy.errors import UsageError
 from ycsbpy.tables.metadata.manifest import MANIFEST_METADATA_KEY
 from ycsbpy.wording import WarningLine
@@ -42,10 +42,10 @@ class _NotAllowedError(UsageError):
     """The MongoDB user lacks the privilege to run a command."""
 
 
-class MongoCatalog(Catalog):
+class MongoCatalog(BuiltInCatalog):
     """Manages the benchmark's collections and their metadata."""
 
-    _ycsbpy_drop_is_atomic = True
+    is_drop_atomic = True
 
     def __init__(
         self, databases: TableToDatabaseMap, calls: DatabaseCallRunner, sessions: Pool[AsyncClientSession]
@@ -88,7 +88,7 @@ class MongoCatalog(Catalog):
         except _NotAllowedError:  # a load needs only the privilege to insert
             return False
 
-    async def _ycsbpy_sample(self, table: str) -> TableSample:
+    async def sample(self, table: str) -> TableSample:
         rows: list[tuple[bytes, Row | None]] = []
         for direction in (1, -1):
             cursor = self._collection(table).find(sort=[("_id", direction)], limit=ROWS_AT_EACH_END)

@@ -19,7 +19,7 @@ from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.hashes import parse_hash_reply
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
 from ycsbpy.databases.redis.scenario_commands import CommandTable
-from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, Catalog, TableSample
+from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, BuiltInCatalog, TableSample
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.ops import Result
 
@@ -37,7 +37,7 @@ _SCANS_PER_SAMPLE = 50
 _DIGITS_TO_ZERO = bytes.maketrans(b"123456789", b"000000000")
 
 
-class RedisCatalog(Catalog):
+class RedisCatalog(BuiltInCatalog):
     """Manages the benchmark's tables (key prefixes) and their metadata in Redis."""
 
     separator = "/"
@@ -79,7 +79,7 @@ class RedisCatalog(Catalog):
     async def is_empty(self, table: str) -> bool:
         return await self.has_no_keys(self.scan_key_pages(record_key(table, b"")), f"the table {printable(table)}")
 
-    async def _ycsbpy_sample(self, table: str) -> TableSample:
+    async def sample(self, table: str) -> TableSample:
         """Read one key of each shape that a limited scan finds. On a large server, that may be none of the table's."""
         prefix, key_by_shape, scans = record_key(table, b""), dict[bytes, bytes](), 0
         await check_can_list_keys(self._router)

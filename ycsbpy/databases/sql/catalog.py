@@ -56,7 +56,7 @@ _CHILD_TABLES_QUERY = """WITH RECURSIVE children (oid) AS (SELECT inhrelid FROM 
 
 
 class SqlTableAdmin(ColumnCatalog):
-    _ycsbpy_drop_is_atomic = True
+    is_drop_atomic = True
 
     def __init__(
         self,
@@ -145,7 +145,7 @@ class SqlTableAdmin(ColumnCatalog):
         rows = await self.run_admin_call(lambda connection: connection.fetch_rows(sql, []), NO_TABLE_ERROR)
         return isinstance(rows, Result) or not rows
 
-    async def _ycsbpy_sample(self, table: str) -> TableSample:
+    async def sample(self, table: str) -> TableSample:
         """Read the first and the last rows. A table without the key column is refused by the check of the columns."""
         layout = await self._fetch_layout(await self._resolve_name_cached(table))
         if KEY_COLUMN.lower() not in layout.columns or await self.is_empty(table):

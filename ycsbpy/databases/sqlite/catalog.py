@@ -54,7 +54,7 @@ def quote(name: str) -> str:
 class SqliteCatalog(ColumnCatalog):
     """The tables of one SQLite file."""
 
-    _ycsbpy_drop_is_atomic = True  # so a refused drop writes nothing to an application's file
+    is_drop_atomic = True  # so a refused drop writes nothing to an application's file
 
     def __init__(self, pool: ConnectionPool, fields: Sequence[str], field_length: int) -> None:
         self._pool = pool
@@ -142,7 +142,7 @@ class SqliteCatalog(ColumnCatalog):
     async def is_empty(self, table: str) -> bool:
         return not (await self._columns(table) and await self._query(f"SELECT 1 FROM {quote(table)} LIMIT 1"))
 
-    async def _ycsbpy_sample(self, table: str) -> TableSample:
+    async def sample(self, table: str) -> TableSample:
         """Read the first and the last rows. A table without the key column is refused by the check of the columns."""
         columns = await self._columns(table)
         if "ycsb_key" not in columns:

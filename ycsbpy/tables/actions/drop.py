@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.catalog import BuiltInCatalog
 from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
@@ -187,11 +188,15 @@ class TableDropper:
         The caller then skips writing a "drop in progress" flag. That write could modify an application's database, or
         put a raw key into a transactional TiKV cluster.
         """
-        return getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False) or await self._table.is_empty()
+        return self._is_drop_atomic or await self._table.is_empty()
+
+    @property
+    def _is_drop_atomic(self) -> bool:
+        return isinstance(self._table.catalog, BuiltInCatalog) and self._table.catalog.is_drop_atomic
 
     async def _drop_data(self) -> Sequence[str]:
         """Drop the data. A single statement cannot report its progress, so show the time that it has taken."""
-        if not getattr(self._table.catalog, "_ycsbpy_drop_is_atomic", False):
+        if not self._is_drop_atomic:
             return await self._lifecycle.drop(self._table, self)
         with report_elapsed_time(self.say, f"dropping {self._table}, which may wait for a lock:", _SHOW_TIME_AFTER_S):
             return await self._lifecycle.drop(self._table, self)

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, TableSample
+from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, BuiltInCatalog, TableSample
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.runner.blocking import run_in_thread_until_done
@@ -24,8 +24,8 @@ async def sample_table(driver: DriverBase, catalog: Catalog, table: str, keypref
     """Return some rows of a table. Nothing is known if they cannot be read, as without the privilege."""
     with suppress(YcsbpyError, TimeoutError), force_leader_reads():
         async with asyncio.timeout(_TIMEOUT_S):
-            if (read_sample := getattr(catalog, "_ycsbpy_sample", None)) is not None:
-                return cast("TableSample", await read_sample(table))
+            if isinstance(catalog, BuiltInCatalog) and (sample := await catalog.sample(table)) is not None:
+                return sample
             if await catalog.is_empty(table):
                 return TableSample(is_empty=True)
             behind_records = keyprefix.encode(errors="surrogateescape") + b":"  # the byte that follows the digits

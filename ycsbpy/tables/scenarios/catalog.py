@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.catalog import BuiltInCatalog
 from ycsbpy.tables.metadata.manifest import MANIFEST_METADATA_KEY
 
 if TYPE_CHECKING:
@@ -16,13 +16,13 @@ if TYPE_CHECKING:
     from ycsbpy.tables.scenarios.ownership import ScenarioDbObjectInventory
 
 
-class ScenarioTableGroup(Catalog):
+class ScenarioTableGroup(BuiltInCatalog):
     """An adapter that lets commands written for one YCSB table check and drop all of a scenario's tables together.
 
     The tables share one set of metadata, stored under the name in the ``table`` property.
     """
 
-    _ycsbpy_drop_is_atomic = True
+    is_drop_atomic = True
 
     def __init__(self, inventory: ScenarioDbObjectInventory, dropper: ScenarioTableDropper) -> None:
         self.inventory, self.dropper = inventory, dropper
