@@ -113,7 +113,9 @@ def test_only_a_load_that_can_continue_says_so(database: str, kind: str, missing
     document = reportkit.document()
     accounting = replace(document.phases[0].accounting, planned=100, ok=100 - missing)
     phase = replace(document.phases[0], accounting=accounting)
-    document = replace(document, phases=(phase,), cluster={"kind": kind}, warnings=())
+    document = replace(
+        document, phases=(phase,), cluster={"kind": kind}, warnings=(), everything=job.config.everything()
+    )
     assert any("--resume" in text for text in with_resume_advice(job, document).warnings) == is_said
 
     rejected = replace(phase, errors=(ErrorCount("add", "FAILED", "dup_entry", 5, is_mistake=True),))
