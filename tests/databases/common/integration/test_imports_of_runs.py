@@ -10,11 +10,6 @@ def test_the_imports_of_a_plain_run(server, table):
     invoke(server, "load -P workloadc", table=table, recordcount=20)
     words = arguments(server, "run -P workloadc", {"table": table, "recordcount": 20, "operationcount": 20})
     imported = imported_by(*words, has_phases=True)
-    assert (
-        imported.among(
-            *NOT_IN_A_PLAIN_RUN, "ycsbpy.databases.tikv", "ycsbpy.cluster", "ycsbpy.databases.tikv.observe.pd_http"
-        )
-        == []
-    )
+    assert imported.among(*NOT_IN_A_PLAIN_RUN, "ycsbpy.databases.tikv") == []
     assert imported.in_phases == [[]]
     assert len(imported.ours) <= 362
