@@ -5,6 +5,7 @@ from dataclasses import asdict, replace
 
 import pytest
 
+from ycsbpy.docgen.problems import read_meanings
 from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.problems import Problem, ProblemCause, ProblemKind, has_problem, make_problem
 
@@ -19,7 +20,8 @@ def test_a_stored_title_gives_the_kind(kind):
 
 def test_each_kind_has_its_own_title_and_a_sentence_of_meaning():
     assert len({kind.heading for kind in ProblemKind}) == len(ProblemKind.__members__)
-    assert all(kind.meaning.endswith(".") and kind.name.lower() == kind for kind in ProblemKind)
+    meanings = read_meanings()
+    assert all(meanings[kind].endswith(".") and kind.name.lower() == kind for kind in ProblemKind)
 
 
 def test_the_kind_and_the_cause_outlive_another_wording():

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import ast
+import inspect
 import re
+from itertools import pairwise
 
 from ycsbpy.measure.problems import ProblemKind
 
@@ -22,11 +25,23 @@ def render_problems_page() -> str:
     """Return the Markdown of ``docs/reference/problems.md``, which lists all errors and warnings."""
     failures = ["## Problems that fail a command", "", "| Problem and `kind` | When | Exit code |", "| --- " * 3 + "|"]
     warnings = ["## Warnings", "", "| Warning and `kind` | When |", "| --- " * 2 + "|"]
+    meanings = read_meanings()
     for kind in sorted(ProblemKind, key=lambda kind: kind.heading):
         title = f"[{kind.heading}]({kind.link})" if kind.link else kind.heading
-        meaning = re.sub(r"--[a-z-]+|allowmisses|before_run|ycsbpy report", r"`\g<0>`", kind.meaning)
+        meaning = re.sub(r"--[a-z-]+|allowmisses|before_run|ycsbpy report", r"`\g<0>`", meanings[kind])
         if exit_codes := kind.exit_codes or kind.exit_code:
             failures.append(f"| {title}<br>`{kind}` | {meaning} | {exit_codes} |")
         else:
             warnings.append(f"| {title}<br>`{kind}` | {meaning} |")
     return "\n".join([_PAGE_INTRO_MARKDOWN, *failures, "", *warnings, ""])
+
+
+def read_meanings() -> dict[ProblemKind, str]:
+    """Return the docstring of each kind, which Python does not keep at run time."""
+    meanings = {}
+    (definition,) = ast.parse(inspect.getsource(ProblemKind)).body
+    for pair in pairwise(ast.iter_child_nodes(definition)):
+        match pair:
+            case ast.Assign(targets=[ast.Name(id=name)]), ast.Expr(value=ast.Constant(value=str(meaning))):
+                meanings[ProblemKind[name]] = meaning
+    return meanings
