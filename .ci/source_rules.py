@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from message_rules import broken_message_rules
 from unread_attributes import unread_attributes
+from workload_rules import broken_workload_rules
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -33,8 +34,9 @@ def main() -> int:
         rules = [of_any_file(text)]
         if path.suffix == ".py":
             if path.is_relative_to(ROOT):
-                tree = modules[path.relative_to(PROJECT).as_posix()] = ast.parse(text)
-                rules += [of_modules(tree, text), broken_message_rules(path.relative_to(PROJECT).as_posix(), tree)]
+                name = path.relative_to(PROJECT).as_posix()
+                tree = modules[name] = ast.parse(text)
+                rules += [of_modules(tree, text), broken_message_rules(name, tree), broken_workload_rules(name, tree)]
             if path.is_relative_to(PROJECT / "tests"):
                 rules.append(of_tests(path, text))
         problems += [f"{path.relative_to(PROJECT)}:{line}: {problem}" for rule in rules for line, problem in rule]
