@@ -33,7 +33,7 @@ import json, os, signal, sys
 from pathlib import Path
 from ycsbpy.commands import walk
 from ycsbpy.cli.entry import main
-from ycsbpy.cluster import statedir
+from ycsbpy.databases.tikv.playground import statedir
 
 name, number, note = sys.argv[1], int(sys.argv[2]), Path(sys.argv[3])
 walk.STABLE_S = 0.0
