@@ -31,6 +31,7 @@ def folder(tmp_path_factory):
     (folder / "doubling").write_text("label=${p0}\n" + "".join(f"p{n}=${{p{n + 1}}}${{p{n + 1}}}\n" for n in range(60)))
     (folder / "slos").write_text("slo=" + ",".join(f"p99<{number}s" for number in range(1, 10_001)))
     (folder / "repeats.csv").write_text("key,op,size,op_count\nk,GET,10,200\n" + "k,GET,10,1000000\n" * 100)
+    (folder / "burst.csv").write_text("op_time,key,op,size,op_count\n1,k,GET,10,200\n" + "1,k,GET,10,1000000\n" * 100)
     (folder / "lists.json.gz").write_bytes(gzip.compress(b"[") + gzip.compress(b"[]," * MIB) * 80)
     (folder / "lists.jsonl").write_text('{"kind": "read", "key": "a", "more": [' + "[]," * 5_000_000 + "[]]}")
     return folder
@@ -49,6 +50,8 @@ def folder(tmp_path_factory):
         ("load memory -P workloada -p fieldlength=500000 --threads 500", "the records in flight would need"),
         ("run memory -P workloada -P slos", "the maximum is 1000"),
         ("replay repeats.csv memory", "repeats.csv:3: op_count adds up to more than the limit"),
+        ("replay burst.csv memory --duration 1s", "burst.csv:3: op_count adds up to more than the limit"),
+        ("replay repeats.csv memory --duration 1s --preload", "op_count adds up to more than the limit"),
         ("replay lists.jsonl memory", "too many brackets"),
         (f"run sqlite -p sqlite.db=none.db {LONG_SCANS}", "the scans in flight would need"),
         pytest.param(
@@ -116,6 +119,7 @@ def test_only_scans_that_cannot_fit_are_refused(monkeypatch, more, exit_code):
 
 def test_a_part_of_a_trace_with_many_repeats_is_replayed(folder):
     assert ycsbpy.replay(folder / "repeats.csv", database="memory", operationcount=500).accounting.done == 500
+    assert ycsbpy.replay(folder / "repeats.csv", database="memory", duration=0.05).accounting.done > 0
 
 
 def test_the_densest_time_series_is_read(tmp_path, monkeypatch):

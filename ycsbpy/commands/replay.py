@@ -82,12 +82,13 @@ def prepare_trace_replay(
     target = make_database(database, config, driver)
     can_expire = target.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
     with closing(DiskBackedTrace()) as store, closing(TraceStream(files, config.text("table"))) as stream:
-        with closing(TraceReader(files, config.text("table"), limits_repeats=not is_limited)) as reader:
+        with closing(TraceReader(files, config.text("table"))) as reader:
             needed = _read_trace_up_to_run_limit(reader, limits, speed_used, notify)
             first = next(needed)
             is_timed = speed_used and first.timestamp_s is not None
             are_files = all(str(file) != "-" and Path(file).is_file() for file in files)
             can_stream = is_limited and are_files and not is_timed and not preload
+            reader.limits_repeats = not (can_stream or config.value("operationcount"))
             store.append_requests(
                 islice(chain([first], needed), _MAX_OPERATIONS_VALIDATED_AHEAD if can_stream else None)
             )

@@ -40,11 +40,10 @@ def trace_paths(trace: FilePath | Sequence[FilePath]) -> list[FilePath]:
 class TraceReader:
     """Reads the operations of one or more trace files in a single pass. Each file's format is detected separately.
 
-    Raises ``UsageError`` with the location of an invalid line. With ``limits_repeats``, it also does so if ``op_count``
-    makes a few lines into so many operations that they could fill a disk.
+    Raises ``UsageError`` with the location of an invalid line.
     """
 
-    def __init__(self, trace: FilePath | Sequence[FilePath], table: str, *, limits_repeats: bool = False) -> None:
+    def __init__(self, trace: FilePath | Sequence[FilePath], table: str) -> None:
         paths = trace_paths(trace)
         if not paths:
             raise UsageError("a replay needs the file of a trace")
@@ -55,7 +54,8 @@ class TraceReader:
         self.first_unordered = ""
         """The location of the first out-of-order timestamp; empty if there is none so far."""
         self.is_at_end = False
-        self._limits_repeats = limits_repeats
+        self.limits_repeats = False
+        """Whether to refuse an ``op_count`` that makes a few lines into enough operations to fill a disk."""
         self._files: list[_TraceFile] = []
         for path in paths[1:]:  # a run with a limit may reach them late, or never
             if str(path) != "-" and (os.path.isfile(path) or not os.path.exists(path)):  # noqa: PTH110, PTH113
@@ -68,10 +68,10 @@ class TraceReader:
             self._files.append(file := _TraceFile(path, self._table))
             for number, requests in file:
                 operations_left += _MAX_MEAN_OP_COUNT - len(requests)
-                if operations_left < 0 and self._limits_repeats:
+                if operations_left < 0 and self.limits_repeats:
                     raise UsageError(
                         f"{file.name}:{number}: op_count adds up to more than the limit of {_MAX_REPEATS:,} plus "
-                        f"{_MAX_MEAN_OP_COUNT} for each line; replay a part with --duration or operationcount"
+                        f"{_MAX_MEAN_OP_COUNT} for each line; replay a part with operationcount"
                     )
                 at = requests[0].timestamp_s
                 if at != last_at and not is_first:
