@@ -20,7 +20,7 @@ if TYPE_CHECKING:
         ("BlockSize\t1024\n0\t5\n1\t3\n", LengthHistogram(1024, (5, 3)), 2048),
         ("BlockSize\t1\r\n0\t1", LengthHistogram(1, (1,)), 1),
         ("BlockSize\t10\n3\t1\n1\t2\n", LengthHistogram(10, (0, 2, 0, 1)), 40),
-        ("BlockSize\t10\n0\t1\n\n5\t0\n", LengthHistogram(10, (1,)), 10),
+        ("BlockSize\t10\n0\t1\n\n5\t0\n", LengthHistogram(10, (1,), ends_with_empty_bucket=True), 10),
         ("\ufeffBlockSize\t1\n0\t1\n", LengthHistogram(1, (1,)), 1),
         ("\nBlockSize\t 10 \n 0 \t 1 \n", LengthHistogram(10, (1,)), 10),
     ],
