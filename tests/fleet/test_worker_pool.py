@@ -248,7 +248,7 @@ def test_wrong_data_counts_although_its_worker_is_lost(monkeypatch):
 
     monkeypatch.setattr(WorkerPool, "_handle_message", hear)
     summary = run(workload=Wrong(), workers=2)
-    assert summary.integrity_violations == 60
+    assert (summary.integrity_violations, summary.integrity_missing) == (0, 60)  # the table is empty
     assert (summary.problems[0].kind, summary.problems[0].exit_code) == (ProblemKind.WRONG_DATA, 3)
     assert ProblemKind.WORKER_LOST in [problem.kind for problem in summary.problems]
 
