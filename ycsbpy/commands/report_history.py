@@ -35,7 +35,9 @@ def trend(reports: ReportSources) -> Trend:
 
 def collect_runs(reports: ReportSources, notify: Notify) -> list[Run]:
     """Read each report once, and keep only its extract. Raises ``UsageError``."""
-    runs, ingests, next_progress = {}, [], _FIRST_PROGRESS_AFTER_REPORTS
+    runs: dict[str, Run] = {}
+    ingests: list[str] = []
+    next_progress = _FIRST_PROGRESS_AFTER_REPORTS
     for number, run in enumerate(read_runs(reports), 1):
         if run.is_ingest:
             ingests.append(run.file)

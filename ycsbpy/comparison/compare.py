@@ -115,7 +115,8 @@ def _obstacle(reason: str) -> Problem:
 
 def _list_failures(side: Sequence[Run], *, counts_outages: bool) -> Iterator[Problem]:
     for run in side:
-        if worst := run.failure if counts_outages else run.failure_beside_outages:
+        worst = run.failure if counts_outages else run.failure_beside_outages
+        if worst:
             yield Problem(f"{run.file}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
 
 

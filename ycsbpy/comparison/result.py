@@ -80,7 +80,9 @@ class Comparison:
             return "failed"
         results = {check.result for check in self._checks_of(condition)}
         results |= {part.result_of(condition) for part in self.workloads.values() if condition in part.conditions}
-        return "failed" if "failed" in results else "passed" if results == {"passed"} else "inconclusive"
+        if "failed" in results:
+            return "failed"
+        return "passed" if results == {"passed"} else "inconclusive"
 
     @property
     def problems(self) -> tuple[Problem, ...]:

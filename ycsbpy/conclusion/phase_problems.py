@@ -161,7 +161,9 @@ def _wrong_data_problem(summary: Summary) -> Problem | None:
 
 def _early_stop_problem(summary: Summary, *, is_planned: bool) -> Problem | None:
     """Return a problem if the phase ended before it was complete. A planned stop fails only a load."""
-    outcomes, limits, observed = summary.accounting, facts_of(summary).limits, facts_of(summary).observed
+    outcomes = summary.accounting
+    limits = facts_of(summary).limits
+    observed = facts_of(summary).observed
     if summary.stopped_by == INTERRUPT and not is_planned:
         return make_problem(ProblemKind.INTERRUPTED, "the results cover only the time before the interruption")
     if gave_up := next((problem for problem in observed if problem.kind == ProblemKind.GAVE_UP), None):

@@ -141,7 +141,9 @@ def _read_json_text(path: str | PathLike[str], limit: int) -> str:
     Each value but the first follows a comma or a bracket, so counting those needs no parser.
     """
     display_name = path_for_display(path)
-    blocks, size, values = [], 0, 0
+    blocks: list[str] = []
+    size = 0
+    values = 0
     for block in _read_limited_blocks(path, limit, display_name, decompress=True):
         blocks.append(block)
         size += len(block)

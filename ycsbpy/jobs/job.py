@@ -196,7 +196,7 @@ class Job:
             slos=slos,
         )
         if job.ingests:
-            # The job is checked, and its driver opened, for these defaults, until the server is known.
+            # Use the default batch size and clients until the server is known. The checks and the driver need them.
             return job.with_ingest_batches(IngestBatches(), can_batch=job.declared_database.batches)
         return job
 
