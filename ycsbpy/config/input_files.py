@@ -102,7 +102,8 @@ def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tupl
 
 def numbered_line_batches(path: str | PathLike[str], max_length: int) -> Generator[list[tuple[int, str]], None, None]:
     """Yield the ``numbered_lines`` in lists of those that have arrived together. No list waits for more input."""
-    display_name, count = path_for_display(path), 0
+    display_name = path_for_display(path)
+    count = 0
     unfinished: list[str] = []
     length = 0
     for block in _read_blocks(path, display_name, decompress=True):
@@ -115,7 +116,8 @@ def numbered_line_batches(path: str | PathLike[str], max_length: int) -> Generat
             unfinished.append(block)
             continue
         lines = _LINE_PATTERN.findall("".join([*unfinished, finished, newline]))
-        unfinished, length = [rest], len(rest)
+        unfinished = [rest]
+        length = len(rest)
         if lines and not count and "\0" in lines[0]:
             raise UsageError(f"{display_name}: {_NOT_TEXT}")
         unmarked = (line.removeprefix(_BOM) for line in lines)  # concatenated files have several

@@ -52,15 +52,21 @@ class PlannedOperation:
         table: StatementTable,
     ) -> None:
         """``function`` is the step's function with its parameters bound."""
-        self.kind, self.step, self.function, self.draw_of, self.table = kind, step, function, draw_of, table
+        self.kind = kind
+        self.step = step
+        self.function = function
+        self.draw_of = draw_of
+        self.table = table
         self.known: dict[str, tuple[int, int]] = {}
         """The index and the number of values of each text that the function has sent."""
         self.events: set[str] = set()
         self._names = StatementCountersByText()
         self._begin_indexes: list[int] | None = None if step.transaction else []
-        self.commit, self.rollback = _NO_STATEMENT, _NO_STATEMENT
+        self.commit = _NO_STATEMENT
+        self.rollback = _NO_STATEMENT
         if step.transaction:
-            self.commit, self.rollback = self._add_ending("COMMIT"), self._add_ending("ROLLBACK")
+            self.commit = self._add_ending("COMMIT")
+            self.rollback = self._add_ending("ROLLBACK")
 
     def begin_indexes(self) -> list[int]:
         """Return the statements that begin the transaction. Their source line is that of the first call."""

@@ -52,7 +52,8 @@ class ScenarioPlanner(SqlPlanner):
         if scenario._connect_steps:  # noqa: SLF001  ours
             raise UnsupportedByNativeEngineError("the scenario has on_connect")
         statements = StatementTable(table.backend)
-        self.statements, self.failure_names = statements.statements, statements.failure_names
+        self.statements = statements.statements
+        self.failure_names = statements.failure_names
         self.max_retries = table.max_retries
         self.file_name = Path(source_file_of(next(iter(functions.values()))[0].function)).name
         self.operation_names = {kind: step.name for kind, (step, _) in functions.items()}
@@ -92,7 +93,8 @@ class ScenarioPlanner(SqlPlanner):
     def replan(self, kind: int, number: int, results: bytes) -> bytes:
         self._replans += 1
         self._are_replans_common |= self._replans > _RARE_REPLANS * self._plans
-        operation, spare = self._operations[kind], self._spare_recorders[kind]
+        operation = self._operations[kind]
+        spare = self._spare_recorders[kind]
         try:
             recorder = spare.pop()
         except IndexError:
@@ -136,7 +138,8 @@ class _Trial(PlanRecorder):
         number = calls_without_news = 0
         while calls_without_news <= min(_CALLS_PER_KNOWN_STATEMENT * len(usual), _MAX_CALLS_WITHOUT_NEWS):
             plan = self.record(number)
-            calls, known = self._calls, len(usual)
+            calls = self._calls
+            known = len(usual)
             usual.update((_shape(call), call) for call in calls)
             calls_without_news += len(calls)
             if len(usual) > known:
@@ -159,7 +162,8 @@ class _Trial(PlanRecorder):
         with suppress(Exception):
             self.start(number, 0, 0, b"")
             next(self.operation.function(self.db, self.operation.draw_of(number)).__await__(), None)
-        self._failing_call, self._has_failed = None, False
+        self._failing_call = None
+        self._has_failed = False
 
     def record(self, number: int, results: bytes = b"") -> bytes:
         self._calls = []

@@ -125,7 +125,8 @@ class ShellDatabase:
     async def scenario_keys(self, table: str) -> ScenarioKeys | None:
         """Return the reader of a table that has a scenario's keys; ``None`` for a table of records."""
         if table not in self._scenario_keys:
-            driver, keys = self._driver, None
+            driver = self._driver
+            keys = None
             has_keys = isinstance(driver, Driver) and "keys" in database_of(driver).supported_query_apis
             if has_keys and await self._belongs_to_scenario(table):
                 assert isinstance(driver, Driver)

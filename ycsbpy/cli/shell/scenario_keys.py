@@ -22,7 +22,8 @@ class ScenarioKeys:
 
     def __init__(self, driver: Driver, table: str) -> None:
         self._access: KeyValueApi | SessionFactory = driver.access(table)
-        self._catalog, self._table = driver.catalog(), table
+        self._catalog = driver.catalog()
+        self._table = table
         self._has_rows = False
 
     async def call(self, method: str, key: bytes, *arguments: Any) -> Result:

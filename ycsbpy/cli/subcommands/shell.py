@@ -99,13 +99,15 @@ def _run_non_interactive(database: ShellDatabase, session: Shell, commands: tupl
             except Interrupted:
                 raise
             except YcsbpyError as error:
-                _print_to_stderr(f"ycsbpy: {'-c' if commands else f'line {number}'}: {error}")
+                place = "-c" if commands else f"line {number}"
+                _print_to_stderr(f"ycsbpy: {place}: {error}")
                 code = code or error.exit_code
             session.keys.clear()  # only a prompt completes them
         return True
 
+    batches = [list(enumerate(commands))] if commands else numbered_line_batches("-", _MAX_LINE_LENGTH)
     try:
-        for batch in [list(enumerate(commands))] if commands else numbered_line_batches("-", _MAX_LINE_LENGTH):
+        for batch in batches:
             if not database.run(run_batch, batch):
                 break
     except KeyboardInterrupt:

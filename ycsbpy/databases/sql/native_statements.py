@@ -45,11 +45,15 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
     def __init__(
         self, planner: SqlPlanner, record_adapter: NativeEngineServerAdapter, sessions: SqlSessionFactory
     ) -> None:
-        self._planner, self._record_adapter, self._sessions = planner, record_adapter, sessions
-        self._channels, self._syntax = cast("SqlChannelConnector", sessions.pool.connector), sessions.dialect.syntax
+        self._planner = planner
+        self._record_adapter = record_adapter
+        self._sessions = sessions
+        self._channels = cast("SqlChannelConnector", sessions.pool.connector)
+        self._syntax = sessions.dialect.syntax
         self.codec_name = f"{record_adapter.codec_name} statements"
         self.product_name = record_adapter.product_name
-        self.server_label, self.call_timeout_s = record_adapter.server_label, record_adapter.call_timeout_s
+        self.server_label = record_adapter.server_label
+        self.call_timeout_s = record_adapter.call_timeout_s
         self.connect_timeout_s, self.reconnect_tracker = (
             record_adapter.connect_timeout_s,
             record_adapter.reconnect_tracker,
@@ -126,7 +130,8 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
 
     def _describe_statement(self, text: str) -> Iterator[bytes | int]:
         """Yield the arguments of the engine's ``Statement``."""
-        parsed, types = parse(text, self._syntax), self._sessions.parameter_types.get(text)
+        parsed = parse(text, self._syntax)
+        types = self._sessions.parameter_types.get(text)
         if self._sessions.prepares_begin_and_commit and text in TRANSACTION_STATEMENT_IDS:
             parsed = parsed._replace(id=TRANSACTION_STATEMENT_IDS[text])
         yield from (parsed.text, parsed.id, parsed.effect, parsed.returns_modified_rows)

@@ -23,7 +23,8 @@ _MIN_SECONDS_TO_ESTIMATE = 3
 
 def would_ingest_help(running: RunningJob, database: Database) -> bool:
     """Return whether the user could add ``--ingest`` to this ordinary load, and would get a quicker method."""
-    job, config = running.job, running.job.config
+    job = running.job
+    config = job.config
     is_users_own = not (
         running.is_worker or config.is_through_link or config.origin("threadcount") is Origin.SWEEP_LOAD
     )
@@ -47,7 +48,8 @@ class IngestHint(NullObserver):
         return await run(request.with_observer(self))
 
     def progress(self, progress: PhaseProgress) -> None:
-        elapsed_s, succeeded = progress.elapsed_ns / NS_PER_SECOND, progress.counts.accounting.ok
+        elapsed_s = progress.elapsed_ns / NS_PER_SECOND
+        succeeded = progress.counts.accounting.ok
         if self._is_shown or elapsed_s < _MIN_SECONDS_TO_ESTIMATE or not succeeded or not progress.planned:
             return
         expected_s = elapsed_s * progress.planned / succeeded

@@ -26,7 +26,8 @@ _MIN_RANGES, _MAX_RANGES = 64, 20_000
 
 async def run_in_key_order(running: RunningJob, request: RunPhaseArguments) -> Summary:
     """Load the key ranges that the job's checkpointer does not list as finished."""
-    checkpointer, workload = running.checkpointer, request.workload
+    checkpointer = running.checkpointer
+    workload = request.workload
     assert isinstance(checkpointer, KeyOrderCheckpointer)
     assert isinstance(workload, CoreWorkload)
     total = workload.settings.recordcount

@@ -141,7 +141,8 @@ class KeyOrderCheckpointer(IngestCheckpointer):
 
     def follow(self, ranges: Sequence[tuple[int, int]], get_sizes: Callable[[], Sequence[int]]) -> None:
         """Set the ranges that the load will write. ``get_sizes`` counts the records of those that it has found."""
-        self._ranges, self._get_range_sizes = ranges, get_sizes
+        self._ranges = ranges
+        self._get_range_sizes = get_sizes
 
     def progress(self, progress: PhaseProgress) -> None:
         self._note_failures(progress.counts.attempts)
@@ -175,7 +176,8 @@ class KeyOrderCheckpointer(IngestCheckpointer):
     async def save_lost_record_ranges(self, lost_ranges: list[range]) -> None:
         """Let ``--resume`` ingest the whole table again if records are lost, because they may lie in any range."""
         if lost_ranges:
-            self.finished, self.failover_watch.possibly_lost_ranges = IngestedRanges(), PossiblyLostRecords()
+            self.finished = IngestedRanges()
+            self.failover_watch.possibly_lost_ranges = PossiblyLostRecords()
             await self.rewind_to(self.load_range.first)
         elif self.failover_watch.is_load_complete:
             await super().save_lost_record_ranges([])
