@@ -1,4 +1,4 @@
-"""Generates the table of features by database, from what each one's subclass of ``Database`` database."""
+"""Generates the table of features by database, from what each one's subclass of ``Database`` declares."""
 
 from __future__ import annotations
 

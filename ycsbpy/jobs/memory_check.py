@@ -50,9 +50,8 @@ def check_records_fit_in_memory(job: Job, choice: SelectedDriver | None) -> None
             config, f"{lack}; lower one of them", "threadcount", "batch.size", "fieldlength", "fieldcount"
         )
     _check_dataset_fits_in_memory(job, kept, record)
-    if job.command == "run" and not (
-        settings.target_rate or settings.stages
-    ):  # at a target rate, most clients may be idle
+    is_paced = settings.target_rate or settings.stages
+    if job.command == "run" and not is_paced:  # at a target rate, most clients may be idle
         _check_scans_fit_in_memory(job, in_flight, record)
 
 

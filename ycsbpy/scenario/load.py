@@ -185,10 +185,8 @@ class ScenarioDataLoader(ScenarioWorkload):
         """
         if start < self.records_to_load.start or len(self._repeaters) < len(self._tasks):
             return False
-        first, shard = (
-            record_count_to_batch_count(self.load_step_sizes, start - self.records_to_load.start),
-            self._shard,
-        )
+        first = record_count_to_batch_count(self.load_step_sizes, start - self.records_to_load.start)
+        shard = self._shard
         begun = [task for task in self._tasks if self._repeaters[task.operation_kind].first_operation is not None]
         for task in begun:
             end = min(task.operation_numbers.stop, self._next_operation)
