@@ -15,6 +15,9 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.comparison.gate import Gate
+from ycsbpy.comparison.settings import TLS_PROPERTIES
+from ycsbpy.config.properties import PROPERTIES
+from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.measure.count_types import ClientLoad
@@ -130,15 +133,42 @@ def test_our_own_choices_and_the_settings_under_test_are_the_same_work(old, new)
 
 
 @pytest.mark.parametrize(
-    ("name", "setting"), [("clients", "threadcount"), ("ingested", "load.ingest"), ("tls", "pg.sslmode")]
+    ("name", "setting", "code"),
+    [
+        ("clients", "threadcount", 0),
+        ("batches", "batch.size", 0),
+        ("target", "target", 0),
+        ("ingested", "load.ingest", 0),
+        ("tls", "pg.sslmode", 0),
+        ("tls", "etcd.endpoints", 0),
+        ("tls", "mongodb.url", 0),
+        ("tls", "pg.host", 5),
+        ("tls", "pg.ssl_min_protocol_version", 5),
+        ("tls", "env.openssl", 5),
+        ("clients", "batch.size", 5),
+    ],
 )
-def test_a_varied_setting_is_the_same_work(name, setting):
+def test_a_varied_setting_excuses_only_what_it_sets(name, setting, code):
     def exit_code(value):
         old = report(driver={"tls": "off"}, settings={setting: "1"})
         new = report(**{"driver": {"tls": "off"}, "settings": {setting: value}} | OTHER_CONDITIONS[name])
         return sweep_of([old], [new], Gate.parse(LOOSE)).exit_code
 
-    assert (exit_code("2"), exit_code("1")) == (0, 5)
+    assert (exit_code("2"), exit_code("1")) == (code, 5)
+
+
+def test_a_setting_that_both_sides_of_a_row_share_excuses_nothing():
+    variants = []
+    for build, tls in (("old", "on"), ("new", "off")):
+        run = extract_run(build, report(driver={"tls": tls}))
+        variants.append(SweepVariant({"env.build": build, "pg.sslmode": "prefer"}, (run,)))
+    assert SweepResult(tuple(variants), _gate=Gate.parse(LOOSE)).exit_code == 5
+
+
+def test_the_properties_that_turn_tls_on_exist():
+    for name in TLS_PROPERTIES:
+        database = name.partition(".")[0]
+        assert name in {entry.name for entry in (*PROPERTIES, *driver_properties(database))}
 
 
 def test_a_run_in_which_nothing_succeeded_fails_the_gate():

@@ -6,7 +6,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.periods import period_warnings
 from ycsbpy.comparison.run import is_client_limited
-from ycsbpy.comparison.settings import differing_settings, differing_values, scenarios_with_changed_statements
+from ycsbpy.comparison.settings import (
+    TLS_PROPERTIES,
+    differing_settings,
+    differing_values,
+    scenarios_with_changed_statements,
+)
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.settings import INGEST_PROPERTIES
 from ycsbpy.measure.problems import ProblemKind, make_problem
@@ -89,7 +94,7 @@ def _unequal_connections_and_loads(runs: Sequence[Run], varied: Collection[str],
     if len({run.is_table_ingested for run in runs}) > 1 and {*INGEST_PROPERTIES}.isdisjoint(varied):
         names = _names(runs, lambda run: run.is_table_ingested, name)
         yield f"only the table of {names} was ingested, so its layout on disk and its caches differ"
-    if {"on", "off"} <= {run.tls for run in runs} and not any("ssl" in each or "tls" in each for each in varied):
+    if {"on", "off"} <= {run.tls for run in runs} and {*TLS_PROPERTIES}.isdisjoint(varied):
         names = _names(runs, lambda run: run.tls == "on", name)
         yield f"TLS was on in {names}, and off in other runs; it costs CPU time on the client and the server"
 

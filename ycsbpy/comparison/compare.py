@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from dataclasses import replace
-from fnmatch import fnmatch
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.comparison.caveats import list_caveats_of_comparison
@@ -24,7 +23,7 @@ from ycsbpy.comparison.rows import (
     Metric,
 )
 from ycsbpy.comparison.run import is_client_limited
-from ycsbpy.comparison.settings import differing_values
+from ycsbpy.comparison.settings import TLS_PROPERTIES, differing_values
 from ycsbpy.comparison.work import WorkDifference, find_work_difference
 from ycsbpy.config.settings import INGEST_PROPERTIES
 from ycsbpy.errors import ObjectiveMissed
@@ -42,10 +41,10 @@ if TYPE_CHECKING:
 _Row = TypeVar("_Row", bound=ComparisonRow)
 _SETTINGS_BY_CONDITION = {
     "target": ("target", "stages"),
-    "tls": ("*ssl*", "*tls*", "tikv.ca"),
+    "tls": (*TLS_PROPERTIES, "etcd.endpoints", "mongodb.url"),  # these addresses say whether to use TLS
     "ingested": INGEST_PROPERTIES,
 }
-"""The patterns of the settings that change one of ``Run.conditions``, if that is not just the one with its name."""
+"""The settings that change one of ``Run.conditions``, if that is not just the one with its name."""
 
 
 def compare(
@@ -98,7 +97,8 @@ def compare(
         return _with_judged_work(replace(comparison, conditions=()), before, after, varied, limits_whole_run=True)
     old_failures = [str(problem) for problem in _list_failures(old, counts_outages=limits_whole_run)]
     if gate.conditions and (reason := next(_explain_unfit_baseline(comparison, old, old_failures), "")):
-        comparison, old_failures = replace(comparison, obstacles=(_obstacle(reason),)), []
+        comparison = replace(comparison, obstacles=(_obstacle(reason),))
+        old_failures = []
     warnings = (*old_failures, *list_caveats_of_comparison(before, after))
     comparison = replace(comparison, warnings=warnings, notes=tuple(list_notes(comparison)))
     return _with_judged_work(comparison, before, after, varied, limits_whole_run=limits_whole_run)
@@ -186,7 +186,8 @@ def _compare_metrics(
     if is_paired:
         levels = levels_of_pairs(metrics, comparisons=estimator.comparisons)
     else:
-        gated, runs = set(filter(gate.limits, metrics)), min(len(old), len(new))
+        gated = set(filter(gate.limits, metrics))
+        runs = min(len(old), len(new))
         levels = levels_of_independent_runs(metrics, gated, runs=runs, comparisons=estimator.comparisons)
     is_old_limited, is_new_limited = is_client_limited(old), is_client_limited(new)
     has_one_limit = is_paired or (is_old_limited and is_new_limited and old[0].database == new[0].database)
@@ -212,12 +213,16 @@ def _with_judged_work(
     comparison: Comparison, old: Sequence[Run], new: Sequence[Run], varied: Collection[str], *, limits_whole_run: bool
 ) -> Comparison:
     """Return the comparison without verdicts if its sides did different work. Its gate then fails."""
-    work = [[run.work for run in side] for side in (old, new)]
-    difference = find_work_difference(*work)
-    other = find_work_difference(*([each.without_failures() for each in side] for side in work)) if difference else None
-    if comparison.conditions:
-        other = other or _find_unequal_conditions([*old, *new], varied, counts_outages=limits_whole_run)
-    if (difference := difference or other) is None:
+    difference = find_work_difference([run.work for run in old], [run.work for run in new])
+    beside_failures = None
+    if difference:
+        old_work = [run.work.without_failures() for run in old]
+        new_work = [run.work.without_failures() for run in new]
+        beside_failures = find_work_difference(old_work, new_work)
+    if comparison.conditions and not beside_failures:
+        beside_failures = _find_unequal_conditions([*old, *new], varied, counts_outages=limits_whole_run)
+    difference = difference or beside_failures
+    if difference is None:
         return comparison
     unranked = replace(
         comparison,
@@ -227,7 +232,7 @@ def _with_judged_work(
         work_difference=difference,
     )
     # A longer outage fails more operations. That is its cost, and decides no gate that only limits the periods.
-    if other or not comparison.periods:
+    if beside_failures or not comparison.periods:
         unranked = replace(unranked, periods=tuple(map(_without_verdict, comparison.periods)), notes=())
     elif not limits_whole_run:
         return unranked
@@ -250,8 +255,8 @@ def _find_unequal_conditions(
     Without a gate, such runs are ranked, because that difference may be the question.
     """
     for name, values in differing_values([run.conditions for run in runs]).items():
-        patterns = _SETTINGS_BY_CONDITION.get(name, (name,))
-        if not any(fnmatch(setting, pattern) for setting in varied for pattern in patterns):
+        settings = _SETTINGS_BY_CONDITION.get(name, (name,))
+        if not any(setting in varied for setting in settings):
             return WorkDifference(f"unequal {name} ({format_truncated_list(values)})")
     disturbed = [run.file for run in runs if any(impact.kind != "command" for impact in run.impacts)]
     if counts_outages and disturbed:

@@ -9,6 +9,29 @@ from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
+TLS_PROPERTIES = (
+    "tikv.ca",
+    "mysql.sslmode",
+    "mysql.sslrootcert",
+    "mysql.sslcert",
+    "mysql.sslkey",
+    "pg.sslmode",
+    "pg.sslrootcert",
+    "pg.sslcert",
+    "pg.sslkey",
+    "pg.sslcrl",
+    "pg.sslcrldir",
+    "pg.sslnegotiation",
+    "pg.channel_binding",
+    "redis.tls",
+    "redis.tls_ca",
+    "redis.tls_cert",
+    "redis.tls_key",
+    "redis.tls_insecure_skip_verify",
+    "mongodb.tls_ca_file",
+)
+"""The properties that turn TLS on. A host is none of them, although its server decides with ``sslmode=prefer``."""
+
 
 def differing_values(settings: Sequence[Mapping[str, str]]) -> dict[str, list[str]]:
     """Return the settings whose values differ between runs, with those values.

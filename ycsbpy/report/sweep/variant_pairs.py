@@ -67,7 +67,9 @@ def _compare_pair(old: SweepVariant, new: SweepVariant, gate: Gate, estimator: I
     if failed or not all(sides):
         failed = failed or [make_problem(ProblemKind.UNFINISHED, "nothing was compared")]
         return Comparison((old.name,), (new.name,), (), failed=tuple(failed), conditions=gate.conditions)
-    varied = {*old.values, *differing_settings([run.settings for side in sides for run in side])}
+    # A value such as a URL or a file sets further properties. A setting that only gives the rows excuses nothing.
+    varied = differing_settings([old.values, new.values])
+    varied += differing_settings([run.settings for side in sides for run in side])
     comparison = compare(sides[0], sides[1], gate, estimator, varied=varied)
     if not isinstance(estimator, Pairs) and (reason := find_equivalent_variants([old, new]).get(new.name)):
         obstacle = make_problem(ProblemKind.NOT_COMPARED, reason)
