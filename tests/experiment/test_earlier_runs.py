@@ -9,6 +9,8 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.errors import UsageError
+from ycsbpy.experiment import library
+from ycsbpy.experiment.legacy import legacy_settings_checksums
 
 LINE = "sweep memory -P workloadc -p recordcount=5 -p operationcount=5 --vary threads=1,2"
 SMALL = {"database": "memory", "recordcount": 5, "operationcount": 5, "quiet": True}
@@ -68,3 +70,17 @@ def test_resume_begins_a_sweep_and_adds_only_new_values_and_repetitions():
     assert runs_made([1, 2], resume=True, repeat=2) == ([], 4)
     with pytest.raises(UsageError, match="has 4 runs"):
         runs_made([3])
+
+
+@pytest.mark.parametrize(
+    ("arguments", "is_same"), [({"ingest": True}, True), ({"properties": {"tikv.ingest": True}}, True), ({}, False)]
+)
+def test_the_settings_of_a_sweep_that_0_14_began_with_ingest_are_recognised(monkeypatch, arguments, is_same):
+    stored = "04200e38"  # what 0.14.0 computed for this call with ingest=True
+
+    async def list_checksums(plan, *_, **__):
+        return legacy_settings_checksums(plan, plan.cases[0])
+
+    monkeypatch.setattr(library, "run_sweep", list_checksums)
+    checksums = ycsbpy.sweep("workloadc", vary={"threadcount": [1]}, recordcount=5, operationcount=5, **arguments)
+    assert (stored in checksums) == is_same
