@@ -52,9 +52,11 @@ class IndependentRuns:
         as_measured, without_drift = self._pools[metric.figure, service]
         keys = id(old[0]), id(new[0])
         if all(key in without_drift.estimates for key in keys) and _block_ids(old) == _block_ids(new):
-            sides, noise = [without_drift.estimates[key] for key in keys], without_drift.noise
+            sides = [without_drift.estimates[key] for key in keys]
+            noise = without_drift.noise
         else:
-            sides, noise = [_estimates(side, metric.figure, service=service) for side in (old, new)], as_measured.noise
+            sides = [_estimates(side, metric.figure, service=service) for side in (old, new)]
+            noise = as_measured.noise
         if not new[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict
             sides = [[run._replace(at_least=False) for run in side] for side in sides]
         return compare(sides[0], sides[1], level, more_is_faster=metric.is_throughput, margin=margin, shared=noise)

@@ -68,9 +68,9 @@ class RegressionThreshold:
     @property
     def percentile(self) -> float | None:
         """The latency percentile to check, such as 99 for ``p99 +5%``; ``None`` for any other threshold."""
-        if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME, *STORE_METRIC_NAMES) or self.name.endswith(
-            "time"
-        ):
+        if self.name.endswith("time"):  # during.time or during.downtime
+            return None
+        if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME, *STORE_METRIC_NAMES):
             return None
         _, _, digits = self.name.rpartition("p")
         return float(digits)

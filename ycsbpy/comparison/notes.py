@@ -30,7 +30,8 @@ _ONE_SAMPLE_NOTE = (
 def list_notes(comparison: Comparison) -> list[str]:
     """Return the notes of a comparison that has rows."""
     old, new = runs_of(comparison)
-    repetitions, speeds = min(len(old), len(new)), {row.change.speed for row in comparison.rows}
+    repetitions = min(len(old), len(new))
+    speeds = {row.change.speed for row in comparison.rows}
     # A statement whose time has not doubled is noise, unless the benchmark itself has changed.
     is_proven = bool(speeds & {PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER})
     calls = [DatabaseCallTotals.from_runs("before", old), DatabaseCallTotals.from_runs("now", new)]

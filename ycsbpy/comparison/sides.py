@@ -31,12 +31,15 @@ def compare_each_workload(old: Iterable[Run], new: Iterable[Run], gate: Gate, la
         raise UsageError("the old runs are the new ones, and a run cannot be compared with itself; make another run")
     groups: list[list[Run]] = []
     for run in new_runs:
-        if (group := next((each for each in groups if _is_repetition(each[0], run)), None)) is None:
-            groups.append(group := [])
-        group.append(run)
+        group = next((each for each in groups if _is_repetition(each[0], run)), None)
+        if group is None:
+            groups.append([run])
+        else:
+            group.append(run)
     parts = {}
     for name, group in zip(_name_groups([group[0] for group in groups]), groups, strict=True):
-        sides = select_baseline(old_runs, group[0])[-(last or 0) :], group
+        baseline = select_baseline(old_runs, group[0])
+        sides = (baseline[-last:] if last else baseline, group)
         measured = [[run for run in side if run.figures] for side in sides]
         parts[name] = compare(*sides, gate, IndependentRuns([measured], comparisons=len(groups)))
     check_gate_applies(gate, list(parts.values()))
@@ -48,7 +51,11 @@ def compare_each_workload(old: Iterable[Run], new: Iterable[Run], gate: Gate, la
 def select_baseline(old: Sequence[Run], new: Run) -> list[Run]:
     """Return the old runs that are most like a new one. Runs that did not pass count only if there are no others."""
     rules: tuple[Callable[[Run, Run], bool], ...] = (_is_repetition, _is_same_test, is_same_workload, _has_same_title)
-    runs = next(filter(None, ([run for run in old if is_alike(run, new)] for is_alike in rules)), list(old))
+    runs = list(old)
+    for is_alike in rules:
+        if alike := [run for run in old if is_alike(run, new)]:
+            runs = alike
+            break
     runs = [run for run in runs if not run.is_set_aside] or runs
     return [run for run in runs if run.figures] or runs
 

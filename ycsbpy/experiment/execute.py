@@ -76,9 +76,8 @@ async def run_sweep(
             notify(f"the table {table} stays until the sweep is resumed, or until you delete it with ycsbpy drop")
         reports = (path / file for variant in folder.state.variants for file in variant.files)
         if not is_temporary and not all(report.exists() for report in reports):
-            notify(
-                f"to make the missing runs, repeat the command with {format_command('--resume', '--out', str(path))}"
-            )
+            flags = format_command("--resume", "--out", str(path))
+            notify(f"to make the missing runs, repeat the command with {flags}")
         result = read_sweep(path, folder.state)
         write_sweep_reports(result, str(path / HTML_REPORT_FILE), str(path / CSV_FILE))
         if plan.options.functions:

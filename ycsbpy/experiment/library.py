@@ -105,9 +105,11 @@ def sweep(
         "server_timeout": server_timeout,
         "interleave": interleave,
         "fail_on": fail_on,
+        "fail_inconclusive": fail_inconclusive,
+        "junit_file": junit_file,
+        "functions": functions,
+        "resume": resume,
     }
-    given |= {"fail_inconclusive": fail_inconclusive, "junit_file": junit_file, "functions": functions}
-    given["resume"] = resume
     added = {name: value for name, value in given.items() if value is not None}
     varied = [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()]
     if candidates := _keywords_that_may_be_properties(added, default_database, values, varied):

@@ -74,7 +74,8 @@ def extract_run(name: str, document: Document, percentiles: Collection[float] = 
     """Return the run of a report's last phase. Its figures have the usual percentiles, and these."""
     run = _extract_setup(name, document)
     used = {setting: text for setting, text in run.settings.items() if setting not in run.unused_settings}
-    phase, capacity = document.phases[-1] if document.phases else None, document.capacity
+    phase = document.phases[-1] if document.phases else None
+    capacity = document.capacity
     if (
         phase is None
         or run.is_ingest
@@ -84,7 +85,8 @@ def extract_run(name: str, document: Document, percentiles: Collection[float] = 
         return replace(run, failure=failure, failure_beside_outages=failure, work=_extract_work(document, used, ()))
     estimates = RunEstimates(document)
     target = None if capacity else phase.target
-    has_missed, is_limited = bool(target) and _has_missed_target(phase), _is_limited_by_client(document)
+    has_missed = bool(target) and _has_missed_target(phase)
+    is_limited = _is_limited_by_client(document)
     ranks = sorted({*PERCENTILES, *percentiles})
     rate_is_bound = is_limited and (not target or has_missed)
     limit, rule = _find_bottleneck(document, is_limited=is_limited, has_its_rate=bool(target) and not has_missed)

@@ -95,8 +95,9 @@ class SweepResult:
     @classmethod
     def read(cls, folder: Path, state: SweepState) -> Self:
         """Read the reports of a sweep, which may be unfinished."""
-        gate, variants = Gate.parse(state.fail_on, fail_inconclusive=state.fail_inconclusive), []
+        gate = Gate.parse(state.fail_on, fail_inconclusive=state.fail_inconclusive)
         read = partial(cls._read_run, gate=gate)
+        variants = []
         for planned in state.variants:
             points = [
                 point
@@ -230,9 +231,8 @@ class SweepResult:
         """Caveats and advice for reading the result, such as the smallest change that the runs could detect."""
         notes = [SINGLE_LOAD_NOTE for each in self._server_changes if each.may_come_from_load]
         notes = list(dict.fromkeys(notes + [note for each in self._winners_per_workload for note in each.notes]))
-        if len(
-            group_by_workload_and_size([row for row in self.rows if row.figures])
-        ) == 1 and not find_equivalent_variants(self.rows):
+        workloads = group_by_workload_and_size([row for row in self.rows if row.figures])
+        if len(workloads) == 1 and not find_equivalent_variants(self.rows):
             calls = [DatabaseCallTotals.from_runs(f"with {row.name}", row.points) for row in self.rows]
             notes += filter(None, [describe_largest_change(calls, min_factor=1.5)])
         runs = [count for row in self.rows if (count := len(row.estimates(THROUGHPUT_METRIC_KEY)))]

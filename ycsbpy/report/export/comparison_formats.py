@@ -124,11 +124,11 @@ def comparison_markdown(comparison: Comparison) -> str:
     for name, *metrics in map(format_comparison_row, comparison_rows(comparison)):
         rows.append(f"| {' | '.join((escape_markdown(name), *metrics))} |")
     above = [*(text for text, _ in describe_regression_checks(comparison)), *comparison.warnings]
-    warnings, notes = ([f"- {escape_markdown(one)}" for one in each] for each in (above, comparison_notes(comparison)))
+    warnings = [f"- {escape_markdown(text)}" for text in above]
+    notes = [f"- {escape_markdown(text)}" for text in comparison_notes(comparison)]
     sentences = escape_markdown("; ".join(headline.text for headline in comparison_conclusions(comparison)))
-    return "\n\n".join(
-        "\n".join(part) for part in ([f"**{sentences}**"], warnings, rows if comparison.rows else [], notes) if part
-    )
+    paragraphs = [[f"**{sentences}**"], warnings, rows if comparison.rows else [], notes]
+    return "\n\n".join("\n".join(lines) for lines in paragraphs if lines)
 
 
 def comparison_json(comparison: Comparison) -> dict[str, Any]:

@@ -19,7 +19,8 @@ def markdown_table(rows: Sequence[SweepVariant], changes: Sequence[ServerCompari
     """Format one table with each variant's throughput and latencies, and its changes against the first server."""
     metrics = measured_metrics(rows, ("tpmc", "p50", "p95", "p99"))
     head, *lines = variant_table(rows, metrics)
-    count, columns = count_setting_columns(rows), describe_changes(changes)
+    count = count_setting_columns(rows)
+    columns = describe_changes(changes)
     head = [*head, *columns]
     rule = ["---"] * count + ["---:"] * (3 + len(metrics)) + ["---"] * (1 + len(columns))
     table = [list(map(escape_markdown, head)), rule]

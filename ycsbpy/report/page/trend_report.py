@@ -45,11 +45,14 @@ _RECENT_S = 86_400
 
 def trend_report(trend: Trend, all_series: Sequence[RunSeries]) -> str:
     """Render a history as a complete HTML page."""
-    failures, steps = describe_failures(all_series), describe_steps(trend.steps, all_series)
-    newest = describe_newest_runs(trend.newest, all_series)
     headline = _choose_headline(trend, all_series)
-    groups = [failures, steps, describe_breaks(trend.breaks, all_series), newest]
-    groups.append(describe_caveats(trend.newest, all_series))
+    groups = [
+        describe_failures(all_series),
+        describe_steps(trend.steps, all_series),
+        describe_breaks(trend.breaks, all_series),
+        describe_newest_runs(trend.newest, all_series),
+        describe_caveats(trend.newest, all_series),
+    ]
     subject = _describe_subject(all_series)
     parts = [
         f'<p class="soft">ycsbpy report: {_describe_period(all_series)}</p>',
@@ -105,8 +108,10 @@ def _render_sentences(groups: Sequence[Sequence[Sentence]], headline: Sentence) 
 def _render_series(trend: Trend, series: RunSeries, chart_id: str) -> str:
     parts = [f"<h2>{escape(series.name[:1].upper() + series.name[1:])}</h2>"]
     if any(run.figures for run in series.runs):
-        panels, markers = list(_build_panels(trend, series)), list(_list_markers(trend, series))
-        end, names = len(series.runs) - 0.5, series.run_names
+        panels = list(_build_panels(trend, series))
+        markers = list(_list_markers(trend, series))
+        end = len(series.runs) - 0.5
+        names = series.run_names
         parts.append(
             render_chart(chart_id, series.name, panels, markers, begin=-0.5, end=end, axis="runs", names=names)
         )
@@ -155,7 +160,8 @@ def _list_markers(trend: Trend, series: RunSeries) -> Iterator[EventMarker]:
 
 def _render_runs(series: RunSeries) -> str:
     """Render a table with the newest run first."""
-    metrics, rows = (THROUGHPUT_METRIC_KEY, *PERCENTILES), []
+    metrics = (THROUGHPUT_METRIC_KEY, *PERCENTILES)
+    rows = []
     settings = series.work_settings | series.other_settings
     for position, (name, run) in enumerate(zip(series.run_names, series.runs, strict=True)):
         changes = describe_changes(list_changes(settings, max(position - 1, 0), position))

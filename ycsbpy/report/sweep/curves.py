@@ -106,7 +106,8 @@ def build_latency_figure(variants: Sequence[SweepVariant], percentile: str) -> L
     styles = _choose_styles(measured, load, of_panels)
     is_log = any(_ratio_of_peaks(group, styles) > _MIN_RATIO_FOR_LOG_RATES for group in groups)
     latencies = _latency_axis(percentile, _extent([each.figures[percentile] for each in measured]))
-    legend, panels = list(dict.fromkeys(styles.values())), []
+    legend = list(dict.fromkeys(styles.values()))
+    panels = []
     for group in groups:
         curves: dict[CurveStyle, list[CurvePoint]] = {}
         for variant in sorted(group, key=lambda each: _load_of(each, load)):
@@ -114,9 +115,8 @@ def build_latency_figure(variants: Sequence[SweepVariant], percentile: str) -> L
         rates = [each.figures[THROUGHPUT_METRIC_KEY] for each in group]
         axis = _rate_axis(rate_unit(group), _extent(rates), is_log=is_log)
         absent = [style.name for style in legend if style not in curves]
-        note = (
-            f"No result for {absent[0] if len(absent) == 1 else format_count(len(absent), 'curve')}" if absent else ""
-        )
+        lacking = absent[0] if len(absent) == 1 else format_count(len(absent), "curve")
+        note = f"No result for {lacking}" if absent else ""
         title, subtitle = _describe_workload(group[0], of_panels)
         panels.append(_with_placed_labels(Panel(title, subtitle, axis, latencies, curves, note)))
     caption = _write_caption(measured, panels, load)

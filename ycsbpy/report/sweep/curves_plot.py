@@ -25,7 +25,8 @@ _LEGEND_CHARS_PER_INCH = 11
 def plot_latency_figure(data: LatencyFigure) -> Any:
     """Return a matplotlib figure. Its latencies are in nanoseconds, as in a variant's ``figures``."""
     pyplot = import_optional("matplotlib.pyplot", "plot")
-    rows, width = math.ceil(len(data.panels) / data.columns), _WIDTH_INCHES[data.columns]
+    rows = math.ceil(len(data.panels) / data.columns)
+    width = _WIDTH_INCHES[data.columns]
     with pyplot.rc_context({"text.parse_math": False}):  # a $ in a user's value is text
         figure = pyplot.figure(figsize=(width, 1.2 + 3.1 * rows), layout="constrained")
         lines: dict[CurveStyle, Any] = {}
@@ -44,8 +45,10 @@ def plot_latency_figure(data: LatencyFigure) -> Any:
 
 def _plot_curve(axes: Any, style: CurveStyle, points: Sequence[CurvePoint]) -> Any:
     """Draw a curve, and return its line."""
-    colour, marker = _COLOURS[style.colour % len(_COLOURS)], _MARKERS[style.marker % len(_MARKERS)]
-    rates, latencies = [point.rate.value for point in points], [point.latency.value for point in points]
+    colour = _COLOURS[style.colour % len(_COLOURS)]
+    marker = _MARKERS[style.marker % len(_MARKERS)]
+    rates = [point.rate.value for point in points]
+    latencies = [point.latency.value for point in points]
     [line] = axes.plot(rates, latencies, color=colour, marker=marker, label=style.name)
     for label, rate, latency, is_lower_bound, (dx, dy) in points:
         axes.hlines(latency.value, rate.low, rate.high, color=colour, alpha=0.5, linewidth=1)
