@@ -85,6 +85,8 @@ def test_transactions_keep_the_total(
     cluster = four_stores
     loaded(cluster, "txn")
     flags = ["-p", "txn.retries=1000", "--threads", "16", "-p", f"tikv.driver={client[0]}", *client[1:]]
+    if unrest == "killed":
+        flags.append("--force")  # runs start while a store is dead
     with Unrest(cluster, unrest, [b"txn:user%d" % digit for digit in range(2, 8)], changes) as changing:
         while True:
             result = ycsbpy(cluster, "txn", "run", *flags, "--allow-errors", "100%")

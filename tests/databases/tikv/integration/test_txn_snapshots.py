@@ -146,7 +146,9 @@ def test_a_batch_of_the_native_engine_appears_as_a_whole(
         try:
             with Unrest(cluster, kind, [f"{table}:user{digit}".encode() for digit in range(2, 9)]) as unrest:
                 while not seen or unrest.changes < CHANGES:
-                    run = asyncio.create_task(ycsbpy.run_async("workloada", properties=properties | mix))
+                    may_be_degraded = kind == "killed"
+                    job = ycsbpy.run_async("workloada", properties=properties | mix, force=may_be_degraded)
+                    run = asyncio.create_task(job)
                     while not run.done():
                         rows = (await driver.scan(table, b"", size, None)).rows or ()
                         seen.append({writer.get(row["field0"], -1) for row in rows})
