@@ -267,6 +267,7 @@ def test_a_client_that_is_interrupted_and_killed_among_constant_changes(table):
                 stir(table, rng)
                 time.sleep(0.05)
             output = process.communicate(timeout=60)[1]
+        print(output)  # pytest shows it if the test fails
         assert "Traceback" not in output
         return process.returncode
 
