@@ -120,19 +120,21 @@ cdef class TikvCallSender:
     cdef object loop
     cdef object done_future  # a finished future
     cdef object contract
+    cdef object overlay_class
     cdef object problem  # the error message after `close`; None while open
     cdef bint will_flush
     cdef int64_t timeout_ns
     cdef readonly size_t pending_call_count
     cdef readonly int64_t total_event_loop_lag_ns
 
-    def __cinit__(self, loop, contract, int64_t timeout_ns):
+    def __cinit__(self, loop, contract, overlay_class, int64_t timeout_ns):
         self.queue = make_shared[KeyValueCallQueue]()
         self.running = []
         self.lock_holders = set()
         self.loop = loop
         self.done_future = make_finished_future(loop)
         self.contract = contract
+        self.overlay_class = overlay_class
         self.timeout_ns = timeout_ns
         loop.add_reader(self.queue.get().ended.fd(), self._receive_completed_calls)
 
@@ -463,7 +465,7 @@ cdef class Transaction:
         require_bytes(start, "key")
         require_bytes(end, "key")
         if self.local_values is None:
-            self.local_values = self.access.caller.contract.UncommittedWrites()
+            self.local_values = self.access.caller.overlay_class()
             self.local_values.update(self.locked | self.writes)
         return self.local_values.scan(self._scan_on_server, start, end, count, reverse=reverse, keys_only=keys_only)
 

@@ -14,10 +14,11 @@ class TikvCallSender:
     """Passes key-value calls from an asyncio event loop to the C++ TiKV client, ``TikvLoadGenerator``.
 
     - ``contract``: the module ``ycsbpy.drivers.access``, which defines the exceptions to raise.
+    - ``overlay_class``: ``UncommittedWrites``, which shows a transaction its own writes in scans.
     - ``timeout_ns``: the maximum duration of a transaction.
     """
 
-    def __new__(cls, loop: AbstractEventLoop, contract: ModuleType, timeout_ns: int) -> Self: ...
+    def __new__(cls, loop: AbstractEventLoop, contract: ModuleType, overlay_class: type, timeout_ns: int) -> Self: ...
     def flush(self) -> None:
         """Send the queued calls to the engine now, instead of at the end of the event loop iteration."""
 

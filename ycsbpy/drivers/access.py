@@ -15,7 +15,6 @@ import time
 from abc import abstractmethod
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from ycsbpy.drivers.write_overlay import UncommittedWrites  # noqa: F401  ext/bindings/calls.pyx takes it from here
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 

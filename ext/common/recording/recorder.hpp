@@ -103,7 +103,6 @@ class LatencyRecorder {
     }
 
     [[nodiscard]] std::size_t operation_kind_count() const noexcept { return _kinds; }
-    [[nodiscard]] std::size_t outcome_type_count() const noexcept { return _outcomes; }
     [[nodiscard]] std::uint64_t operation_count() const noexcept { return _recorded; }
 
   private:

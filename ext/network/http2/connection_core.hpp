@@ -44,8 +44,6 @@ class Http2ConnectionBase {
     /// Why the connection has failed. Converts to false if it has not.
     [[nodiscard]] const Failure& failure() const noexcept { return _failure; }
 
-    /// The peer's settings. Until `has_peer_settings()`, these are the initial values from the RFC.
-    [[nodiscard]] const PeerSettings& peer_settings() const noexcept { return _peer; }
     [[nodiscard]] bool has_peer_settings() const noexcept { return _has_peer_settings; }
 
     /// Number of open streams, opened by either side.
@@ -110,12 +108,6 @@ class Http2ConnectionBase {
         return slot == kNone ? 0 : _streams.at(slot).send_window.size();
     }
     [[nodiscard]] std::int64_t send_window() noexcept { return _sender.window().size(); }
-
-    void set_stream_user_data(std::uint32_t id, std::uint64_t context) noexcept {
-        if (const std::uint32_t slot = _streams.find(id); slot != kNone) {
-            _streams.at(slot).context = context;
-        }
-    }
 
     /// Send a PING. The handler's `on_pong` is called with the same payload when the peer has replied.
     void ping(std::uint64_t payload) {

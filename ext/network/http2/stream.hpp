@@ -27,7 +27,7 @@ inline constexpr std::uint32_t kNone = std::numeric_limits<std::uint32_t>::max()
 /// A stream's id and user data, as passed to the connection's event callbacks.
 struct StreamRef {
     std::uint32_t id = 0;
-    std::uint64_t context = 0;  ///< the caller's value, from `open` or `set_stream_user_data`
+    std::uint64_t context = 0;  ///< the caller's value, from `open`
 };
 
 struct Stream {

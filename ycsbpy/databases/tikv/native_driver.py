@@ -31,6 +31,7 @@ from ycsbpy.drivers.engine_adapter import (
     RequiredWorkloadFeatures,
 )
 from ycsbpy.drivers.rowcodec import table_range
+from ycsbpy.drivers.write_overlay import UncommittedWrites
 from ycsbpy.errors import DriverError
 from ycsbpy.processes.shared_limits import WORKER_COUNT, max_engine_threads
 from ycsbpy.version import __version__
@@ -184,7 +185,7 @@ class TikvNativeDriver(TikvPythonDriver):
             if self._pd is None:
                 raise self._not_open_error()
             timeout_ns = round(self.settings.timeout_seconds * NS_PER_SECOND)
-            self._request_sender = TikvCallSender(asyncio.get_running_loop(), contract, timeout_ns)
+            self._request_sender = TikvCallSender(asyncio.get_running_loop(), contract, UncommittedWrites, timeout_ns)
         return self._request_sender
 
     async def serve_with(self, engine: NativeLoadGenerator) -> None:
