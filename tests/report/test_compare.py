@@ -19,7 +19,7 @@ from phasekit import MS, OK, SECOND, go
 from ycsbpy.cli.app import app
 from ycsbpy.commands import compare_reports
 from ycsbpy.comparison.rows import format_confidence_interval, format_percent_change
-from ycsbpy.errors import ObjectiveMissed
+from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.measure.capacity import CapacityLimitReason, CapacitySearchResult
 from ycsbpy.measure.objectives import Objective
@@ -170,6 +170,12 @@ def test_a_folder_of_old_runs_leaves_out_the_new_one(tmp_path: Path) -> None:
     (tmp_path / "other.json").write_text("{}")
     found = compare_reports.compare(tmp_path, tmp_path / "a.json", last=2)
     assert found.old == (str(tmp_path / "c.json"), str(tmp_path / "b.json"))
+
+
+@pytest.mark.parametrize("last", [0, -1])
+def test_the_last_runs_are_at_least_one(folder, last):
+    with pytest.raises(UsageError, match="last"):
+        compare_reports.compare(folder / "old.json", run(2, 1.0, 1), last=last)
 
 
 def test_a_baseline_without_seconds_shows_large_changes(folder: Path) -> None:

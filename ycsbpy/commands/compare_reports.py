@@ -82,6 +82,8 @@ def compare(
 
     Raises ``UsageError`` for invalid input, and without ``fail_on`` also if the runs have no metric in common.
     """
+    if last is not None and last < 1:
+        raise UsageError(f"last: expected 1 or more, not {last}")
     gate = Gate.parse(fail_on, fail_inconclusive=fail_inconclusive)
 
     def read(sources: ReportSources, side: str) -> Iterator[Run]:
