@@ -87,6 +87,14 @@ def test_matplotlib_draws_the_same_points():
     assert [text.get_text() for text in drawn.legends[0].texts] == list(SERVERS.values())
 
 
+def test_the_plot_of_a_sweep_with_problems_says_so():
+    pytest.importorskip("matplotlib")
+    healthy = SweepResult(tuple(SweepVariant({"threadcount": clients}, (run(),)) for clients in "12"))
+    failed = replace(healthy.variants[0], points=(replace(run(), failure=Problem("SLO missed", "too slow", 5)),))
+    results = healthy, SweepResult((failed, healthy.variants[1]))
+    assert ["problem" in result.plot().get_supxlabel() for result in results] == [False, True]
+
+
 def test_a_users_value_stays_text_in_both_figures():
     pytest.importorskip("matplotlib")
     values = product(("$\\nothing$", "<b>", "_x"), "12")

@@ -171,7 +171,11 @@ class SweepResult:
         It has a panel for each workload and a colour for each database. Raises ``UsageError`` if no run has a p99 of
         all operations, as with ``interleave``.
         """
-        return plot_latency_figure(build_latency_figure(with_short_names(self.variants), "p99"))
+        figure = build_latency_figure(with_short_names(self.variants), "p99")
+        if self.problems:
+            warning = f"Read the {format_count(len(self.problems), 'problem')} of this sweep's result first."
+            figure = figure._replace(caption=f"{warning} {figure.caption}")
+        return plot_latency_figure(figure)
 
     @cached_property
     def _side_setting(self) -> str:
