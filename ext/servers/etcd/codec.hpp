@@ -153,9 +153,9 @@ class Session final : public servers::Session {
         _http.send(stream.id, http2::as_bytes(stream.request), index, true);
     }
 
-    void close_stream_if_finished(http2::StreamRef ref, grpc::Progress progress) {
+    void close_stream_if_finished(http2::StreamRef ref, grpc::Progress rpc_progress) {
         Stream& stream = _streams[ref.context];
-        if (progress == grpc::Progress::finished && stream.id != 0) {
+        if (rpc_progress == grpc::Progress::finished && stream.id != 0) {
             _finished.push_back(ref.context);
             _http.reset(std::exchange(stream.id, 0), stream.rpc.rst_stream_error_code());
         }
