@@ -281,7 +281,7 @@ class _TutorialRunner:
 
     def _load_records(self, step: Step, records: int) -> None:
         batch_size = max(1, min(MAX_LOAD_BATCH_SIZE, records // MIN_LOAD_OPERATIONS))
-        document = self._run_job("load", {"recordcount": records, "batch.size": batch_size})
+        document = self._run_job(self._make_job("load", {"recordcount": records, "batch.size": batch_size}))
         phase = document.phases[-1]
         step.facts = {
             "records": phase.records,
@@ -330,7 +330,8 @@ class _TutorialRunner:
 
     def _verify_data(self, step: Step) -> None:
         sizes = {"recordcount": self.plan.all_records, "operationcount": self.plan.all_records}
-        document = self._run_job("run", {**sizes, **FULL_TABLE_READ_PROPERTIES}, AUTOMATIC_READS_PER_BATCH)
+        job = self._make_job("run", {**sizes, **FULL_TABLE_READ_PROPERTIES})
+        document = self._run_job(replace(job, needs_existing_data=True, reads_per_batch=AUTOMATIC_READS_PER_BATCH))
         count = check_all_records_read(document, self.plan.all_records)
         step.facts = {"records": count}
         step.saw = f"{count:,} of {self.plan.all_records:,} records"
@@ -385,10 +386,11 @@ class _TutorialRunner:
             "giveupafter": WORKLOAD_STALL_TIMEOUT_S,
         }
 
-    def _run_job(self, command: Command, values: dict[str, object], reads_per_batch: int = 1) -> Document:
+    def _make_job(self, command: Command, values: dict[str, object]) -> Job:
         values = {**self._common_job_properties(), "diagnosis": "false", **values}  # no step would show it
-        config = load_config(("workloada",), arguments=values)
-        job = replace(Job.from_config(command, "tikv", config), reads_per_batch=reads_per_batch)
+        return Job.from_config(command, "tikv", load_config(("workloada",), arguments=values))
+
+    def _run_job(self, job: Job) -> Document:
         with self._make_observer() as observer:
             document = run_job(job, observer=observer, notify=self._notify)
         problem = most_severe_error(document)

@@ -124,7 +124,6 @@ def seen_by_pd(pd: PdHttp) -> bool:
     [
         ("load", "replication"),
         pytest.param("load more", "replication again", marks=pytest.mark.ondemand),
-        pytest.param("replication again", "", marks=pytest.mark.ondemand),  # PD waits a minute before it gives it up
         pytest.param("scale out", "", marks=pytest.mark.release),
     ],
 )
@@ -154,6 +153,20 @@ def test_a_store_dies(after: str, fails: str, monkeypatch: pytest.MonkeyPatch) -
         assert any(killed[0] in one["stores"] for one in missed)
     else:
         assert {step.name: step.facts for step in proof.steps}["data"]["records"] == 5000
+    assert statedir.list_playgrounds() == []
+
+
+@pytest.mark.usefixtures("quick")
+@pytest.mark.release
+def test_a_degraded_cluster_is_not_scaled_out():
+    def done(step):
+        if step.name == "replication again":
+            with Playground.attach() as playground:
+                os.kill(playground.topology.stores[0].pid, signal.SIGKILL)
+
+    proof = walk(plan(more_records=50), done=done)
+    assert (proof.steps[-1].name, type(proof.error)) == ("scale out", ClusterError)
+    assert "added" not in proof.steps[-1].facts
     assert statedir.list_playgrounds() == []
 
 
