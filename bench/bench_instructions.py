@@ -66,8 +66,9 @@ def run_phases(databases: Databases, build: Path) -> None:
     """Run each phase on each database, inside Callgrind. Each dump has the count of one phase."""
     import ycsbpy
 
-    # Imports are slow here. Releases up to 0.7 have the second name.
-    vars(import_module("ycsbpy.databases.tikv.playground.locate")).update(RESPONSE_TIMEOUT_S=120, ANSWERS_WITHIN_S=120)
+    has_moved = (build / "ycsbpy" / "cluster.py").exists()  # since 0.15.0
+    locate = import_module("ycsbpy.databases.tikv.playground.locate" if has_moved else "ycsbpy.cluster.locate")
+    vars(locate)["RESPONSE_TIMEOUT_S"] = 120  # imports are slow here
     if not Path(ycsbpy.__file__).is_relative_to(build):
         raise SystemExit(f"{ycsbpy.__file__} was imported instead of the build in {build}")
     count_only_phases()
