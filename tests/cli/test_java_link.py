@@ -64,8 +64,9 @@ def test_status_lines_need_the_flag(more, streams):
     assert [bool(re.search(STATUS, text)) for text in (result.stdout, result.stderr)] == streams
 
 
-def test_status_lines_add_up_to_the_result():
-    result = ran(f"load memory {SMALL} -p batch.size=2 -s -target 100 -p status.interval=50ms")
+@pytest.mark.parametrize("interval", ["1ms", "50ms"])  # the short last batch falls into an interval, or after the last
+def test_status_lines_add_up_to_the_result(interval):
+    result = ran(f"load memory {SMALL} -p batch.size=2 -s -target 100 -p status.interval={interval}")
     assert sum(int(count) for _, count in re.findall(LATENCIES, result.stderr)) == 25
 
 

@@ -406,8 +406,10 @@ class _BenchmarkPhaseExecutor:
         ended = sum(by_kind.values(), Accounting())
         attempts = None if self._counting_engine is None else self._counting_engine.request_counts()
         adapter = self._connected.engine_adapter
+        begun = self._dispenser.operations_begun
         return PhaseCounts(
-            begun=self._dispenser.operations_begun,
+            begun=begun,
+            short_batch=self._unused_capacity_of_last_batch() if ended.done == begun else 0,
             started_wall_ns=state.started_wall_ns,
             elapsed_ns=state.clock.now_ns() - state.origin_ns,
             cpu_ns=time.process_time_ns() - self._cpu_at_start_ns,

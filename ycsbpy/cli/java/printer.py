@@ -71,6 +71,7 @@ class JavaPrinter(ResultPrinter):
         self._reported = Counted({}, {})
         self._reported_ns = 0
         self._reported_records = 0
+        self._reported_short_batch = 0
         self._final_blocks: list[str] = []
         secrets = job.config.secret_names() - arguments.java_property_names(job.config)
         words = mask_command_line(click.get_current_context().meta[WRITTEN_WORDS_KEY], secrets)
@@ -101,7 +102,9 @@ class JavaPrinter(ResultPrinter):
         batch = interval.batch
         short_batch = self._progress.counts.short_batch if self._progress else 0
         self._reported = Counted.of(with_inner(interval.total, interval.total_inner), batch, short_batch)
-        window = Counted.of(with_inner(interval.window, interval.window_inner), batch, short_batch)
+        short_in_window = short_batch - self._reported_short_batch
+        self._reported_short_batch = short_batch
+        window = Counted.of(with_inner(interval.window, interval.window_inner), batch, short_in_window)
         records = interval.total[TOTAL].count * batch - short_batch if TOTAL in interval.total else 0
         self._print_interval(interval.end_ns, records, window, self._estimate_completion())
 
