@@ -22,19 +22,23 @@ in_each_order = pytest.mark.parametrize("order", ["ordered", "hashed"])
 
 
 def tally(output, loaded):
-    """Count keys, sizes and so on. A key's age is how many records were inserted after it."""
+    """Count keys, sizes and so on. Also list the keys' ages for each size of the table.
+
+    A key's age is how many records were inserted after it.
+    """
     counts, positions = defaultdict(Counter), {key: position for position, key in enumerate(loaded)}
+    ages = defaultdict(list)
     for kind, key, scan_length, fields in OPERATION.findall(output):
         counts["kinds"][kind] += 1
         counts["inserted" if kind == "INSERT" else "keys"][key] += 1
         if kind == "INSERT":
             positions[key] = len(positions)
         elif key in positions:
-            counts["ages"][len(positions) - 1 - positions[key]] += 1
+            ages[len(positions)].append(len(positions) - 1 - positions[key])
         counts["scans"].update(filter(None, [scan_length]))
         counts["fields"].update(re.findall(r"field\d+", fields))
         counts["sizes"].update(len(value) for value in re.findall(r"=(\S*)", fields))
-    return counts
+    return counts, ages
 
 
 def on_both(command, loaded=(), **properties):
@@ -43,7 +47,13 @@ def on_both(command, loaded=(), **properties):
     real = subprocess.run([GO_YCSB, *words], capture_output=True, text=True, check=True, timeout=120)
     link = CliRunner().invoke(app, words, prog_name="go-ycsb")
     assert link.exit_code == 0, link.stderr
-    theirs, ours = tally(real.stdout, loaded), tally(link.stdout, loaded)
+    theirs, their_ages = tally(real.stdout, loaded)
+    ours, our_ages = tally(link.stdout, loaded)
+    # The law of the ages changes as the table grows, so both sides get equally many from each of its sizes.
+    for size, ages in their_ages.items():
+        for their_age, our_age in zip(ages, our_ages[size], strict=False):
+            theirs["ages"][their_age] += 1
+            ours["ages"][our_age] += 1
     assert theirs["kinds"].total() == ours["kinds"].total() > 0
     return theirs, ours
 
