@@ -21,6 +21,7 @@ UnaryHandler = Callable[[bytes, Context], Awaitable[bytes]]
 StreamHandler = Callable[[AsyncIterator[bytes], Context], Awaitable[None]]
 
 _MAX_PENDING_CALLS = 1_000_000
+_MAX_PENDING_S = 3600
 MESSAGE_BYTES = 256 << 20
 """Maximum size of a message that a server accepts. TiKV has no limit; clients send much smaller ones."""
 
@@ -72,9 +73,10 @@ def server_options() -> list[tuple[str, int]]:
     return [
         ("grpc.so_reuseport", 0),
         ("grpc.max_receive_message_length", MESSAGE_BYTES),
-        # By default, gRPC cancels calls at random when more than 1,000 calls are queued.
+        # By default, gRPC cancels calls at random when more than 1,000 are queued, and each that has waited for 30 s.
         ("grpc.server.max_pending_requests", _MAX_PENDING_CALLS),
         ("grpc.server.max_pending_requests_hard_limit", _MAX_PENDING_CALLS),
+        ("grpc.server_max_unrequested_time_in_server", _MAX_PENDING_S),
         ("grpc.max_send_message_length", -1),
         ("grpc.max_concurrent_streams", 1024),
         ("grpc.keepalive_time_ms", 10_000),
