@@ -46,7 +46,7 @@ def switch(name: str) -> bool:
 
 # No -march=native and no -ffast-math, and products are not contracted into sums: the same seed draws the same
 # operations on every machine.
-COMPILE = ["-std=c++20", "-ffp-contract=off", "-fno-fast-math", "-fvisibility=hidden", "-Wall", "-Wextra"]
+COMPILE = ["-std=c++23", "-ffp-contract=off", "-fno-fast-math", "-fvisibility=hidden", "-Wall", "-Wextra"]
 TRANSLATE = {"include_path": ["ext/bindings"], "language_level": 3}
 HEADER_VARIABLES = ("CPATH", "CPLUS_INCLUDE_PATH", "SDKROOT")  # where else the compiler looks for headers
 LINK: list[str] = []
@@ -74,7 +74,7 @@ if switch("PORTABLE"):
     COMPILE += ["-DYCSBPY_PORTABLE=1"]
 
 MIN_MACOS = 11  # .ci/macos-syntax reads this line
-if sys.platform == "darwin":  # Python's own target can be as old as 10.9, which lacks parts of C++20's library
+if sys.platform == "darwin":  # Python's own target can be as old as 10.9, which lacks parts of the C++ library
     target = os.environ.get("MACOSX_DEPLOYMENT_TARGET") or sysconfig.get_config_var("MACOSX_DEPLOYMENT_TARGET") or 0
     if int(str(target).partition(".")[0]) < MIN_MACOS:
         print(f"Raising MACOSX_DEPLOYMENT_TARGET from {target} to {MIN_MACOS}.0, which ycsbpy needs.", file=sys.stderr)
@@ -88,7 +88,7 @@ def compiles(program: str, *libraries: str) -> bool:
     with tempfile.TemporaryDirectory() as folder:
         source = Path(folder, "probe.cpp")  # a universal Python on macOS makes Clang read it twice
         source.write_text(program)
-        command = [*compiler.compiler_so_cxx, "-std=c++20", f"-I{sysconfig.get_path('include')}", str(source)]
+        command = [*compiler.compiler_so_cxx, "-std=c++23", f"-I{sysconfig.get_path('include')}", str(source)]
         command += ["-o", f"{folder}/probe", *shlex.split(os.environ.get("LDFLAGS", "")), *libraries]
         try:
             return subprocess.run(command, capture_output=True, check=False).returncode == 0
@@ -99,7 +99,7 @@ def compiles(program: str, *libraries: str) -> bool:
 NEEDED = """
 #include <version>
 #include <Python.h>
-#if __cpp_lib_ranges < 201911L || __cpp_concepts < 201907L
+#if __cplusplus <= 202002L || __cpp_lib_ranges < 201911L
 #error too old
 #endif
 """
@@ -132,7 +132,7 @@ def check_compiler() -> bool:
     }
     install = next((f" ('{command}')" for tool, command in packages.items() if shutil.which(tool)), "")
     sys.exit(
-        "ycsbpy has to be compiled here: install a C++20 compiler (GCC 11, Clang 16 or newer) and Python's headers"
+        "ycsbpy has to be compiled here: install a C++23 compiler, such as GCC 16, and Python's headers"
         f"{install}."
     )
 

@@ -36,7 +36,7 @@ def main() -> int:
             if path.is_relative_to(ROOT):
                 name = path.relative_to(PROJECT).as_posix()
                 tree = modules[name] = ast.parse(text)
-                rules += [of_modules(tree, text), broken_message_rules(name, tree), broken_workload_rules(name, tree)]
+                rules += [of_modules(tree), broken_message_rules(name, tree), broken_workload_rules(name, tree)]
             if path.is_relative_to(PROJECT / "tests"):
                 rules.append(of_tests(path, text))
         problems += [f"{path.relative_to(PROJECT)}:{line}: {problem}" for rule in rules for line, problem in rule]
@@ -74,12 +74,9 @@ def test_names() -> Iterator[str]:
     yield from (f"tests: there are {count} files named {name}" for name, count in names.items() if count > 1)
 
 
-def of_modules(tree: ast.Module, text: str) -> Iterator[tuple[int, str]]:
+def of_modules(tree: ast.Module) -> Iterator[tuple[int, str]]:
     if not ast.get_docstring(tree):
         yield 1, "no docstring"
-    for number, line in enumerate(text.splitlines(), 1):
-        if len(re.findall(r"\)[*+]\+", line)) > line.count("(?>"):
-            yield number, "before Python 3.11.5, the pattern (?:…)*+ matches wrongly; write (?>…)*+"
 
 
 def exports() -> Iterator[str]:

@@ -1,6 +1,6 @@
 // The floor under a client of Redis: it reads YCSB's rows with epoll, and neither parses nor times them.
 //
-//     c++ -std=c++20 -O2 bench/bare_redis.cpp -o /tmp/bare_redis && /tmp/bare_redis 6379 32 100000 10000 readtable/1
+//     c++ -std=c++23 -O2 bench/bare_redis.cpp -o /tmp/bare_redis && /tmp/bare_redis 6379 32 100000 10000 readtable/1
 //
 // Arguments: the port on this machine, connections, reads, records, and what stands before the 12 digits of each key.
 // Each connection has one read in flight. A row must have ten fields of 100 bytes, so that a reply has a known size.

@@ -139,7 +139,7 @@ def look_up_ns(regions: int, group: int) -> float:
         program = Path(folder) / "lookups"
         compiler = shlex.split(os.environ.get("CXX", "c++"))
         source = [f"-I{HERE.parent / 'ext'}", str(HERE / "lookups.cpp"), "-o", str(program)]
-        subprocess.run([*compiler, "-std=c++20", "-O3", *source], check=True)
+        subprocess.run([*compiler, "-std=c++23", "-O3", *source], check=True)
         return min(float(subprocess.check_output([program, str(regions), str(group)])) for _ in range(5))
 
 

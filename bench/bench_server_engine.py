@@ -65,7 +65,7 @@ class Runs:
     def against_bare_client(self) -> list[float]:
         with tempfile.TemporaryDirectory() as folder:
             program, source = Path(folder) / "bare_redis", Path(__file__).with_name("bare_redis.cpp")
-            subprocess.run([os.environ.get("CXX", "c++"), "-std=c++20", "-O2", source, "-o", program], check=True)
+            subprocess.run([os.environ.get("CXX", "c++"), "-std=c++23", "-O2", source, "-o", program], check=True)
 
             def command(count: int) -> list[object]:
                 return [program, self.server.port, 32, count, RECORDS, f"{READ_TABLE}/{READ_KEYS['keyprefix']}"]

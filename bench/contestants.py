@@ -225,7 +225,7 @@ def build_echo(folder: Path) -> Path:
     program = folder / "echo"
     compiler = shlex.split(os.environ.get("CXX", "c++"))
     source = [f"-I{ROOT / 'ext'}", str(ROOT / "bench" / "echo.cpp"), "-o", str(program)]
-    subprocess.run([*compiler, "-std=c++20", "-O3", "-pthread", *source], check=True)
+    subprocess.run([*compiler, "-std=c++23", "-O3", "-pthread", *source], check=True)
     return program
 
 

@@ -1,6 +1,6 @@
 // The floor under any client: bare TCP on this machine, with the bytes of a request one way and of an answer back.
 //
-//     c++ -std=c++20 -O3 -pthread -Iext bench/echo.cpp -o /tmp/echo && /tmp/echo 80 1080 16 1 100000
+//     c++ -std=c++23 -O3 -pthread -Iext bench/echo.cpp -o /tmp/echo && /tmp/echo 80 1080 16 1 100000
 //
 // Arguments: bytes of a request, bytes of an answer, requests in flight over all connections, connections, how many
 // requests. A thread answers; what is measured is the other one, which does as the engine does: waits for what is

@@ -10,7 +10,7 @@ jobs:
   ci:
     runs-on: ubuntu-24.04
     container:
-      image: python:3.11-bookworm # its glibc decides with which systems the wheels work
+      image: python:3.14-bookworm # its glibc decides with which systems the wheels work
       options: --init --cap-add SYS_PTRACE # tests leave orphans behind, and cut the connections of other processes
     timeout-minutes: 180
     steps:
@@ -23,6 +23,8 @@ jobs:
             build/pip
           key: ci-${{ hashFiles('ext/**', 'setup.py', 'pyproject.toml') }}
           restore-keys: ci-
+      - uses: actions/setup-go@v6
+        with: {go-version: "1.27", cache: false}
       - uses: mamba-org/setup-micromamba@v2 # for .ci/install-servers
       - run: PIP_CACHE_DIR="$PWD/build/pip" .ci/run
         if: github.event_name != 'schedule' && github.ref_type != 'tag'

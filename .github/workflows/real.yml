@@ -16,7 +16,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
-        with: {python-version: "3.11"} # the only one for which tikv-client has wheels
+        with: {python-version-file: .python-version}
       - name: Install TiUP
         run: |
           curl --proto '=https' --tlsv1.2 -sSf -o "$RUNNER_TEMP/install.sh" https://tiup-mirrors.pingcap.com/install.sh

@@ -12,13 +12,13 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     container:
-      image: python:3.11-bookworm # its glibc decides with which systems the wheels work
+      image: python:3.14-bookworm # its glibc decides with which systems the wheels work
       options: --init --cap-add SYS_PTRACE
     steps:
       - uses: actions/checkout@v4
       - run: apt-get update && apt-get install -y libssl-dev zlib1g-dev g++-aarch64-linux-gnu qemu-user-static nftables
       - uses: mamba-org/setup-micromamba@v2 # for .ci/install-servers
-      - run: pip install uv && uv python install 3.12 3.13 3.14 3.15 && echo "$HOME/.local/bin" >> "$GITHUB_PATH"
+      - run: pip install uv && uv python install 3.15 && echo "$HOME/.local/bin" >> "$GITHUB_PATH"
       - name: The tag is the version
         run: test "$GITHUB_REF_NAME" = "v$(sed -n 's/^__version__ = "\(.*\)"/\1/p' ycsbpy/version.py)"
       - run: .ci/release
@@ -64,7 +64,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
-        with: {python-version: "3.13"}
+        with: {python-version-file: .python-version}
       - run: pip install 'mkdocs<2' mkdocs-material && mkdocs build
       - uses: actions/upload-pages-artifact@v3
         with: {path: build/site}

@@ -7,17 +7,14 @@ import json
 import lzma
 import sys
 
+from compression import zstd
+
 import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
 from ycsbpy.config.input_files import MIB, NOT_UTF8, numbered_lines, read_json, read_text
 from ycsbpy.errors import UsageError
-
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
 
 PACKERS = [gzip.compress, bz2.compress, lzma.compress, zstd.compress]
 

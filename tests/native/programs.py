@@ -32,7 +32,7 @@ CACHE = ROOT / "build" / "test-programs"
 KEPT_S = 14 * 24 * 3600
 
 COMPILER = tuple(shlex.split(os.environ.get("CXX", "c++")))
-FLAGS = ("-std=c++20", "-ffp-contract=off", "-Wall", "-Wextra", "-Wpedantic", "-Wshadow", "-pthread")
+FLAGS = ("-std=c++23", "-ffp-contract=off", "-Wall", "-Wextra", "-Wpedantic", "-Wshadow", "-pthread")
 _INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"', re.MULTILINE)
 
 

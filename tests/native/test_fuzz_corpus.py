@@ -3,7 +3,7 @@
 ``zip -j tests/native/fuzz/corpus/http2.zip FILE`` adds an input to those of the target ``fuzz_http2``. To look for
 more, with clang and its libFuzzer:
 
-    clang++ -std=c++20 -O1 -g -fsanitize=fuzzer,address,undefined -fno-sanitize-recover=all -Iext -Itests/native \
+    clang++ -std=c++23 -O1 -g -fsanitize=fuzzer,address,undefined -fno-sanitize-recover=all -Iext -Itests/native \
         tests/native/fuzz/fuzz_http2.cpp -o fuzz_http2
     unzip -q tests/native/fuzz/corpus/http2.zip -d known
     mkdir work smaller

@@ -33,7 +33,6 @@ RELEASES = (
 def unpacked(release, name, folder):
     """Unpack an archive of a release into a folder, and return the folder."""
     with tarfile.open(RELEASED / release / f"{name}.tar.xz") as archive:
-        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
         archive.extractall(folder)
     return folder
 

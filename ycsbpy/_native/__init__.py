@@ -28,7 +28,7 @@ def _check_modules_built(folder: Path) -> None:
         install = format_command(sys.executable, "-m", "pip", "install", "-e", ".")
         raise NativeModuleMissingError(
             f"ycsbpy's native module {name} is not built for {sys.implementation.cache_tag}{only}; in the checkout "
-            f"run {install} (needs a C++20 compiler and Python's headers)",
+            f"run {install} (needs a C++23 compiler and Python's headers)",
             name=f"{__name__}.{name}",
         )
 

@@ -26,7 +26,7 @@ class Swap(_message.Message):
     delete: bool
     ttl: int
     now_s: int
-    def __init__(self, cf: _Optional[int] = ..., key: _Optional[bytes] = ..., previous_exists: bool = ..., previous: _Optional[bytes] = ..., value: _Optional[bytes] = ..., delete: bool = ..., ttl: _Optional[int] = ..., now_s: _Optional[int] = ...) -> None: ...
+    def __init__(self, cf: _Optional[int] = ..., key: _Optional[bytes] = ..., previous_exists: _Optional[bool] = ..., previous: _Optional[bytes] = ..., value: _Optional[bytes] = ..., delete: _Optional[bool] = ..., ttl: _Optional[int] = ..., now_s: _Optional[int] = ...) -> None: ...
 
 class NewRegion(_message.Message):
     __slots__ = ("region_id", "peer_ids")
@@ -44,7 +44,7 @@ class Split(_message.Message):
     keys: _containers.RepeatedScalarFieldContainer[bytes]
     ids: _containers.RepeatedCompositeFieldContainer[NewRegion]
     share_size: bool
-    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., ids: _Optional[_Iterable[_Union[NewRegion, _Mapping]]] = ..., share_size: bool = ...) -> None: ...
+    def __init__(self, keys: _Optional[_Iterable[bytes]] = ..., ids: _Optional[_Iterable[_Union[NewRegion, _Mapping]]] = ..., share_size: _Optional[bool] = ...) -> None: ...
 
 class CompactLog(_message.Message):
     __slots__ = ("index", "term")
@@ -102,7 +102,7 @@ class SnapshotRows(_message.Message):
     values: _containers.RepeatedScalarFieldContainer[bytes]
     last: bool
     total: int
-    def __init__(self, cf: _Optional[int] = ..., keys: _Optional[_Iterable[bytes]] = ..., values: _Optional[_Iterable[bytes]] = ..., last: bool = ..., total: _Optional[int] = ...) -> None: ...
+    def __init__(self, cf: _Optional[int] = ..., keys: _Optional[_Iterable[bytes]] = ..., values: _Optional[_Iterable[bytes]] = ..., last: _Optional[bool] = ..., total: _Optional[int] = ...) -> None: ...
 
 class StoredLock(_message.Message):
     __slots__ = ("info", "value")

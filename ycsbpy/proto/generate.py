@@ -15,7 +15,7 @@ import tempfile
 from importlib import metadata
 from pathlib import Path
 
-GRPCIO_TOOLS = "1.74"
+GRPCIO_TOOLS = "1.86"
 """The version of grpcio-tools whose protoc makes code for protobuf 6.31.1."""
 
 HERE = Path(__file__).resolve().parent

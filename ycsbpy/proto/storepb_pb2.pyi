@@ -63,7 +63,7 @@ class PutRequest(_message.Message):
     cf: bytes
     ttl: int
     for_cas: bool
-    def __init__(self, context: _Optional[bytes] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., cf: _Optional[bytes] = ..., ttl: _Optional[int] = ..., for_cas: bool = ...) -> None: ...
+    def __init__(self, context: _Optional[bytes] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., cf: _Optional[bytes] = ..., ttl: _Optional[int] = ..., for_cas: _Optional[bool] = ...) -> None: ...
 
 class BatchPutRequest(_message.Message):
     __slots__ = ("context", "pairs", "cf", "for_cas", "ttls")
@@ -77,7 +77,7 @@ class BatchPutRequest(_message.Message):
     cf: bytes
     for_cas: bool
     ttls: _containers.RepeatedScalarFieldContainer[int]
-    def __init__(self, context: _Optional[bytes] = ..., pairs: _Optional[_Iterable[_Union[Pair, _Mapping]]] = ..., cf: _Optional[bytes] = ..., for_cas: bool = ..., ttls: _Optional[_Iterable[int]] = ...) -> None: ...
+    def __init__(self, context: _Optional[bytes] = ..., pairs: _Optional[_Iterable[_Union[Pair, _Mapping]]] = ..., cf: _Optional[bytes] = ..., for_cas: _Optional[bool] = ..., ttls: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class DeleteRequest(_message.Message):
     __slots__ = ("context", "key", "cf", "for_cas")
@@ -89,7 +89,7 @@ class DeleteRequest(_message.Message):
     key: bytes
     cf: bytes
     for_cas: bool
-    def __init__(self, context: _Optional[bytes] = ..., key: _Optional[bytes] = ..., cf: _Optional[bytes] = ..., for_cas: bool = ...) -> None: ...
+    def __init__(self, context: _Optional[bytes] = ..., key: _Optional[bytes] = ..., cf: _Optional[bytes] = ..., for_cas: _Optional[bool] = ...) -> None: ...
 
 class BatchDeleteRequest(_message.Message):
     __slots__ = ("context", "keys", "cf", "for_cas")
@@ -101,7 +101,7 @@ class BatchDeleteRequest(_message.Message):
     keys: _containers.RepeatedScalarFieldContainer[bytes]
     cf: bytes
     for_cas: bool
-    def __init__(self, context: _Optional[bytes] = ..., keys: _Optional[_Iterable[bytes]] = ..., cf: _Optional[bytes] = ..., for_cas: bool = ...) -> None: ...
+    def __init__(self, context: _Optional[bytes] = ..., keys: _Optional[_Iterable[bytes]] = ..., cf: _Optional[bytes] = ..., for_cas: _Optional[bool] = ...) -> None: ...
 
 class ScanRequest(_message.Message):
     __slots__ = ("context", "start_key", "limit", "key_only", "cf", "reverse", "end_key")
@@ -119,7 +119,7 @@ class ScanRequest(_message.Message):
     cf: bytes
     reverse: bool
     end_key: bytes
-    def __init__(self, context: _Optional[bytes] = ..., start_key: _Optional[bytes] = ..., limit: _Optional[int] = ..., key_only: bool = ..., cf: _Optional[bytes] = ..., reverse: bool = ..., end_key: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, context: _Optional[bytes] = ..., start_key: _Optional[bytes] = ..., limit: _Optional[int] = ..., key_only: _Optional[bool] = ..., cf: _Optional[bytes] = ..., reverse: _Optional[bool] = ..., end_key: _Optional[bytes] = ...) -> None: ...
 
 class BatchScanRequest(_message.Message):
     __slots__ = ("context", "ranges", "each_limit", "key_only", "cf", "reverse")
@@ -135,7 +135,7 @@ class BatchScanRequest(_message.Message):
     key_only: bool
     cf: bytes
     reverse: bool
-    def __init__(self, context: _Optional[bytes] = ..., ranges: _Optional[_Iterable[_Union[Range, _Mapping]]] = ..., each_limit: _Optional[int] = ..., key_only: bool = ..., cf: _Optional[bytes] = ..., reverse: bool = ...) -> None: ...
+    def __init__(self, context: _Optional[bytes] = ..., ranges: _Optional[_Iterable[_Union[Range, _Mapping]]] = ..., each_limit: _Optional[int] = ..., key_only: _Optional[bool] = ..., cf: _Optional[bytes] = ..., reverse: _Optional[bool] = ...) -> None: ...
 
 class DeleteRangeRequest(_message.Message):
     __slots__ = ("context", "start_key", "end_key", "cf")
@@ -177,7 +177,7 @@ class CASRequest(_message.Message):
     cf: bytes
     ttl: int
     delete: bool
-    def __init__(self, context: _Optional[bytes] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., previous_not_exist: bool = ..., previous_value: _Optional[bytes] = ..., cf: _Optional[bytes] = ..., ttl: _Optional[int] = ..., delete: bool = ...) -> None: ...
+    def __init__(self, context: _Optional[bytes] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., previous_not_exist: _Optional[bool] = ..., previous_value: _Optional[bytes] = ..., cf: _Optional[bytes] = ..., ttl: _Optional[int] = ..., delete: _Optional[bool] = ...) -> None: ...
 
 class ChecksumRequest(_message.Message):
     __slots__ = ("context", "algorithm", "ranges")

@@ -215,7 +215,7 @@ def _expand_home(path: str) -> Path:
 def _exists(path: Path) -> bool:
     """Whether a file exists. Raises ``OSError`` for an invalid path, such as one that is too long.
 
-    ``Path.exists`` is not used, because it suppresses that error since Python 3.14.
+    ``Path.exists`` is not used, because it suppresses that error.
     """
     try:
         path.stat()

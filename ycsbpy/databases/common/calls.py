@@ -211,8 +211,8 @@ class DatabaseCallRunner:
     ) -> ConnectionT:
         """Acquire a connection, retrying until the task is cancelled.
 
-        Client libraries connect with ``asyncio.wait_for``, which can swallow a cancellation in Python 3.11. This method
-        detects that case, and raises ``CancelledError`` itself.
+        A client library can swallow a cancellation while it connects. This method detects that case, and raises
+        ``CancelledError`` itself.
         """
         pause, cancellations = _INITIAL_BACKOFF_S, task.cancelling()
         while task.cancelling() == cancellations:

@@ -56,7 +56,7 @@ _MEASUREMENT_HOOKS = {
 def find_go() -> str:
     """Return the path of the program ``go``, or raise ``DriverError``."""
     if (program := shutil.which("go")) is None:
-        raise DriverError("--go-ycsb needs Go 1.18 or newer and a C compiler, but there is no go on the PATH")
+        raise DriverError("--go-ycsb needs Go 1.27 or newer and a C compiler, but there is no go on the PATH")
     return program
 
 

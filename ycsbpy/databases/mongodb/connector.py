@@ -41,7 +41,6 @@ from ycsbpy.databases.common.sampler import session_application_name
 from ycsbpy.databases.common.settings import format_address, mark_as_supported_by_go_ycsb, timeout_property
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.mongodb.cancel import MongoAbandonedCall
-from ycsbpy.databases.mongodb.safe_waits import patch_pymongo_cancel_deadlock
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.ops import Outcome, Result
 
@@ -180,7 +179,6 @@ class MongoConnector(Connector[AsyncClientSession]):
         url = config.text(_URL_PROPERTY)
         check_ports(url, _URL_PROPERTY)
         _check_url_options(config)
-        patch_pymongo_cancel_deadlock()
         self.options = _client_options(config)
         self.reconnect_tracker = ReconnectTracker(
             NOT_PRIMARY_CODES.values(), reaches_primary=lambda: self._reaches_primary(url)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 _NEEDS_ROCKSDB = (
     "they are stored in RocksDB, and this Python lacks the package rocksdict; "
-    "install rocksdict (it exists for Python 3.11 to 3.14), or use another folder"
+    "install rocksdict (it exists for Python 3.14), or use another folder"
 )
 
 
