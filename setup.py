@@ -132,8 +132,7 @@ def check_compiler() -> bool:
     }
     install = next((f" ('{command}')" for tool, command in packages.items() if shutil.which(tool)), "")
     sys.exit(
-        "ycsbpy has to be compiled here: install a C++23 compiler, such as GCC 16, and Python's headers"
-        f"{install}."
+        f"ycsbpy has to be compiled here: install a C++23 compiler, such as GCC 16, and Python's headers{install}."
     )
 
 

@@ -206,7 +206,7 @@ def compare(name: str, placement: str, options: argparse.Namespace) -> bool:
             cells += [with_range(own, 0), with_range(ratios(own, reference))]
         idle = median(one.idle_s / (one.idle_s + one.busy_s) for one in rounds)
         print(f"| {' | '.join(cells)} | {idle:.0%} |", flush=True)
-    throughput, client_cpu, other_cpu = map(median, map(ratios, figures(results["ycsbpy"]), original))
+    throughput, client_cpu, other_cpu = map(median, map(ratios, figures(results["ycsbpy"]), original, strict=True))
     return throughput >= MIN_THROUGHPUT and client_cpu <= MAX_CLIENT_CPU and other_cpu <= MAX_OTHER_CPU
 
 

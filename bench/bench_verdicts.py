@@ -12,7 +12,7 @@ import argparse
 import sys
 from collections import defaultdict
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 
@@ -20,7 +20,8 @@ import drawn_jobs
 from logged_truth import Truth, has_final_backlog, is_outage_certain, total
 from simulated_store import SECOND, downtime_in_log, exit_code, share_in_log
 
-from ycsbpy.measure.summary import Summary
+if TYPE_CHECKING:
+    from ycsbpy.measure.summary import Summary
 
 MAX_WRONG_SHARE = 0.01
 Figures = dict[str, Any]

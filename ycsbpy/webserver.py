@@ -26,7 +26,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 from email.utils import formatdate
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from tornado import httputil
@@ -71,8 +71,8 @@ class Response:
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
-Handler: TypeAlias = Callable[[Request], Response | Awaitable[Response]]
-Route: TypeAlias = tuple[str, str, Handler]
+type Handler = Callable[[Request], Response | Awaitable[Response]]
+type Route = tuple[str, str, Handler]
 """An HTTP route: space-separated methods, a regular expression for the whole path, and the handler."""
 
 

@@ -6,7 +6,6 @@ import io
 import json
 import lzma
 import sys
-
 from compression import zstd
 
 import pytest

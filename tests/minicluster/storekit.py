@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from inmemory import MemoryEngine
 
@@ -35,10 +35,8 @@ FOLDER = Path("/nonexistent")
 CLUSTER = 77
 STORE = 1
 
-Result = TypeVar("Result")
 
-
-def run(main: Coroutine[Any, Any, Result]) -> Result:
+def run[Result](main: Coroutine[Any, Any, Result]) -> Result:
     """Run a coroutine on a new event loop."""
     return asyncio.run(main)
 

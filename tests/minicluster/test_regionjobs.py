@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import pytest
 from placementkit import Simulation
@@ -20,8 +20,6 @@ from ycsbpy.minicluster.placement.settings import PLAYGROUND
 if TYPE_CHECKING:
     from collections.abc import Coroutine
 
-T = TypeVar("T")
-
 
 def settled(stores: int = 3) -> Simulation:
     sim = Simulation(5, stores=stores, schedule=PLAYGROUND)
@@ -29,7 +27,7 @@ def settled(stores: int = 3) -> Simulation:
     return sim
 
 
-def during(sim: Simulation, job: Coroutine[object, object, T], *, working: bool = True) -> T:
+def during[T](sim: Simulation, job: Coroutine[object, object, T], *, working: bool = True) -> T:
     """Run a job while the stores perform commands and report, or while they get no commands."""
 
     async def world() -> None:

@@ -13,7 +13,7 @@ import struct
 import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, Self, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, Self
 
 from native.programs import compiled, unusable
 
@@ -31,7 +31,7 @@ BY_PEER, BY_VIOLATION, BY_GOAWAY, BY_CONNECTION = range(4)
 OK, TOO_LARGE, MALFORMED = range(3)
 """Results of decoding a header block."""
 
-Headers: TypeAlias = "Sequence[tuple[str | bytes, str | bytes]]"
+type Headers = Sequence[tuple[str | bytes, str | bytes]]
 
 
 def build(*sources: Path) -> Path:

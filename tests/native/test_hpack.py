@@ -108,7 +108,7 @@ def test_damaged_blocks_are_read_as_hpack_reads_them_or_refused(
         decoding = harness.decode(block)
         try:
             expected = [(bytes(name), bytes(value)) for name, value in model.decode(block, raw=True)]
-        except (hpack.HPACKError, ValueError):
+        except hpack.HPACKError, ValueError:
             assert decoding.decoded == MALFORMED
             return
         if decoding.decoded == MALFORMED:

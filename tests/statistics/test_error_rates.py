@@ -2,10 +2,9 @@
 
 import math
 import random
-from collections.abc import Callable
 from itertools import product
 from statistics import fmean, median
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import pytest
 from comparekit import server_changes
@@ -13,6 +12,9 @@ from comparekit import server_changes
 from ycsbpy.comparison.run import Run
 from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, TIME_SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 
 class Noise(NamedTuple):

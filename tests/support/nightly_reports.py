@@ -3,7 +3,7 @@
 import json
 from dataclasses import replace
 from functools import cache
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import reportkit
 
@@ -11,6 +11,9 @@ from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.report.document import to_json
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 DAY_NS = 86_400 * 10**9
 WORKLOAD_A = {"requestdistribution": "zipfian", "readproportion": "0.5", "updateproportion": "0.5"}

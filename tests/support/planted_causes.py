@@ -14,11 +14,10 @@ import sys
 import tarfile
 import tempfile
 import threading
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import planted_statements as own
 import planted_textbook as book
@@ -27,11 +26,15 @@ from pgbouncer import PgBouncer
 from processes import until
 from redis_servers import Twemproxy
 from serverkit import session_on, started
-from servers import Server
 from slow_disk import SlowEtcd, SlowMariaDB, SlowMongoDB, SlowMySQL, SlowPostgreSQL, SlowRedis
 
 import ycsbpy
 from ycsbpy.report.document import from_json
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from servers import Server
 
 RECORDINGS = Path(__file__).parents[1] / "samples" / "server-runs.tar.xz"
 SLOW_DISKS = (SlowMariaDB, SlowPostgreSQL, SlowRedis, SlowEtcd, SlowMongoDB)

@@ -6,7 +6,10 @@ The function ``planted_work`` then adds that share to the CPU time of each threa
 """
 
 import subprocess
-from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 NAME = "planted_work"
 _SOURCE = """

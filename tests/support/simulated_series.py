@@ -1,8 +1,10 @@
 """Seeded series of nightly results, as logarithms, whose true steps are known."""
 
 import math
-import random
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    import random
 
 NOISE = 0.03
 

@@ -2,7 +2,7 @@
 
 import math
 from collections import defaultdict
-from random import Random
+from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.collector import LatencyCollector, new_latency_recorder
@@ -13,6 +13,9 @@ from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.window_index import append_window
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
 from ycsbpy.ops import OpKind, Outcome
+
+if TYPE_CHECKING:
+    from random import Random
 
 SECOND = 10**9
 ORIGIN_S = 1_000_000

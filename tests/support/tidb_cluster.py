@@ -39,7 +39,7 @@ class TiDB(MariaDB):
         (self.folder / "tidb.toml").write_text(self.settings)
 
     def commands(self):
-        return list(map(self._command, self.node_ports, self._status_ports))
+        return list(map(self._command, self.node_ports, self._status_ports, strict=True))
 
     def _command(self, port, status_port):
         files = self.folder / f"tidb-{port}"

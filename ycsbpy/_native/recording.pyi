@@ -4,10 +4,8 @@ Histograms have a range from 1 ns to one hour and 3 significant digits. Larger v
 in `out_of_range_count`. The 33,792 counters have the same indexes as in the ``hdrhistogram`` package.
 """
 
-from collections.abc import Sequence
+from collections.abc import Buffer, Sequence
 from typing import Final, final
-
-from typing_extensions import Buffer
 
 MIN_TRACKABLE_NS: Final[int]
 MAX_TRACKABLE_NS: Final[int]

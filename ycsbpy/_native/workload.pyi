@@ -14,11 +14,9 @@ import builtins
 from asyncio import Task
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable, Iterator, Mapping, Sequence
 from contextvars import Context, ContextVar
-from typing import Any, Final, Generic, NoReturn, TypeVar, final
+from typing import Any, Final, NoReturn, final
 
 from ycsbpy._native.channels import Rows
-
-_Item = TypeVar("_Item")
 
 @final
 class Operation:
@@ -304,7 +302,7 @@ class Draw:
     def chance(self, probability: float) -> bool:
         """Return true with the given probability."""
 
-    def choice(self, items: Sequence[_Item], weights: Iterable[float] | None = None) -> _Item:
+    def choice[Item](self, items: Sequence[Item], weights: Iterable[float] | None = None) -> Item:
         """Return a random item, optionally chosen by `weights`."""
 
     def sample(self, n: int, count: int, exponent: float = 0) -> list[int]:
@@ -433,7 +431,7 @@ class IntegrityChecker:
         """
 
 @final
-class ReadResultDecoder(Generic[_Item]):
+class ReadResultDecoder[Item]:
     """Converts a key-value store's encoded rows to a driver's read results.
 
     - ``names``: the configured field names. A row may have additional fields.
@@ -443,9 +441,9 @@ class ReadResultDecoder(Generic[_Item]):
     """
 
     def __new__(
-        cls, names: Iterable[str], *, found: _Item, missing: _Item, bad_row: Callable[[ValueError], _Item]
-    ) -> ReadResultDecoder[_Item]: ...
-    def to_result(self, value: bytes | None, fields: Sequence[str] | None) -> _Item: ...
+        cls, names: Iterable[str], *, found: Item, missing: Item, bad_row: Callable[[ValueError], Item]
+    ) -> ReadResultDecoder[Item]: ...
+    def to_result(self, value: bytes | None, fields: Sequence[str] | None) -> Item: ...
 
 class OperationDispenserBase:
     """Hands out operation numbers to the clients of a phase. The native base class of ``OperationDispenser``.
@@ -698,18 +696,18 @@ class DbHandleBase:
         Return the rows as a list of tuples. The list's ``changed`` is the number of rows inserted, updated or
         deleted."""
 
-    def _measure_db_request(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
-    def _wrap_scan_with_metrics(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
-    def _wrap_with_error_tracking(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
+    def _measure_db_request[Item](self, call: Awaitable[Item]) -> Coroutine[Any, Any, Item]: ...
+    def _wrap_scan_with_metrics[Item](self, call: Awaitable[Item]) -> Coroutine[Any, Any, Item]: ...
+    def _wrap_with_error_tracking[Item](self, calls: Awaitable[Item], writes: int) -> Coroutine[Any, Any, Item]:
         """Wrap a coroutine, so that the operation reports an error if the coroutine fails or is never awaited.
 
         The wrapper records no statistics, because the coroutine's database calls record their own. Pass the number of
         writes that the coroutine attempts as ``writes``, so that a failure is known to have possibly changed data.
         """
 
-    async def _run_transaction(
-        self, work: Callable[..., Awaitable[_Item]], arguments: tuple[object, ...], mode: dict[str, object]
-    ) -> _Item:
+    async def _run_transaction[Item](
+        self, work: Callable[..., Awaitable[Item]], arguments: tuple[object, ...], mode: dict[str, object]
+    ) -> Item:
         """Run ``work`` in a transaction, retrying after conflicts. Raises ``AccessError`` if a call or the commit
         fails."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.caveats import list_caveats_of_comparison
 from ycsbpy.comparison.estimators import IndependentRuns, Pairs, has_written_bytes
@@ -38,7 +38,6 @@ if TYPE_CHECKING:
     from ycsbpy.comparison.gate import Gate
     from ycsbpy.comparison.run import Run
 
-_Row = TypeVar("_Row", bound=ComparisonRow)
 _SETTINGS_BY_CONDITION = {
     "target": ("target", "stages"),
     "tls": (*TLS_PROPERTIES, "etcd.endpoints", "mongodb.url"),  # these addresses say whether to use TLS
@@ -264,5 +263,5 @@ def _find_unequal_conditions(
     return None
 
 
-def _without_verdict(row: _Row) -> _Row:
+def _without_verdict[Row: ComparisonRow](row: Row) -> Row:
     return replace(row, change=replace(row.change, speed=PerformanceVerdict.DIFFERENT_WORK))

@@ -512,7 +512,7 @@ def _find_property_file(name: str) -> tuple[Path, str]:
         if advice := _ADVICE_BY_FILE_EXTENSION.get(path.suffix.lower()):
             raise UsageError(f"{origin} {display_name}: is neither a property file nor a scenario; {advice}")
         return path, display_name  # not necessarily a regular file: a shell's <(…) is a pipe
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         pass
     except (OSError, RuntimeError, ValueError) as error:  # too long, no permission, unknown home folder, or a NUL byte
         raise UsageError(

@@ -91,7 +91,7 @@ def _read_limited_blocks(
         yield block
 
 
-def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tuple[int, str], None, None]:
+def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tuple[int, str]]:
     """Yield ``(line number, line)`` for each non-blank line of a file, keeping the newline.
 
     Little is held in memory. Raises ``UsageError`` if reading fails or a line exceeds ``max_length`` characters.
@@ -100,7 +100,7 @@ def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tupl
         yield from chain.from_iterable(batches)
 
 
-def numbered_line_batches(path: str | PathLike[str], max_length: int) -> Generator[list[tuple[int, str]], None, None]:
+def numbered_line_batches(path: str | PathLike[str], max_length: int) -> Generator[list[tuple[int, str]]]:
     """Yield the ``numbered_lines`` in lists of those that have arrived together. No list waits for more input."""
     display_name = path_for_display(path)
     count = 0
@@ -194,7 +194,7 @@ def _read_blocks(path: str | PathLike[str], display_name: str, *, decompress: bo
             if block := decoder.decode(b"", final=True):
                 yield block
             yield ""
-    except (YcsbpyError, MemoryError):
+    except YcsbpyError, MemoryError:
         raise
     except UnicodeError:
         raise UsageError(f"{display_name}: {_NOT_TEXT}") from None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.input_files import parse_json, require_utf8
 from ycsbpy.config.values import printable
@@ -11,7 +11,6 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-_ChoiceT = TypeVar("_ChoiceT")
 
 _MAX_BRACKETS = 4_000_000
 """Each may open a list, which needs twenty times the memory of its text."""
@@ -39,11 +38,11 @@ def get_field_of_type(members: Mapping[str, Any], name: str, types: tuple[type, 
     return value
 
 
-def get_enum_field(members: Mapping[str, Any], name: str, choices: Mapping[str, _ChoiceT]) -> _ChoiceT:
+def get_enum_field[ChoiceT](members: Mapping[str, Any], name: str, choices: Mapping[str, ChoiceT]) -> ChoiceT:
     """Look up a JSON field's string value in ``choices``, ignoring case. Raises ``ValueError`` if it is not there."""
     try:
         return choices[members[name].lower()]
-    except (KeyError, AttributeError):
+    except KeyError, AttributeError:
         raise field_error(members, name, f"one of {', '.join(choices)}") from None
 
 

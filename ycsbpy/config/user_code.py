@@ -8,7 +8,7 @@ import sys
 import traceback
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.config.origins import Origin, is_setting_source_one_of
@@ -18,8 +18,6 @@ from ycsbpy.errors import UsageError, YcsbpyError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import ModuleType
-
-PluginT = TypeVar("PluginT")
 
 
 @contextmanager
@@ -55,7 +53,7 @@ def hint_if_not_utf8(error: BaseException) -> str:
     return "; save the file as UTF-8" if isinstance(error, SyntaxError) and "utf-8" in error.msg.lower() else ""
 
 
-def call_from_config(plugin: type[PluginT], base: type, **arguments: object) -> PluginT:
+def call_from_config[PluginT](plugin: type[PluginT], base: type, **arguments: object) -> PluginT:
     """Create a driver or a workload. Raises ``UsageError`` if its ``from_config`` is declared wrongly."""
     declared = inspect.getattr_static(plugin, "from_config")
     create: Callable[..., PluginT] = plugin.from_config  # type: ignore[attr-defined]
@@ -80,7 +78,7 @@ def location_of(definition: Any) -> str:
     """Return where a class or a function is defined, such as ``carts.py:12``; or its name, if it has no file."""
     try:
         return f"{Path(inspect.getfile(definition)).name}:{inspect.getsourcelines(definition)[1]}"
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return str(getattr(definition, "__qualname__", type(definition).__name__))
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 import re
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_metrics import MAX_SERVER_TO_CLIENT_TIME_RATIO, MIN_EVENTS_TO_DIAGNOSE
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.server_metrics import ActivityTimesByCall, ServerMetrics
 
-Key = TypeVar("Key")
 
 _MIN_SESSION_SAMPLES = 5
 """The number of session samples that must show a type of wait, such as lock waits, before the diagnosis counts it.
@@ -284,6 +283,6 @@ def _statements_matching_wait_event(
     return found or calls
 
 
-def _split_by_weight(ns: float, weights: Mapping[Key, float]) -> dict[Key, float]:
+def _split_by_weight[Key](ns: float, weights: Mapping[Key, float]) -> dict[Key, float]:
     whole = sum(weights.values()) or 1
     return {key: ns * weight / whole for key, weight in weights.items()}

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import time
 from abc import abstractmethod
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
 Pair = tuple[bytes, bytes]
-ResultT = TypeVar("ResultT")
 
 WRITE_CONFLICT = "write_conflict"
 """The error name for a transaction whose record was changed by another transaction after it began."""
@@ -189,7 +188,7 @@ class AutoCommitKeyValueApi(KeyValueApi):
         """Begin the transaction for a single ``get``."""
         return self.begin()
 
-    async def _run_in_transaction(
+    async def _run_in_transaction[ResultT](
         self, begin: Callable[[], Transaction], call: Callable[[KeyValueReadWriteApi], Awaitable[ResultT]]
     ) -> ResultT:
         deadline = time.monotonic() + self._retry_timeout_s

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.config import Placed
 from ycsbpy.config.database_url import DatabaseUrl, is_url, scheme_of
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import Driver, SyncDriver
 
-DatabaseSource: TypeAlias = "type[Driver | SyncDriver] | str"
+type DatabaseSource = type[Driver | SyncDriver] | str
 """How a program names a database: by its name, its URL, or the class of its driver."""
 
 _ADDRESS_PATTERN = re.compile(

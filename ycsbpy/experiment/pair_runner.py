@@ -133,7 +133,7 @@ class PairRunner(SweepRunner):
             if self._sampler is None:
                 return documents
             samples = await self._sampler.sample(self._make_jobs(sides), [side.store for side in sides])
-            return None if samples is None else list(map(with_samples, documents, samples))
+            return None if samples is None else list(map(with_samples, documents, samples, strict=True))
 
     async def _start_side(self, side: _NewSide) -> None:
         side.has_table = await self._start_store(side.store)

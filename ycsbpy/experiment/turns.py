@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import time
 from contextlib import ExitStack, nullcontext
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
 
     _AroundTurns = Callable[[Sequence[list[int]]], AbstractAsyncContextManager[object]]
 
-_T = TypeVar("_T")
 _TURN_NS = 50_000_000
 """Shorter turns remove hardly more noise, and cost more throughput."""
 _MAX_SUSPENSION_S = 1.0
@@ -153,7 +152,7 @@ async def run_in_turns(
     return [SideResult(side.task.result(), side.times, side.usage, turns.was_late) for side in sides]
 
 
-async def finish_all(steps: Iterable[Awaitable[_T]]) -> list[_T]:
+async def finish_all[T](steps: Iterable[Awaitable[T]]) -> list[T]:
     """Take the sides' steps at once. Raise an error only when all have ended, so that none outlives its store."""
     tasks = [asyncio.ensure_future(step) for step in steps]
     await asyncio.gather(*tasks, return_exceptions=True)

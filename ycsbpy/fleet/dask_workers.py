@@ -177,7 +177,7 @@ class _DaskLink(WorkerLink):
             try:
                 async with asyncio.timeout(HEARTBEAT_TIMEOUT_S):
                     await self._client.run(_deliver_message_to_task, self.key, data, workers=[self.address])
-            except (OSError, TimeoutError, ValueError):  # otherwise the other workers would wait forever
+            except OSError, TimeoutError, ValueError:  # otherwise the other workers would wait forever
                 self.on_lost("a message has not reached it")
 
     async def _watch_task(self) -> None:

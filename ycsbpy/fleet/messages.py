@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import pickle
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 import cloudpickle
 
@@ -225,10 +225,10 @@ class WorkerFailed:
     is_for_capacity_search_step: bool = False
 
 
-MessageToWorker: TypeAlias = (
+type MessageToWorker = (
     AssignShard | ResumeWorkerMessage | PhaseStartTime | TakeTurn | RunCapacitySearchStep | Stop | FinishCapacitySearch
 )
-MessageToParent: TypeAlias = (
+type MessageToParent = (
     WorkerHeartbeat
     | StatusLine
     | ProblemDetected

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import mmap
 from collections import defaultdict
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy._native.recording import BUCKET_COUNT, LatencyCounts, add_sparse_histogram
 from ycsbpy.measure.count_types import Series
@@ -26,7 +26,7 @@ class _PackedHistogram(NamedTuple):
     max_ns: int
 
 
-PackedHistogramsByOperation: TypeAlias = dict[str, list[_PackedHistogram]]
+type PackedHistogramsByOperation = dict[str, list[_PackedHistogram]]
 """Serialised latency histograms, keyed by operation name such as ``READ``.
 
 Each list has the histogram of service times. A run with a target rate adds a second one, for response times.

@@ -89,7 +89,7 @@ class MissWatcher:
         try:
             async with asyncio.timeout(_TIMEOUT_S):
                 return await self._are_all_loaded(adapter) and not await self._may_server_lack_records()
-        except (ClusterError, TimeoutError):
+        except ClusterError, TimeoutError:
             return False
 
     async def _are_all_loaded(self, adapter: WorkloadAdapter) -> bool:

@@ -152,6 +152,6 @@ def _build_job_for_early_validation(
             lambda opened, table: deferred.complete_from_database(opened, table, config),
             config,
         )
-    except (ClusterError, DriverError):
+    except ClusterError, DriverError:
         raise original_error from None
     return deferred.build_job(config)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config import Placed, written_value
 from ycsbpy.config.builtin_workloads import is_scenario_script
@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Scenario
 
-WorkloadSource: TypeAlias = "str | Path | Scenario | Workload | type[Workload]"
-Files: TypeAlias = "WorkloadSource | Sequence[WorkloadSource]"
+type WorkloadSource = str | Path | Scenario | Workload | type[Workload]
+type Files = WorkloadSource | Sequence[WorkloadSource]
 
 
 def list_workload_sources(files: Files, workload: object = None) -> list[str | Scenario | Workload | type[Workload]]:

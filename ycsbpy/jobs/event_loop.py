@@ -7,7 +7,7 @@ import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
 import uvloop
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.runner.stop import StopSignal
 
-T = TypeVar("T")
 
 _CLEANUP_TIMEOUT_S = 2.0
 _SIGNAL_POLL_S = 1.0
@@ -82,7 +81,7 @@ class JobEventLoop(uvloop.Loop):
         super().close()
 
 
-def run_and_close_loop(loop: asyncio.AbstractEventLoop, work: Awaitable[T]) -> T:
+def run_and_close_loop[T](loop: asyncio.AbstractEventLoop, work: Awaitable[T]) -> T:
     """Run ``work``, then close the loop. Unlike ``asyncio.run``, do not wait forever for stuck tasks and threads."""
     try:
         return loop.run_until_complete(work)
@@ -95,7 +94,7 @@ def run_and_close_loop(loop: asyncio.AbstractEventLoop, work: Awaitable[T]) -> T
         loop.close()
 
 
-def run_blocking(work: Coroutine[Any, Any, T], interrupt: Callable[[], object] | None = None) -> T:
+def run_blocking[T](work: Coroutine[Any, Any, T], interrupt: Callable[[], object] | None = None) -> T:
     """Run a coroutine on a helper thread and return its result. This also works inside a running event loop.
 
     By default, Ctrl-C cancels the coroutine and raises ``KeyboardInterrupt``. If ``interrupt`` is given, Ctrl-C instead

@@ -10,7 +10,7 @@ import pickle
 import subprocess
 import sys
 from contextlib import suppress
-from typing import TYPE_CHECKING, ParamSpec, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.plugin_folder import PluginFolder
 from ycsbpy.drivers.user_drivers import IsolatedPlugin
@@ -19,8 +19,6 @@ from ycsbpy.errors import DriverError, Interrupted, YcsbpyError, of_exit_code
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-P = ParamSpec("P")
-T = TypeVar("T")
 
 _BOOTSTRAP_CODE = """\
 import pickle, sys; sys.path[:], sys.argv[:], folder = pickle.load(sys.stdin.buffer); \
@@ -31,7 +29,9 @@ class CannotIsolateError(DriverError):
     """Some work cannot be done in a plugin's own process, for example because its workload cannot be pickled."""
 
 
-def call_where_driver_runs(database: str, function: Callable[P, T], *arguments: P.args, **keywords: P.kwargs) -> T:
+def call_where_driver_runs[**P, T](
+    database: str, function: Callable[P, T], *arguments: P.args, **keywords: P.kwargs
+) -> T:
     """Call a function that uses a database's driver: in a new process for an isolated plugin, and otherwise here.
 
     That process gets the plugin's name as plain text, and so imports the real class. Raises the function's

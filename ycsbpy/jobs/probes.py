@@ -97,7 +97,7 @@ async def _can_connect(new_driver: Callable[[], Driver | SyncDriver]) -> bool:
     try:
         async with open_driver(new_driver(), notify=lambda _: None):
             return True
-    except (YcsbpyError, OSError):
+    except YcsbpyError, OSError:
         return False
 
 

@@ -230,7 +230,7 @@ async def _refresh_table_metadata(table: BenchmarkTable, *, is_needed: bool) -> 
     try:
         async with asyncio.timeout(None if is_needed else _TABLE_READ_TIMEOUT_S):
             await table.refresh_metadata()
-    except (ClusterError, TimeoutError):
+    except ClusterError, TimeoutError:
         if is_needed:
             raise
         table.uses_metadata = False

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import AsyncExitStack
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.registry import DATABASE_TIKV, database_of, driver_class
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError
@@ -22,9 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.tables.metadata.manifest import Manifest
     from ycsbpy.tables.table import BenchmarkTable
-
-T = TypeVar("T")
-DefaultT = TypeVar("DefaultT")
 
 
 def fetch_table_config(
@@ -120,7 +117,7 @@ def needs_settings_from_database(database: str, config: Config, driver: DriverBa
     return is_dataset_metadata_enabled(database, config.without("ignoremanifest") if can_find_size else config, driver)
 
 
-def query_table(
+def query_table[T, DefaultT](
     database: str,
     config: Config,
     driver: DriverBase | None,

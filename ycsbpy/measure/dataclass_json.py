@@ -16,11 +16,9 @@ from enum import Enum
 from functools import cache
 from pathlib import Path
 from types import NoneType, UnionType
-from typing import Any, Literal, TypeVar, Union, get_args, get_origin, get_type_hints
+from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 
 from ycsbpy.config.masking import replace_control_chars
-
-_DataclassT = TypeVar("_DataclassT")
 
 _MAX_JSON_NUMBER = 1e24
 """Numbers of this size or more are rejected when a JSON report is read.
@@ -75,7 +73,7 @@ def dataclass_to_json(value: Any, **overrides: Any) -> dict[str, Any]:
     return {name: None if name in overrides else to_json_value(getattr(value, name)) for name in names} | overrides
 
 
-def dataclass_from_json(cls: type[_DataclassT], data: Mapping[str, Any], /, **overrides: Any) -> _DataclassT:
+def dataclass_from_json[DataclassT](cls: type[DataclassT], data: Mapping[str, Any], /, **overrides: Any) -> DataclassT:
     """Build a dataclass from a JSON object. Keyword arguments override fields. Raises ``InvalidFieldError``."""
     _require_type(data, dict)
     for name, target_type, is_needed in _inspect_constructor_fields(cls):  # type: ignore[arg-type]

@@ -9,14 +9,13 @@ from __future__ import annotations
 import operator
 from collections.abc import Mapping
 from dataclasses import field, fields, is_dataclass, replace
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.measure.windows import added
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-_DataclassT = TypeVar("_DataclassT")
 
 WORK_KEY = "work"
 """The key of the declaration in a field's metadata. Its value is one of these:
@@ -105,7 +104,7 @@ def make_optional_mergeable_field(rule: Callable[[Any, Any], Any], **options: An
     )
 
 
-def merge_fields(left: _DataclassT, right: _DataclassT) -> _DataclassT:
+def merge_fields[DataclassT](left: DataclassT, right: DataclassT) -> DataclassT:
     """Merge two instances of a dataclass, using the merge function that each field declares with
     ``make_mergeable_field``.
 

@@ -12,7 +12,7 @@ from array import array
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from tempfile import TemporaryFile
-from typing import IO, TYPE_CHECKING, Any, ClassVar, Protocol, Self, TypeVar, overload
+from typing import IO, TYPE_CHECKING, Any, ClassVar, Protocol, Self, overload
 
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
@@ -216,7 +216,11 @@ class WindowLog(Sequence[Window]):
         return text.decode()
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Sequence) and len(self) == len(other) and all(map(Window.__eq__, self, other))
+        return (
+            isinstance(other, Sequence)
+            and len(self) == len(other)
+            and all(map(Window.__eq__, self, other, strict=True))
+        )
 
     __hash__ = None  # type: ignore[assignment]  # windows can be added
 
@@ -277,13 +281,9 @@ class _Addable(Protocol):
     def __add__(self, other: Self, /) -> Self: ...
 
 
-_Key = TypeVar("_Key")
-_Value = TypeVar("_Value", bound=_Addable)
-
-
-def added(groups: Iterable[Mapping[_Key, _Value]]) -> dict[_Key, _Value]:
+def added[Key, Value: _Addable](groups: Iterable[Mapping[Key, Value]]) -> dict[Key, Value]:
     """Merge several mappings by adding the values of equal keys."""
-    total: dict[_Key, _Value] = {}
+    total: dict[Key, Value] = {}
     for group in groups:
         for key, part in group.items():
             total[key] = total[key] + part if key in total else part

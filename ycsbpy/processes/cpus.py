@@ -47,6 +47,6 @@ def read_host_cpu_ticks() -> dict[str, float]:
     try:
         with Path("/proc/stat").open("rb") as file:
             ticks = [*map(float, file.readline().split()[1:9])]
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return {"machine_ticks": sum(ticks), "machine_busy_ticks": sum(ticks) - sum(ticks[3:5])}

@@ -74,7 +74,7 @@ class InterleavedResult(SweepResult):
         rows = []
         for old, new, comparison in self._pairs:
             before, after = (filter(None, map(totals_of, side)) for side in runs_that_took_turns(old, new))
-            pairs = list(map(Pair, before, after))
+            pairs = list(map(Pair, before, after, strict=True))
             samples = [(one.old.samples, one.new.samples) for one in pairs if one.old.samples and one.new.samples]
             functions = compare_functions(new.name, samples, ERROR_BUDGET / len(self._pairs))  # a budget of their own
             rows.append(InterleavedRow(old, new, pairs, comparison, samples, functions))

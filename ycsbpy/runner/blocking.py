@@ -5,12 +5,10 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from inspect import isawaitable, iscoroutinefunction
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-ResultT = TypeVar("ResultT")
 
 
 async def call_lifecycle_method(call: Callable[[], object], *, may_block: bool) -> None:
@@ -23,7 +21,9 @@ async def call_lifecycle_method(call: Callable[[], object], *, may_block: bool) 
         await result
 
 
-async def run_in_thread_until_done(call: Callable[[], ResultT], cancel: Callable[[], object] = lambda: None) -> ResultT:
+async def run_in_thread_until_done[ResultT](
+    call: Callable[[], ResultT], cancel: Callable[[], object] = lambda: None
+) -> ResultT:
     """Run a blocking call on a thread and wait until it ends, even if the caller is cancelled.
 
     A cancelled ``asyncio.to_thread`` returns at once, so its call could go on using objects that the caller closes. On

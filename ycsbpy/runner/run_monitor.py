@@ -251,7 +251,7 @@ class _ReachabilityProbe:
     def _check_stores(self) -> None:
         try:
             self._latest = self._unreachable()
-        except (YcsbpyError, RuntimeError):  # PD is unresponsive, or this process is exiting
+        except YcsbpyError, RuntimeError:  # PD is unresponsive, or this process is exiting
             self._latest = ()
 
 

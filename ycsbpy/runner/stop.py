@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import asynccontextmanager, contextmanager, suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 
-ResultT = TypeVar("ResultT")
 
 INTERRUPT = "interrupt"
 NO_PROGRESS = "no progress"
@@ -65,7 +64,7 @@ class StopSignal:
         finally:
             self._listeners.remove(listener)
 
-    async def unless_requested(self, work: Coroutine[Any, Any, ResultT]) -> ResultT | None:
+    async def unless_requested[ResultT](self, work: Coroutine[Any, Any, ResultT]) -> ResultT | None:
         """Await ``work``, for example connecting. Cancel it and return ``None`` if a stop is requested."""
         task = asyncio.ensure_future(work)
         with self.listening(task.cancel):

@@ -11,7 +11,7 @@ import time
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.workload import DbHandleBase
 from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, aborted_transaction_error
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair
 
-ResultT = TypeVar("ResultT")
 
 CLIENT_NUMBER = ContextVar("client_number", default=0)
 """The number of the current client. Each client is a task, and tasks that an operation starts inherit the number."""
@@ -176,7 +175,7 @@ class Db(DbHandleBase):
             raise aborted_transaction_error(self._unhandled_db_error)
         return self._measure_db_request(command(words))
 
-    def transaction(
+    def transaction[ResultT](
         self,
         work: Callable[..., Awaitable[ResultT]],
         /,
@@ -372,7 +371,7 @@ def _count_expected_error(db: Db, error: BaseException) -> None:
     counts[name] = counts.get(name, 0) + 1
 
 
-async def _run_body_without_transaction(work: Awaitable[ResultT]) -> ResultT:
+async def _run_body_without_transaction[ResultT](work: Awaitable[ResultT]) -> ResultT:
     """Run the body of a user's transaction without sending ``BEGIN`` or ``COMMIT``.
 
     This is used if transactions are turned off, or if ycsbpy has already begun one to load data. The body's writes

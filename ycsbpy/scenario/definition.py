@@ -8,7 +8,7 @@ import math
 import re
 from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Literal, cast, overload
 
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.properties import find_property
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 AsyncUserFunction = Callable[..., Coroutine[Any, Any, Any]]
 RecordCountOrCallback = int | Callable[..., int]
 OperationWeight = float | Callable[..., float]
-AsyncFunctionT = TypeVar("AsyncFunctionT", bound=AsyncUserFunction)
 TransactionMode = (
     bool | Literal["optimistic", "pessimistic", "read uncommitted", "read committed", "repeatable read", "serializable"]
 )
@@ -285,9 +284,9 @@ class Scenario:
         return list(dict.fromkeys(names))
 
     @overload
-    def operation(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
+    def operation[AsyncFunctionT: AsyncUserFunction](self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
-    def operation(
+    def operation[AsyncFunctionT: AsyncUserFunction](
         self,
         /,
         *,
@@ -370,9 +369,9 @@ class Scenario:
         return function.function(**defaults)
 
     @overload
-    def load(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
+    def load[AsyncFunctionT: AsyncUserFunction](self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
-    def load(
+    def load[AsyncFunctionT: AsyncUserFunction](
         self, /, *, transaction: TransactionMode = False, count: RecordCountOrCallback | None = None
     ) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def load(
@@ -408,9 +407,9 @@ class Scenario:
         return add if function is None else add(function)
 
     @overload
-    def after_load(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
+    def after_load[AsyncFunctionT: AsyncUserFunction](self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
-    def after_load(
+    def after_load[AsyncFunctionT: AsyncUserFunction](
         self, /, *, for_each: Callable[..., Iterable[object]]
     ) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def after_load(
@@ -438,16 +437,18 @@ class Scenario:
 
         return add if function is None else add(function)
 
-    def schema(self, function: AsyncFunctionT, /) -> AsyncFunctionT:
+    def schema[AsyncFunctionT: AsyncUserFunction](self, function: AsyncFunctionT, /) -> AsyncFunctionT:
         """Declare a function that creates the scenario's tables. Decorate ``async def NAME(db)``; a load calls it
         before writing any records."""
         _add_step(self.schema_steps, _inspect_user_function(function, ("db",), "", transaction=False))
         return function
 
     @overload
-    def before_run(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
+    def before_run[AsyncFunctionT: AsyncUserFunction](self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
-    def before_run(self, /, *, writes: bool = False) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
+    def before_run[AsyncFunctionT: AsyncUserFunction](
+        self, /, *, writes: bool = False
+    ) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def before_run(self, function: AsyncUserFunction | None = None, /, *, writes: bool = False) -> Callable[..., Any]:
         """Declare a hook that fetches data for the operations, such as the ids of customers.
 
@@ -467,7 +468,7 @@ class Scenario:
 
         return add if function is None else add(function)
 
-    def before_drop(self, function: AsyncFunctionT, /) -> AsyncFunctionT:
+    def before_drop[AsyncFunctionT: AsyncUserFunction](self, function: AsyncFunctionT, /) -> AsyncFunctionT:
         """Declare a cleanup function for database objects that ``ycsbpy drop`` would leave behind, such as a role.
 
         Decorate ``async def NAME(db)``, which is called just before ycsbpy drops the tables.
@@ -478,16 +479,16 @@ class Scenario:
         _add_step(self._drop_steps, _inspect_user_function(function, ("db",), "", transaction=False))
         return function
 
-    def on_connect(self, function: AsyncFunctionT, /) -> AsyncFunctionT:
+    def on_connect[AsyncFunctionT: AsyncUserFunction](self, function: AsyncFunctionT, /) -> AsyncFunctionT:
         """Set up each SQL session, for example with ``SET``. Decorate ``async def NAME(db)``, which is called on every
         client connection of a load or a run, also after a reconnect."""
         _add_step(self._connect_steps, _inspect_user_function(function, ("db",), "", transaction=False))
         return function
 
     @overload
-    def check(self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
+    def check[AsyncFunctionT: AsyncUserFunction](self, function: AsyncFunctionT, /) -> AsyncFunctionT: ...
     @overload
-    def check(self, /) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
+    def check[AsyncFunctionT: AsyncUserFunction](self, /) -> Callable[[AsyncFunctionT], AsyncFunctionT]: ...
     def check(self, function: AsyncUserFunction | None = None, /) -> Callable[..., Any]:
         """Declare a consistency check by decorating ``async def NAME(db)``. The function reads the data and asserts
         their invariants. It may return a short message to show if the check passes. The commands ``verify data``, ``run

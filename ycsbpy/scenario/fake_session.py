@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.sessions import NO_KEY_VALUE_API_MESSAGE, Session
 from ycsbpy.errors import NotSupportedError
@@ -12,13 +12,11 @@ from ycsbpy.scenario.db import Db, TableHandle
 if TYPE_CHECKING:
     from ycsbpy._native.channels import Rows
 
-DbT = TypeVar("DbT", bound=Db)
-
 
 class FakeSqlSession(Session, ABC):
     """Responds to statements without a server. Scenarios reach it through a real ``Db``, so they can make any call."""
 
-    def make_db(self, kind: type[DbT]) -> DbT:
+    def make_db[DbT: Db](self, kind: type[DbT]) -> DbT:
         """Create a ``Db`` whose statements go to this session."""
         table = TableHandle(
             self,

@@ -107,7 +107,7 @@ class _LiteralCollector:
             source = inspect.getsource(function)
             tree = ast.parse(f"if True:\n{source}" if source[0].isspace() else source)
             variables = {**function.__globals__, **inspect.getclosurevars(function).nonlocals}
-        except (OSError, SyntaxError, TypeError, ValueError):
+        except OSError, SyntaxError, TypeError, ValueError:
             return
         for name in (*function.__code__.co_varnames, *function.__code__.co_cellvars):
             variables.pop(name, None)

@@ -33,7 +33,7 @@ def _find_unawaited_call(code: CodeType) -> tuple[str, int] | None:
     linecache.checkcache(code.co_filename)
     try:
         tree = ast.parse("".join(linecache.getlines(code.co_filename)))
-    except (SyntaxError, ValueError):  # the file has changed
+    except SyntaxError, ValueError:  # the file has changed
         return None
     defined = [node for node in ast.walk(tree) if isinstance(node, _FunctionNode)]
     reached = [node for node in defined if _first_line(node) == code.co_firstlineno]

@@ -310,7 +310,7 @@ class CapacitySearch:
         pairs = list(zip(self._estimators, self._counts, strict=True))
         clear = [estimator.is_conclusive(counts) for estimator, counts in pairs]
         missed = [estimator.fraction_of_slo_budget_used(counts) > 1 for estimator, counts in pairs]
-        return any(map(min, clear, missed)), all(clear) and not any(missed)
+        return any(map(min, clear, missed, strict=True)), all(clear) and not any(missed)
 
     def _worst_slo_violation_ratio(self) -> float:
         """Return how close the last tested rate came to failing an SLO. A value above 1 means that it failed.

@@ -41,7 +41,7 @@ def remove_drift(blocks: Sequence[Block]) -> tuple[list[Block], float]:
 
     estimates = [_smooth(levels, average, count) for average, count in _SMOOTHERS if len(blocks) > 1]
     drift = min([[[0.0] * rounds] * len(blocks), *estimates], key=lambda each: score(common_variances(each)))
-    detrended = list(map(_subtract, blocks, drift))
+    detrended = list(map(_subtract, blocks, drift, strict=True))
 
     # If the runs of a block still rise and fall together, only their differences show their noise.
     paired = [_subtract(*each, math.sqrt(size / (size - 1))) for each in zip(blocks, levels, strict=True)]

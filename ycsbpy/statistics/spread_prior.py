@@ -121,4 +121,4 @@ def _normal_log_density(value: float, mean: float, deviation: float) -> float:
 
 
 def _dot_product(first: Sequence[float], second: Sequence[float]) -> float:
-    return float(sum(map(mul, first, second)))
+    return float(sum(map(mul, first, second, strict=True)))

@@ -261,7 +261,7 @@ class Heartbeat:
                 await self._table.refresh_metadata()
                 if self._was_last_heartbeat_write_lost():  # the response may have come from a replica
                     await self._confirm_lost_heartbeat()
-        except (YcsbpyError, TimeoutError):
+        except YcsbpyError, TimeoutError:
             return False
         if (
             self._table.is_evictable

@@ -61,7 +61,7 @@ async def drop_abandoned_probe_tables(table: BenchmarkTable, config: Config) -> 
     registry = BenchmarkTable(table.driver, catalog, _registry_of(table.name))
     try:
         await registry.refresh_metadata()
-    except (ClusterError, UsageError):  # the user may have rights only for the workload's table
+    except ClusterError, UsageError:  # the user may have rights only for the workload's table
         return ["did not look for probes of --check-writes, because their metadata cannot be read"]
     found = []
     for name in filter(_ID_PATTERN.fullmatch, registry.metadata):

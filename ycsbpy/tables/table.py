@@ -97,7 +97,7 @@ class BenchmarkTable:
         """
         try:
             stored = json.loads(self.metadata.get(name, ""))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return None
         if not isinstance(stored, dict):
             return None

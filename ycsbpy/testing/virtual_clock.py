@@ -5,14 +5,12 @@ from __future__ import annotations
 import asyncio
 import heapq
 import itertools
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND, Clock
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine
-
-T = TypeVar("T")
 
 
 class _RunUntilIdleEventLoop(asyncio.SelectorEventLoop):
@@ -68,7 +66,7 @@ class VirtualClock(Clock):
         """Sleep for ``ns`` nanoseconds of this clock."""
         await self.sleep_until_ns(self._now + ns)
 
-    def run(self, main: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, main: Coroutine[Any, Any, T]) -> T:
         """Run ``main`` to its end and return its result. Raises ``RuntimeError`` if all tasks wait for something other
         than this clock."""
         loop = _RunUntilIdleEventLoop()

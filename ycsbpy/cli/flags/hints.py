@@ -241,4 +241,6 @@ def _is_typo(word: str, known: str) -> bool:
 
     difflib's similarity ratio misses these typos in short words.
     """
-    return len(word) == len(known) and (sorted(word) == sorted(known) or sum(map(str.__ne__, word, known)) == 1)
+    return len(word) == len(known) and (
+        sorted(word) == sorted(known) or sum(map(str.__ne__, word, known, strict=True)) == 1
+    )

@@ -13,7 +13,7 @@ import threading
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import TYPE_CHECKING, Self, TypeVar
+from typing import TYPE_CHECKING, Self
 
 from ycsbpy.cli.shell.scenario_keys import ScenarioKeys
 from ycsbpy.drivers.base import Driver, SyncDriver
@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.ops import Result
 
-T = TypeVar("T")
 
 INTERRUPT_POLL_S = 0.05
 """The longest delay until Ctrl-C is noticed, in seconds."""
@@ -80,7 +79,7 @@ class ShellDatabase:
         """The name of the driver in use."""
         return self._driver.name
 
-    def run(self, function: Callable[..., Coroutine[Any, Any, T]], *arguments: object) -> T:
+    def run[T](self, function: Callable[..., Coroutine[Any, Any, T]], *arguments: object) -> T:
         """Run a coroutine function on the driver's event loop, and wait for its result.
 
         Ctrl-C cancels it. That raises ``KeyboardInterrupt``, unless the function raises an error of its own.

@@ -30,4 +30,4 @@ def format_columns(
     def pad(name: str, cell: str, width: int) -> str:
         return cell.rjust(width) if name in numeric_columns else cell.ljust(width)
 
-    return ["  ".join(map(pad, header, line, widths)).rstrip() for line in lines]
+    return ["  ".join(map(pad, header, line, widths, strict=False)).rstrip() for line in lines]

@@ -53,7 +53,7 @@ def wrap_for_terminal(text: str, stream: IO[Any]) -> str:
     """
     try:
         width = os.get_terminal_size(stream.fileno()).columns
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return text
     return "\n".join(_wrap_line(line, width) if 0 < width < len(line) else line for line in text.split("\n"))
 

@@ -19,9 +19,7 @@ from ycsbpy.errors import RunError
 from ycsbpy.processes.writing_thread import WritingThread
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-    from typing_extensions import Buffer
+    from collections.abc import Buffer, Callable, Iterator
 
     WriteErrorHandler = Callable[[OSError], object]
 
@@ -194,7 +192,7 @@ def _use_background_writer(*outputs: FailSafeOutputBuffer) -> Iterator[None]:
         output.background_writer = writer
     try:
         yield
-    except (KeyboardInterrupt, GeneratorExit):  # Ctrl-C at the very end of the block arrives as GeneratorExit
+    except KeyboardInterrupt, GeneratorExit:  # Ctrl-C at the very end of the block arrives as GeneratorExit
         writer.abandon_blocked_writes()
         raise
     finally:

@@ -19,7 +19,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from time import monotonic
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.drivers.connection_log import current_connection_log
@@ -32,8 +32,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.connections import ConnectionSource, Connector
 
-ConnectionT = TypeVar("ConnectionT")
-T = TypeVar("T")
 
 READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE = Outcome.FAILED, Outcome.UNKNOWN
 """The outcome of a read and of a write whose response is lost."""
@@ -45,7 +43,7 @@ class _RejectedDuringFailoverError(DatabaseCallError):
     """The server rejected a call with an error such as "read only", so the call was not applied."""
 
 
-async def take_connection(connections: ConnectionSource[ConnectionT], seconds: float) -> ConnectionT:
+async def take_connection[ConnectionT](connections: ConnectionSource[ConnectionT], seconds: float) -> ConnectionT:
     """Acquire a connection, retrying while the server is down. Raises ``ClusterError`` after ``seconds``."""
     pause, reason = _INITIAL_BACKOFF_S, f"no connection within {seconds:g} s"
     with suppress(TimeoutError):
@@ -61,7 +59,9 @@ async def take_connection(connections: ConnectionSource[ConnectionT], seconds: f
     raise ClusterError(reason)
 
 
-def _is_connection_loss(connector: Connector[ConnectionT], connection: ConnectionT, error: Exception) -> bool:
+def _is_connection_loss[ConnectionT](
+    connector: Connector[ConnectionT], connection: ConnectionT, error: Exception
+) -> bool:
     # Libraries raise all sorts of exceptions when they use a connection that has just broken.
     return isinstance(error, (OSError, EOFError, *connector.connection_errors)) or not connector.is_open(connection)
 
@@ -85,7 +85,7 @@ class DatabaseCallRunner:
         self._timer: asyncio.TimerHandle | None = None
         self._connect_errors: dict[ConnectionSource[Any], str] = {}
 
-    async def run(
+    async def run[ConnectionT, T](
         self,
         connections: ConnectionSource[ConnectionT],
         outcome_if_lost: Outcome,
@@ -134,7 +134,7 @@ class DatabaseCallRunner:
         finally:
             self._start_times.pop(task, None)
 
-    async def run_admin_call(
+    async def run_admin_call[ConnectionT, T](
         self,
         connections: ConnectionSource[ConnectionT],
         work: Callable[..., Awaitable[T]],
@@ -154,7 +154,7 @@ class DatabaseCallRunner:
         except _RejectedDuringFailoverError:
             return await self._attempt_admin_call(connections, work, arguments, seconds or self.timeout_s)
 
-    async def _attempt_admin_call(
+    async def _attempt_admin_call[ConnectionT, T](
         self,
         connections: ConnectionSource[ConnectionT],
         work: Callable[..., Awaitable[T]],
@@ -206,7 +206,7 @@ class DatabaseCallRunner:
             self._timer.cancel()
             self._timer = None
 
-    async def _acquire_connection(
+    async def _acquire_connection[ConnectionT](
         self, connections: ConnectionSource[ConnectionT], task: asyncio.Task[Any]
     ) -> ConnectionT:
         """Acquire a connection, retrying until the task is cancelled.
@@ -230,7 +230,7 @@ class DatabaseCallRunner:
                 connections.give_back(connection)
         raise asyncio.CancelledError
 
-    def _handle_failure(
+    def _handle_failure[ConnectionT](
         self,
         connections: ConnectionSource[ConnectionT],
         connection: ConnectionT,
@@ -248,7 +248,7 @@ class DatabaseCallRunner:
         connections.give_back(connection)
         return rejection._replace(outcome=min(rejection.outcome, outcome_if_lost))
 
-    def _timeout_result(
+    def _timeout_result[ConnectionT](
         self, connections: ConnectionSource[ConnectionT], outcome_if_lost: Outcome, *, was_sent: bool
     ) -> Result:
         if was_sent:

@@ -201,7 +201,7 @@ class CallCanceller:
                 try:
                     async with asyncio.timeout(_ATTEMPT_TIMEOUT_S):
                         has_ended = await call.cancel()
-                except (CannotCancelError, ConnectionRefusedError):
+                except CannotCancelError, ConnectionRefusedError:
                     raise
                 except Exception as error:  # noqa: BLE001  each library has its own
                     call.is_server_gone = isinstance(error, ConnectionResetError | EOFError)

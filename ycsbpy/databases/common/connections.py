@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from abc import ABC, abstractmethod
 from collections import deque
-from typing import Generic, TypeVar
 
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.databases.common.reconnects import ReconnectTracker
@@ -13,8 +12,6 @@ from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_concurrent_logins
-
-ConnectionT = TypeVar("ConnectionT")
 
 _MIN_POOL_SIZE = 8
 """The minimum capacity of a connection pool. It applies when no benchmark clients run, as in ``verify data``."""
@@ -25,7 +22,7 @@ def one_line_message(error: BaseException) -> str:
     return sanitize_for_output(" ".join(str(error).split())) or type(error).__name__
 
 
-class Connector(ABC, Generic[ConnectionT]):
+class Connector[ConnectionT](ABC):
     """Opens and closes connections to one database through its client library."""
 
     address: str
@@ -46,7 +43,7 @@ class Connector(ABC, Generic[ConnectionT]):
     def abort(self, connection: ConnectionT) -> None:
         """Close a connection at once, without waiting for the server. It may be closed already."""
 
-    def cancel_call(self, connection: ConnectionT) -> None:
+    def cancel_call(self, connection: ConnectionT) -> None:  # noqa: B027  optional
         """Ask the server to cancel the statement that still runs on this connection. The caller then closes the
         connection with ``abort``."""
 
@@ -90,7 +87,7 @@ class Connector(ABC, Generic[ConnectionT]):
             raise ClusterError(f"cannot connect to {self.server_label}: {self.explain_connect_error(error)}") from error
 
 
-class ConnectionSource(ABC, Generic[ConnectionT]):
+class ConnectionSource[ConnectionT](ABC):
     """A source of connections. Each acquired connection must be passed to ``give_back``, ``cancel_and_discard`` or
     ``discard``."""
 
@@ -132,7 +129,7 @@ class ConnectionSource(ABC, Generic[ConnectionT]):
         self.give_back(await self.take())
 
 
-class Pool(ConnectionSource[ConnectionT]):
+class Pool[ConnectionT](ConnectionSource[ConnectionT]):
     """A connection pool that connects on demand. When ``size`` calls are in flight, further calls queue.
 
     Idle connections are used round-robin, which spreads the load evenly over connections and servers at any rate.
@@ -286,7 +283,7 @@ class Pool(ConnectionSource[ConnectionT]):
             self.discard(connection, is_lost=False)
 
 
-class SharedConnection(ConnectionSource[ConnectionT]):
+class SharedConnection[ConnectionT](ConnectionSource[ConnectionT]):
     """A single connection shared by all concurrent calls. If one call discards it, the others lose it too."""
 
     def __init__(self, connector: Connector[ConnectionT]) -> None:

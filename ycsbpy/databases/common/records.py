@@ -73,7 +73,7 @@ def from_json(data: bytes) -> dict[str, bytes] | None:
     """Decode a record written by ``to_json``. Return ``None`` if the data has another format."""
     try:
         return {name: a2b_base64(text, strict_mode=True) for name, text in json.loads(data.decode()).items()}
-    except (ValueError, TypeError, AttributeError, RecursionError):
+    except ValueError, TypeError, AttributeError, RecursionError:
         return None
 
 
@@ -81,5 +81,5 @@ def update_json(data: bytes, values: Mapping[str, bytes]) -> bytes | None:
     """Update fields in a JSON-encoded record. Return ``None`` if the data is not a JSON object."""
     try:
         return _encode_json(json.loads(data.decode()) | encode_base64_values(values)).encode()
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         return None

@@ -46,7 +46,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from time import monotonic
-from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
@@ -69,7 +69,6 @@ CounterConversionTable = Mapping[str, tuple[str, float]]
 """A table for converting a server's counters to ycsbpy's names and units. For example, ``{"blk_read_time": ("miss_s",
 1e-3)}`` renames a counter and converts milliseconds to seconds."""
 
-ResultT = TypeVar("ResultT")
 
 _READ_TIMEOUT_S = 3.0
 _STATS_COLLECTION_TIMEOUT_S = 10.0
@@ -264,7 +263,7 @@ class ServerStatsMonitor:
             read_host_cpu_ticks(),
         )
 
-    async def _try_request(self, request: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
+    async def _try_request[ResultT](self, request: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
         """Await a request with a timeout. Return its result and an empty string, or ``None`` and the error message."""
         try:
             async with asyncio.timeout(seconds + _EXTRA_TIMEOUT_RTT_MULTIPLIER * self._round_trip_s):

@@ -6,7 +6,7 @@ A table consists of the keys that begin with ``TABLE:``. A metadata entry has th
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.records import from_json
 from ycsbpy.databases.etcd.checks import check_not_pd, check_writable, metadata_prefix, send_ignoring_permission_error
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-Request = TypeVar("Request", bound="Message")
 
 MAX_TXN_REQUESTS = 127
 """The maximum number of requests that ycsbpy puts into one etcd transaction.
@@ -102,7 +101,7 @@ class EtcdCatalog(Catalog):
         return responses
 
 
-def split_into_transactions(requests: Sequence[Request]) -> Iterator[list[Request]]:
+def split_into_transactions[Request: Message](requests: Sequence[Request]) -> Iterator[list[Request]]:
     """Split a batch into parts that each fit in one transaction."""
     part: list[Request] = []
     size = 0

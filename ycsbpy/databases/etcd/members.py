@@ -281,7 +281,7 @@ class MemberConnections(ConnectionSource[Channel]):
             except TimeoutError:
                 current_connection_log().record_timeout(channel)
                 member.discard(channel)
-            except (OSError, grpc.aio.AioRpcError):
+            except OSError, grpc.aio.AioRpcError:
                 member.discard(channel)
         return (await member.take()).auth_token
 

@@ -115,6 +115,6 @@ def _read_space(member: EtcdConnector) -> _Space | None:
         size = float(metrics["etcd_mvcc_db_total_size_in_bytes"])
         in_use = float(metrics["etcd_mvcc_db_total_size_in_use_in_bytes"])
         quota = float(metrics["etcd_server_quota_backend_bytes"])
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return None
     return _Space(size, in_use, quota if quota > 0 else math.inf)

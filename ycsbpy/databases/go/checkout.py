@@ -202,7 +202,7 @@ def _describe_commit(checkout: Path, sources: Iterable[Path]) -> str:
         commit = git("rev-parse", "--short=12", "HEAD").strip()
         edits = git("diff-index", "--patch", "HEAD")
         untracked = {checkout / name for name in git("ls-files", "-z", "--others").split("\0")}
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return f"{checkout.name} (no commit)"
     return f"commit {commit} with changes" if edits or untracked.intersection(sources) else f"commit {commit}"
 

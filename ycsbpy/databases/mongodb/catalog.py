@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from pymongo.errors import OperationFailure
 
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-T = TypeVar("T")
 
 _KEYS_PER_PAGE = 10_000
 _OPTIONS_THAT_BLOCK_DROP = ("validator", "viewOn", "timeseries", "encryptedFields")
@@ -242,7 +241,7 @@ class MongoCatalog(BuiltInCatalog):
 
         return await self.run_in_session(send)
 
-    async def run_in_session(self, work: Callable[[], Awaitable[T]], timeout_s: float = 0.0) -> T:
+    async def run_in_session[T](self, work: Callable[[], Awaitable[T]], timeout_s: float = 0.0) -> T:
         """Run the callback ``work`` on a pooled session, with a timeout.
 
         A missing privilege raises ``UsageError``, because nothing was changed and a retry cannot help.

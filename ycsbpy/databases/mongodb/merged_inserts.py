@@ -58,7 +58,7 @@ class InsertBuffer:
             return False
         try:
             encoded = [encode(one, codec_options=self._codec) for one in documents if isinstance(one, Mapping)]
-        except (BSONError, OverflowError, TypeError, ValueError):
+        except BSONError, OverflowError, TypeError, ValueError:
             return False
         size, count = self._bytes + sum(map(len, encoded)), self._count + len(encoded)
         if len(encoded) < len(documents) or size > _MAX_BUFFERED_BYTES or count > _MAX_BUFFERED_DOCUMENTS:

@@ -453,7 +453,7 @@ def _document_ids(insert: Command) -> list[object]:
     """
     try:
         return [document["_id"] for document in insert.document["documents"]]
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         return []
 
 

@@ -515,7 +515,7 @@ class _MysqlDialect(Dialect):
         await connection.execute_unprepared(f"SET SESSION lock_wait_timeout = {seconds}")
         try:
             yield
-        except (MySQLError, NotSupportedError):
+        except MySQLError, NotSupportedError:
             if connection.is_open():
                 await connection.execute_unprepared(restore)
             raise

@@ -10,7 +10,7 @@ import struct
 from contextlib import asynccontextmanager, nullcontext, suppress
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 import asyncpg
 
@@ -60,7 +60,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.layout import TableLayout, TableName
     from ycsbpy.drivers.database import JobToValidate
 
-T = TypeVar("T")
 
 _MAX_VARCHAR_LENGTH = 10 * 2**20
 _MAX_COLUMNS = 1600
@@ -194,7 +193,7 @@ class PostgresDialect(Dialect):
     async def connect(self) -> SqlConnection:
         return await self.log_in(self._open_connection)
 
-    async def log_in(self, attempt: Callable[[ConnectAttempt], Awaitable[T]]) -> T:
+    async def log_in[T](self, attempt: Callable[[ConnectAttempt], Awaitable[T]]) -> T:
         """Call the login function ``attempt`` for each configured host until one succeeds, and return its result.
 
         Raises ``ClusterError`` if all hosts fail, or ``UnsupportedByNativeEngineError`` if the native engine does not

@@ -4,7 +4,7 @@ and native engine connections."""
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthError, ServerRoleMismatchError
 from ycsbpy.databases.postgres.settings import LoginRefusedError
@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from ycsbpy.databases.postgres.settings import PostgresSettings, ServerAddress
-
-T = TypeVar("T")
 
 
 class HostSelector:
@@ -46,7 +44,7 @@ class HostSelector:
         self.timeout_s = settings.connect_timeout_s if attempts == 1 else attempts * settings.connect_timeout_s + 1
         """The overall timeout that the caller must apply to ``connect``."""
 
-    async def connect(self, log_in: Callable[[ConnectAttempt], Awaitable[T]]) -> T:
+    async def connect[T](self, log_in: Callable[[ConnectAttempt], Awaitable[T]]) -> T:
         """Call ``log_in`` for each server until it succeeds. If all fail, the error lists the reason for each
         server."""
         settings, servers = self._settings, self._servers_to_try()
@@ -115,7 +113,7 @@ class HostSelector:
             servers.insert(0, self.last_success.server)
         return servers
 
-    async def _connect_to(
+    async def _connect_to[T](
         self, server: ServerAddress, role: str, log_in: Callable[[ConnectAttempt], Awaitable[T]]
     ) -> T:
         """Log in to one server. With ``sslmode`` ``prefer`` or ``allow``, retry a rejected login with TLS toggled."""

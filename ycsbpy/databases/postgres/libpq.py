@@ -151,7 +151,7 @@ def merge_ports_into_hosts(options: Mapping[str, str], origin: str) -> dict[str,
     ports = result.pop("port").split(",")
     if len(hosts) != len(ports):
         raise PropertyError("pg.port", f"has {len(ports)} ports; write one, or one for each host", origin)
-    return result | {"host": ",".join(map(_host_with_port, hosts, ports))}
+    return result | {"host": ",".join(map(_host_with_port, hosts, ports, strict=True))}
 
 
 def _host_with_port(host: str, port: str) -> str:

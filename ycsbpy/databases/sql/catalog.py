@@ -7,7 +7,7 @@ import json
 from dataclasses import replace
 from functools import partial
 from operator import methodcaller
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import LOCK_TIMEOUT_ERRORS, NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
@@ -39,7 +39,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.record_statements import YcsbSqlBuilder
     from ycsbpy.drivers.catalog import Selection
 
-T = TypeVar("T")
 
 _CONCURRENT_CREATE_ERRORS = ("unique_violation", "duplicate_table", "duplicate_object")
 """The errors from PostgreSQL's CREATE TABLE IF NOT EXISTS when two commands create the table concurrently."""
@@ -537,7 +536,7 @@ class SqlTableAdmin(ColumnCatalog):
         """Run one statement with ``run_ddl``."""
         await self.run_ddl(lambda connection: connection.execute_unprepared(sql))
 
-    async def run_ddl(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
+    async def run_ddl[T](self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
         """Run statements that lock a whole table. They may work for long, but a long wait raises ``LockWaitError``."""
 
         async def with_lock_timeout(connection: SqlConnection) -> T:
@@ -557,11 +556,13 @@ class SqlTableAdmin(ColumnCatalog):
         """Run a statement that may process a whole table, with a very long timeout."""
         await self.run_with_long_timeout(lambda connection: connection.execute_unprepared(sql))
 
-    async def run_with_long_timeout(self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
+    async def run_with_long_timeout[T](self, work: Callable[[SqlConnection], Awaitable[T]]) -> T:
         """Run ``work`` on a client connection, with a timeout long enough for whole-table statements."""
         return await self._calls.run_admin_call(self._clients, work, seconds=UNMEASURED_S)
 
-    async def run_admin_call(self, work: Callable[[SqlConnection], Awaitable[T]], *expected_errors: str) -> T | Result:
+    async def run_admin_call[T](
+        self, work: Callable[[SqlConnection], Awaitable[T]], *expected_errors: str
+    ) -> T | Result:
         """Run ``work`` on the catalog's dedicated connection. Errors named in ``expected_errors`` are returned instead
         of raised."""
 

@@ -22,7 +22,7 @@ from __future__ import annotations
 
 import time
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 from ycsbpy.databases.sql.key_value_table import fits_one_statement
 from ycsbpy.drivers.access import AccessError, AutoCommitKeyValueApi, unsupported_call_error
@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.key_value_table import KeyValueTable, VersionedRow
     from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
     from ycsbpy.drivers.access import Pair, Transaction
-
-ResultT = TypeVar("ResultT")
 
 
 class SqlKeyValueApi(AutoCommitKeyValueApi):
@@ -112,7 +110,7 @@ class SqlKeyValueApi(AutoCommitKeyValueApi):
 
         return await self._retry_on_conflict(swap)
 
-    async def _retry_on_conflict(self, call: Callable[[], Awaitable[ResultT]]) -> ResultT:
+    async def _retry_on_conflict[ResultT](self, call: Callable[[], Awaitable[ResultT]]) -> ResultT:
         """Retry a call after conflicts until the timeout. Even a single statement can be a deadlock victim."""
         deadline = time.monotonic() + self._retry_timeout_s
         while True:

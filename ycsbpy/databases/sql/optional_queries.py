@@ -7,7 +7,7 @@ close the connection, and still be able to run the workload.
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 from ycsbpy.drivers.leader_reads import force_leader_reads
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
-T = TypeVar("T")
 
 _NO_RESPONSE_RESULT = Result(Outcome.FAILED, error="unanswered")
 _NO_SYSTEM_TABLE_ERROR = "unknown_table"  # of MySQL's information_schema
@@ -36,7 +35,7 @@ class BestEffortQueryRunner:
         self.failed_topics: dict[str, str] = {}
         """The error message for each query topic that got no response. These queries are not sent again."""
 
-    async def try_query(self, topic: str, query: Callable[[SqlConnection], Awaitable[T]]) -> T | Result:
+    async def try_query[T](self, topic: str, query: Callable[[SqlConnection], Awaitable[T]]) -> T | Result:
         """Run a best-effort query, and return its value or a failure ``Result``. Raises ``ClusterError`` only if the
         server is unreachable, or even ``SELECT 1`` fails."""
         if topic in self.failed_topics:

@@ -7,7 +7,7 @@ import asyncio
 import re
 import sqlite3
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import NOTES, ROWS_AT_EACH_END, Selection, TableSample
@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sqlite.pool import ConnectionPool
     from ycsbpy.drivers.database import JobToValidate
 
-T = TypeVar("T")
 
 _KEY_DEFINITION = "`YCSB_KEY` VARCHAR(64) PRIMARY KEY"
 """SQLite stores a table's definition as it was written, so this spelling marks the tables that ycsbpy has created."""
@@ -216,7 +215,7 @@ class SqliteCatalog(ColumnCatalog):
     async def _query(self, sql: str, *arguments: str) -> list[Any]:
         return await self._call(lambda connection: connection.execute(sql, arguments).fetchall())
 
-    async def _call(self, work: Callable[[sqlite3.Connection], T]) -> T:
+    async def _call[T](self, work: Callable[[sqlite3.Connection], T]) -> T:
         def call() -> T:
             connection = self._pool.acquire()
             try:

@@ -167,7 +167,7 @@ def count_regions(pd: PdHttp, table_ids: Collection[int]) -> RegionCounts:
         try:
             for counts, name in ((replicas, "store_peer_count"), (leaders, "store_leader_count")):
                 counts.update({int(store): int(count) for store, count in (response[name] or {}).items()})
-        except (AttributeError, KeyError, TypeError, ValueError):
+        except AttributeError, KeyError, TypeError, ValueError:
             raise ClusterError("PD sent an unexpected response: /stats/region") from None
     return RegionCounts(time.time(), dict(sorted(replicas.items())), dict(sorted(leaders.items())))
 

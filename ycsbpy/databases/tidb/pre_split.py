@@ -156,7 +156,7 @@ async def _count_stores(driver: MysqlDriver) -> int:
     try:
         async with asyncio.timeout(_QUERY_TIMEOUT_S):
             ((count,),) = await driver.execute_then_query([], _STORE_COUNT_QUERY)
-    except (ClusterError, TimeoutError):
+    except ClusterError, TimeoutError:
         return DEFAULT_STORE_COUNT
     return int(count) or DEFAULT_STORE_COUNT
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome, result_from_failures
 from ycsbpy.databases.tikv.client.region_client import CallFailed
@@ -28,7 +28,6 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Container, Iterable, Mapping, Sequence
 
-ResultT = TypeVar("ResultT")
 
 _REGION_INDEPENDENT_ERRORS = frozenset({"ttl_not_enabled", "invalid_cf", "api_version_not_matched", "invalid_key_mode"})
 
@@ -265,7 +264,7 @@ def _failures_to_exception(failures: Sequence[Failure], *, write: bool) -> Acces
     return AccessError(result.outcome, result.error, result.detail)
 
 
-async def _await_and_convert_error(call: Awaitable[ResultT], *, write: bool = False) -> ResultT:
+async def _await_and_convert_error[ResultT](call: Awaitable[ResultT], *, write: bool = False) -> ResultT:
     try:
         return await call
     except CallFailed as error:

@@ -8,7 +8,7 @@ some errors in the header with status OK (``PdError``), and others with the stat
 from __future__ import annotations
 
 import inspect
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 import grpc
 from google.protobuf.message import DecodeError, Message
@@ -20,10 +20,6 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from ycsbpy.minicluster.rpc import Context, UnaryHandler
-
-Request = TypeVar("Request", bound=Message)
-Converted = TypeVar("Converted")
-Source = TypeVar("Source")
 
 
 class CallError(Exception):
@@ -46,7 +42,7 @@ class CallFactory:
         self.cluster_id = cluster_id
         self.header = pdpb.ResponseHeader(cluster_id=cluster_id)
 
-    def call(
+    def call[Request: Message](
         self,
         request_class: type[Request],
         response_class: Callable[[], _ResponseMessage],
@@ -89,7 +85,7 @@ class CallFactory:
         return pdpb.ResponseHeader(cluster_id=self.cluster_id, error=pdpb.Error(type=kind, message=str(error)))
 
 
-async def parse(request_class: type[Request], data: bytes, context: Context) -> Request:
+async def parse[Request: Message](request_class: type[Request], data: bytes, context: Context) -> Request:
     """Decode a message. Aborts the call if the data is invalid."""
     try:
         return request_class.FromString(data)
@@ -98,7 +94,7 @@ async def parse(request_class: type[Request], data: bytes, context: Context) -> 
         raise
 
 
-def convert_known(convert: Callable[[Source], Converted], message: Source) -> Converted:
+def convert_known[Source, Converted](convert: Callable[[Source], Converted], message: Source) -> Converted:
     """Convert a message. A value that is unknown to us, for example from a newer client, becomes a ``PdError``."""
     try:
         return convert(message)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 import re
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.minicluster.pd.httpjson import plain
 from ycsbpy.wording import format_go_duration
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.storage import Storage
     from ycsbpy.minicluster.placement.settings import Schedule
 
-Json: TypeAlias = dict[str, Any]
+type Json = dict[str, Any]
 
 
 class ConfigurationError(Exception):
@@ -65,7 +65,7 @@ def _count(value: Any) -> int:
 def _number(value: Any) -> float:
     try:
         number = float(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         raise ConfigurationError(f"{value!r} is not a number") from None
     if isinstance(value, bool) or not math.isfinite(number) or not 0 <= number <= MAX_NUMBER:
         raise ConfigurationError(f"{value!r} must be a number of at least 0")
@@ -96,7 +96,7 @@ def _flag_text(value: bool) -> str:
     return "true" if value else "false"
 
 
-_Convert: TypeAlias = "tuple[Callable[[Any], Any], Callable[[Any], Any]]"
+type _Convert = tuple[Callable[[Any], Any], Callable[[Any], Any]]
 _PLAIN_COUNT: _Convert = (_count, int)
 _PLAIN_NUMBER: _Convert = (_number, plain)
 _FLAG: _Convert = (_flag, _flag_text)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.minicluster.model import Peer, Role, Store
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.placement.view import RegionInfo
     from ycsbpy.proto import pdpb_pb2 as pdpb
 
-Json: TypeAlias = dict[str, Any]
+type Json = dict[str, Any]
 
 ROLE_NAMES = {
     Role.VOTER: "Voter",

@@ -5,11 +5,11 @@ from __future__ import annotations
 import binascii
 import json
 import re
-from typing import Any, TypeAlias
+from typing import Any
 
 from ycsbpy.webserver import Request, Response
 
-Json: TypeAlias = Any
+type Json = Any
 
 MAX_U64_DIGITS = 20
 MAX_U64 = (1 << 64) - 1

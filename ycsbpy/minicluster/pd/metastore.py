@@ -231,7 +231,7 @@ class MetaStore:
             return None
         return [change for change in self._history if change.revision >= revision]
 
-    async def follow(self, revision: int = 0) -> AsyncGenerator[Change, None]:
+    async def follow(self, revision: int = 0) -> AsyncGenerator[Change]:
         """Yield all changes from ``revision`` on, or from now on if it is 0. Raises ``ForgottenError``."""
         following = revision if revision > 0 else self.revision + 1
         changed = asyncio.Event()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster import wire
 from ycsbpy.minicluster.placement.view import DownPeer, RegionInfo
@@ -12,7 +12,7 @@ from ycsbpy.proto import pdpb_pb2 as pdpb
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.regiontree import RegionTree
 
-RegionMessage: TypeAlias = pdpb.GetRegionResponse | pdpb.RegionResponse | pdpb.Region
+type RegionMessage = pdpb.GetRegionResponse | pdpb.RegionResponse | pdpb.Region
 
 
 def fill_region(response: RegionMessage, info: RegionInfo | None) -> None:

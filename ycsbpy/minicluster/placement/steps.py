@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import abc
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster.model import Role
 from ycsbpy.minicluster.peerchange import is_joint
@@ -223,7 +223,7 @@ class SplitRegion(_Step):
         return f"split region with policy {self.policy}"
 
 
-Step: TypeAlias = (
+type Step = (
     AddLearner | PromoteLearner | DemoteVoter | EnterJoint | LeaveJoint | RemovePeer | TransferLeader | SplitRegion
 )
 

@@ -86,7 +86,7 @@ class BatchStream:
             await self._wait_until_below(sender, 0, 0)  # the client sends no more, but still waits for responses
         except ForeignClusterError as error:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
-        except (BadRequestError, DecodeError):
+        except BadRequestError, DecodeError:
             await context.abort(grpc.StatusCode.INTERNAL, "cannot decode a batch of commands")
         finally:
             sender.cancel()

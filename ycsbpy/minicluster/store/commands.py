@@ -7,7 +7,7 @@ replicas reject the command alike.
 
 from __future__ import annotations
 
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from google.protobuf.message import DecodeError
 
@@ -54,12 +54,12 @@ class ChangePeers(NamedTuple):
     changes: tuple[PeerChange, ...]
 
 
-Command: TypeAlias = Write | CompareAndSwap | Split | CompactLog | ChangePeers
+type Command = Write | CompareAndSwap | Split | CompactLog | ChangePeers
 
-Result: TypeAlias = CasResult | None
+type Result = CasResult | None
 """The result of a successful command."""
 
-Outcome: TypeAlias = CasResult | RegionError | StorageError | None
+type Outcome = CasResult | RegionError | StorageError | None
 """The result of a command, or the error if it was not executed."""
 
 _KINDS = frozenset(operation << 4 | cf for operation in range(DELETE_RANGE + 1) for cf in DATA_CFS)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from itertools import takewhile
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -20,11 +20,11 @@ DATA_CFS = (CF_DEFAULT, CF_LOCK, CF_WRITE)
 """The column families that contain client data."""
 
 PUT, DELETE, DELETE_RANGE = range(3)
-Mutation: TypeAlias = tuple[int, int, bytes, bytes]
+type Mutation = tuple[int, int, bytes, bytes]
 """(operation, column family, key, value). For ``DELETE_RANGE`` the value is the end of the range; ``DELETE`` ignores
 it."""
 
-Row: TypeAlias = tuple[bytes, bytes]
+type Row = tuple[bytes, bytes]
 
 BEYOND_ALL_KEYS = b"\xff" * 9300
 """Greater than every valid key, as the end of a range without an end. Keys have at most 8 KiB, or 9234 bytes as

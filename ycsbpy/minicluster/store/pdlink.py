@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 import grpc
 from grpc import aio
@@ -58,9 +58,6 @@ class Reporter(Protocol):
 class _Answer(Protocol):
     @property
     def header(self) -> pdpb.ResponseHeader: ...
-
-
-Answer = TypeVar("Answer", bound=_Answer)
 
 
 class PdLink:
@@ -125,7 +122,9 @@ class PdLink:
         assert self._channel is not None
         return self._channel
 
-    async def call(self, method: str, request: Any, response_class: type[Answer], *, timeout_s: float = 60.0) -> Answer:
+    async def call[Answer: _Answer](
+        self, method: str, request: Any, response_class: type[Answer], *, timeout_s: float = 60.0
+    ) -> Answer:
         """Call PD's leader, with retries while PD is unavailable. Raises ``PdRefusedError`` and ``ClusterError``."""
         deadline_ns = self._clock.now_ns() + int(timeout_s * NS_PER_SECOND)
         while True:
@@ -159,7 +158,9 @@ class PdLink:
         return stamp.physical << LOGICAL_BITS | stamp.logical
 
     @staticmethod
-    async def _send(channel: aio.Channel, method: str, request: Any, response_class: type[Answer]) -> Answer:
+    async def _send[Answer: _Answer](
+        channel: aio.Channel, method: str, request: Any, response_class: type[Answer]
+    ) -> Answer:
         multi: Any = channel.unary_unary(
             f"/pdpb.PD/{method}",
             request_serializer=lambda message: message.SerializeToString(),

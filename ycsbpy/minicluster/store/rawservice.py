@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.minicluster.store import encoding
 from ycsbpy.minicluster.store.admission import ReadLaterError
@@ -37,7 +37,7 @@ DONE = b""  # the response to a successful write: a message without fields
 NOT_FOUND = b"\x20\x01"  # RawGetResponse{not_found: true}
 CHECKSUM_SLICE_NS = 2_000_000
 
-Read: TypeAlias = Callable[[Any], bytes]
+type Read = Callable[[Any], bytes]
 
 
 class PlannedWrite(NamedTuple):

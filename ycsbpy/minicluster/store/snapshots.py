@@ -223,7 +223,7 @@ class Snapshots:
         try:
             data = raft_serverpb.RaftSnapshotData.FromString(message.message.snapshot.data)
             region = wire.region_from_pb(data.region)
-        except (DecodeError, ValueError):
+        except DecodeError, ValueError:
             raise BadSnapshotError("the snapshot cannot be decoded") from None
         if region.id in self._receiving or len(self._receiving) >= MAX_CONCURRENT:
             raise BadSnapshotError("other snapshots are being received")
@@ -294,7 +294,7 @@ class Snapshots:
                 rows += len(mutations)
                 size += sum(len(key) + len(value) for _, _, key, value in mutations)
                 await asyncio.sleep(0)
-        except (BadSnapshotError, OSError):
+        except BadSnapshotError, OSError:
             log.exception("region %d: cannot ingest the snapshot in %s", region.id, path)
             return  # ``ingesting`` stays set, so the replica takes no further part
         finally:

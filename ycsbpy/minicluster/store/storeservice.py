@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from functools import partial
 from time import perf_counter
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 import grpc
 from google.protobuf.message import DecodeError, Message
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.minicluster.store.health import HealthReporter
     from ycsbpy.minicluster.store.txnservice import TransactionCalls
 
-SplitCall: TypeAlias = "Callable[[kvrpcpb.SplitRegionRequest], Awaitable[bytes]]"
+type SplitCall = Callable[[kvrpcpb.SplitRegionRequest], Awaitable[bytes]]
 """Handles a client's ``SplitRegion`` call and returns the encoded response."""
 
 READS: dict[str, type[Message]] = {
@@ -121,7 +121,7 @@ def _handler_for(name: str, request_class: type[Message], call: Callable[[Any], 
             return error_response(name, refused)
         except ForeignClusterError as error:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
-        except (BadRequestError, DecodeError):
+        except BadRequestError, DecodeError:
             await context.abort(grpc.StatusCode.INTERNAL, f"cannot decode the {name} request")
         finally:
             CALLS[name].add(began)

@@ -14,7 +14,7 @@ import logging
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import islice
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.store import encoding
@@ -53,7 +53,7 @@ DEFAULT_WAIT_MS = 1000
 LOCK_CHECK_S = 0.01
 """Interval at which a request that waits for a lock looks at it."""
 
-Rule: TypeAlias = Callable[[Any, Sequence[bytes]], Plan]
+type Rule = Callable[[Any, Sequence[bytes]], Plan]
 
 
 class _MustWaitError(Exception):
@@ -122,7 +122,7 @@ class TransactionCalls:
             return None
         try:
             return read(request).SerializeToString()
-        except (_MustWaitError, RegionError, TransactionError, StorageError, ForeignClusterError):
+        except _MustWaitError, RegionError, TransactionError, StorageError, ForeignClusterError:
             return None
 
     def start(self, name: str, request: Any) -> asyncio.Task[bytes]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.export.hdrlog import CombinedHdrLog, PerSeriesHdrLogs
     from ycsbpy.report.export.raw_latencies import RawLatencyWriter
 
-_Writer = TypeVar("_Writer", bound="CombinedHdrLog | PerSeriesHdrLogs | HistoryFile | RawLatencyWriter")
 
 _SLOW_OUTPUT_THRESHOLD_NS = 50_000_000
 
@@ -101,7 +100,9 @@ class MeasurementWriters:
         queue = self._raw.queue if self._raw is not None else None
         self.sinks = MeasurementSinks(queue, tuple(sinks), logs_read_modify_write_steps=settings.as_go_ycsb)
 
-    def _open_writer(self, make: Callable[[StreamedOutputFiles], _Writer]) -> _Writer:
+    def _open_writer[Writer: CombinedHdrLog | PerSeriesHdrLogs | HistoryFile | RawLatencyWriter](
+        self, make: Callable[[StreamedOutputFiles], Writer]
+    ) -> Writer:
         files = StreamedOutputFiles()
         writer = make(files)
         self._open_writers.append((writer.close, files))

@@ -159,7 +159,7 @@ def _has_foreign_content(path: str) -> bool:
     try:
         with open(_expand_home(path), "rb") as file:  # noqa: PTH123
             beginning = file.read(_CONTENT_DETECTION_BYTES)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return _existing_file_id(_expand_home(path)) is not None
     signs = (sign for suffix, sign in _OWN_CONTENT_BY_SUFFIX.items() if path.endswith(suffix))
     return bool(beginning) and not any(re.match(sign, beginning) for sign in signs)

@@ -243,7 +243,7 @@ class TableDropper:
                     await table.catalog.drop(table.name, self)
         except _KeyScanAborted as found:
             return found.count == len(first)
-        except (YcsbpyError, TimeoutError):
+        except YcsbpyError, TimeoutError:
             return not first
         return False
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.table import BenchmarkTable
 
-T = TypeVar("T")
 
 _RECORD_SPOT_CHECK_TIMEOUT_S = 10.0
 _MAX_LOST_RECORD_SEARCHES = 2
@@ -133,7 +132,7 @@ class PostLoadCheck:
                 break
         await checkpointer.save_lost_record_ranges(self._lost_records.ranges)
 
-    async def _run_verification_query(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
+    async def _run_verification_query[T](self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
         """Run a query that verifies the loaded data, and return its result.
 
         The query is retried after a database outage only if all inserts of the load succeeded.

@@ -87,7 +87,7 @@ class CreatedObjects:
                 tables_to_create=tuple(map(str, stored.get("planned_tables", ()))),
                 properties_for_resume={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
             )
-        except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
+        except AttributeError, KeyError, TypeError, ValueError, RecursionError:
             return None
 
     def serialize(self) -> str:

@@ -73,7 +73,7 @@ class DoNotDropListStore:
             stored = json.loads(text)
             DO_NOT_DROP_LIST_JSON_FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
             return {parse_database_object(each): ReasonNotToDrop[each["reason"]] for each in stored["objects"]}
-        except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
+        except AttributeError, KeyError, TypeError, ValueError, RecursionError:
             return {}
 
     async def write(self, entries: ObjectsKeptOnDrop) -> None:

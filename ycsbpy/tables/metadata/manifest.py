@@ -214,7 +214,7 @@ class Manifest:
                 parameters_affecting_ddl=None if stored.get("schema") is None else tuple(map(str, stored["schema"])),
                 is_ingested=stored.get("ingested") is True,
             )
-        except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
+        except AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError:
             return None
 
     def serialize(self) -> str:

@@ -65,7 +65,7 @@ class PossiblyLostRecords:
         """Parse the ranges of possibly lost records from a checkpoint. Older or corrupt checkpoints have none."""
         try:
             return cls(_parse_ranges(checkpoint.get("suspect", ())), _parse_ranges(checkpoint.get("stalls", ())))
-        except (TypeError, ValueError, OverflowError):
+        except TypeError, ValueError, OverflowError:
             return cls()
 
     def to_checkpoint(self) -> dict[str, list[list[int]]]:

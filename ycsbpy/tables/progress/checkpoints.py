@@ -92,7 +92,7 @@ def _parse_checkpoint(
                 and {*config.after_load_hook_names} - {*stored["after"]}
             ):
                 possible = [part._replace(next=min(part.next, part.end - 1)) for part in possible]  # rerun after_load
-    except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
+    except AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError:
         return None
     return next((part for part in possible if part.checkpoint_name(config, loaded_with) == name), None)
 

@@ -118,7 +118,7 @@ async def read_deleted_ranges(
         return DeletedRanges()
     try:
         recorded, unfinished = _parse_deleted_ranges(stored, table)
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return DeletedRanges()
     done = tuple(
         [

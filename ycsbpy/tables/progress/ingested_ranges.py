@@ -55,7 +55,7 @@ class IngestedRanges:
         try:
             ranges = tuple((int(start), int(end)) for start, end in stored["ranges"])
             found = cls(ranges, int(stored["records"]), bool(stored.get("suspect")))
-        except (KeyError, TypeError, ValueError, OverflowError):
+        except KeyError, TypeError, ValueError, OverflowError:
             return cls()
         return found if all(0 <= start < end <= _END_OF_POSITIONS for start, end in found.ranges) else cls()
 

@@ -171,7 +171,7 @@ def _pending_insert_ranges(pending: _FirstPendingInsert, workload: CoreWorkload,
     no_records: dict[str, Any] = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
     try:
         source = OperationSource(**(workload.settings.source_arguments() | no_records | pending.numbering._asdict()))
-    except (OverflowError, TypeError, ValueError):  # the entry is corrupt
+    except OverflowError, TypeError, ValueError:  # the entry is corrupt
         return []
     return source.records_written_by_inserts(min(pending.insert, end), min(pending.insert, end) + end - pending.record)
 

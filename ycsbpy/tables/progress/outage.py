@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.outages import outage_timeout_s_for_load, retry_delays_for_load
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS, database_error_name
@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.tables.table import BenchmarkTable
 
-T = TypeVar("T")
 
 _MAX_UNCLASSIFIED_ERROR_RETRIES = 2
 """The maximum number of retries after errors that are not known to be either transient or permanent."""
@@ -25,7 +24,7 @@ _INITIAL_RETRY_DELAY_S, _MAX_RETRY_DELAY_S = 0.1, 60.0
 _POLL_INTERVAL_S, _PROGRESS_MESSAGE_DELAY_S = 0.5, 5.0
 
 
-async def retry_after_outage(
+async def retry_after_outage[T](
     call: Callable[[], Awaitable[T]],
     table: BenchmarkTable,
     config: Config,

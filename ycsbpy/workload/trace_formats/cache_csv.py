@@ -10,7 +10,7 @@ import csv
 import re
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import MAX_KEY_BYTES, MAX_ROW_BYTES
 from ycsbpy.config.values import printable
@@ -62,7 +62,6 @@ _KIND_BY_COMMAND = {
 _WRITE_KINDS = (int(OpKind.INSERT), int(OpKind.UPDATE))
 _MAX_REQUESTS_PER_CSV_ROW = 1_000_000
 _MAX_PARSE_CACHE_ENTRIES, _MAX_CACHED_CELL_LENGTH = 4096, 32
-_Number = TypeVar("_Number")
 _KEY_PADDING_BYTE = b"."
 """The byte that pads a key to the key size given in the trace.
 
@@ -144,9 +143,9 @@ class CacheCsvFormat(LineFormat):
             lines.append(f"writes with an empty size store 0 bytes (from line {self._first_write_without_size})")
         return lines
 
-    def _column_parser(
-        self, index: int | None, parse: Callable[[str, str], _Number]
-    ) -> _MemoizingColumnParser[_Number]:
+    def _column_parser[Number](
+        self, index: int | None, parse: Callable[[str, str], Number]
+    ) -> _MemoizingColumnParser[Number]:
         if index is None:
             return _MemoizingColumnParser(-1, partial(parse, ""))
         return _MemoizingColumnParser(index, partial(parse, self._columns[index]))
@@ -168,16 +167,16 @@ class CacheCsvFormat(LineFormat):
         return at
 
 
-class _MemoizingColumnParser(dict[str, _Number]):
+class _MemoizingColumnParser[Number](dict[str, Number]):
     """A memoizing parser for one numeric CSV column: ``parser[text]`` returns the number. Caching pays because traces
     repeat their values."""
 
     __slots__ = ("_parse", "index")
 
-    def __init__(self, index: int, parse: Callable[[str], _Number]) -> None:
+    def __init__(self, index: int, parse: Callable[[str], Number]) -> None:
         self.index, self._parse = index, parse
 
-    def __missing__(self, cell: str) -> _Number:
+    def __missing__(self, cell: str) -> Number:
         number = self._parse(cell)
         if len(self) == _MAX_PARSE_CACHE_ENTRIES:
             self.clear()

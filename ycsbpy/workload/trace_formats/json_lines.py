@@ -128,7 +128,7 @@ def _parse_number(members: dict[str, Any], name: str, minimum: float, maximum: f
         return None
     try:
         number = float(value) if type(value) in (float, int, str) else math.nan
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         number = math.nan
     if not minimum <= number <= maximum:
         raise field_error(members, name, expected)
@@ -157,7 +157,7 @@ def _parse_field_values_to_write(members: dict[str, Any], is_legacy_latin1: bool
         return None
     try:
         names, texts = "".join(values), "".join(values.values())
-    except (TypeError, AttributeError):  # no object, or something in it is no text
+    except TypeError, AttributeError:  # no object, or something in it is no text
         raise field_error(members, "values", _VALUES_SYNTAX_HINT) from None
     if not names.isprintable():
         raise field_error(members, "values", _VALUES_SYNTAX_HINT)

@@ -204,7 +204,7 @@ class TraceStream:
         """Close the file."""
         self._requests.close()
 
-    def _repeat_trace_forever(self) -> Generator[TraceRequest, None, None]:
+    def _repeat_trace_forever(self) -> Generator[TraceRequest]:
         while True:
             with closing(TraceReader(self._paths, self._table)) as reader:
                 requests = iter(reader)

@@ -85,7 +85,7 @@ def alterations(summary):
 def has_column(server, table, name):
     try:
         server.sql(f"SELECT count({name}) FROM {table}")
-    except (ProgramError, sqlite3.OperationalError):
+    except ProgramError, sqlite3.OperationalError:
         return False
     return True
 

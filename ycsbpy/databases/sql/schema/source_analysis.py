@@ -68,6 +68,7 @@ async def find_objects_named_in_ddl(texts: Sequence[str], objects: SchemaObjectM
                 _matches_name_template,
                 (action.name, action.table, action.schema),
                 (found.name, found.table, found.schema),
+                strict=True,
             )
         )
 

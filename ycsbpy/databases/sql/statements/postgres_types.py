@@ -15,7 +15,7 @@ This module does no I/O. Its generators yield a ``TypeLookupRequest``, and the c
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.sql.statements.values import ValueKind, array_literal, json_text
 
@@ -23,8 +23,7 @@ if TYPE_CHECKING:
     from asyncio import Future
     from collections.abc import Collection, Generator, Iterable, Iterator, Sequence
 
-    ResultT = TypeVar("ResultT")
-    LookupGenerator = Generator["TypeLookupRequest", Sequence[tuple[int, ...]] | str, ResultT]
+    type LookupGenerator[ResultT] = Generator[TypeLookupRequest, Sequence[tuple[int, ...]] | str, ResultT]
     """A generator that yields requests, and receives either rows or the error code of a rejected statement."""
 
 # PostgreSQL type OIDs
@@ -255,7 +254,7 @@ class _TypeResolver:
             _FALLBACK_OID_BY_VALUE_KIND | {ValueKind.TEXT: _TEXT_OID, ValueKind.NULL: _TEXT_OID},
         ):
             for others in (first_choices, inferred):
-                yield tuple(map(own_types.get, kinds, others))
+                yield tuple(map(own_types.get, kinds, others, strict=True))
         yield (_UNSPECIFIED_OID,) * len(kinds)
 
     def _infer_lossless_parameter_types(self, current_types: _DescribeResult) -> LookupGenerator[dict[int, int]]:

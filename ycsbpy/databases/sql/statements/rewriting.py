@@ -83,7 +83,7 @@ class StatementRewriter:
         """Whether the last rewrite is provisional, because a datetime's time zone conversion depends on its column's
         type. The connection must then run ``fetch_column_types`` and call ``rewrite_for_values`` again."""
 
-    def fetch_column_types(self) -> Generator[Any, Any, None]:
+    def fetch_column_types(self) -> Generator[Any, Any]:
         self._utc_placeholders = yield from find_datetime_placeholders(self._text)
         self._variants.clear()
         self.needs_column_types = False

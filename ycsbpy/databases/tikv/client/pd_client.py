@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import threading
-from typing import TYPE_CHECKING, Any, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 import grpc
 from google.protobuf.message import DecodeError, Message
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
 
-ResponseT = TypeVar("ResponseT", bound="Message | UnparsedResponse")
 
 CHANNEL_OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -121,7 +120,7 @@ class PdClient:
         for channel in channels:
             channel.close()
 
-    def call(
+    def call[ResponseT: Message | UnparsedResponse](
         self,
         calls: InFlightPdCalls,
         method: str,
@@ -187,7 +186,7 @@ class PdClient:
         with self._lock:
             self._leader = ""
 
-    def _call_unary_rpc(
+    def _call_unary_rpc[ResponseT: Message | UnparsedResponse](
         self,
         calls: InFlightPdCalls,
         address: str,

@@ -371,6 +371,6 @@ def accepts_connections(address: str) -> bool:
     host, _, port = address.rpartition(":")
     try:
         socket.create_connection((host.strip("[]"), int(port)), _PROBE_TIMEOUT_S).close()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     return True

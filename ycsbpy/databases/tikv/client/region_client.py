@@ -15,7 +15,7 @@ import random
 from collections import deque
 from contextlib import suppress
 from itertools import chain
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import grpc
 from google.protobuf.message import Message
@@ -39,7 +39,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.client.keyspace import KeyCodec
     from ycsbpy.databases.tikv.client.pd_directory import PdDirectory, RegionRoute
 
-ResponseT = TypeVar("ResponseT", bound=Message)
 
 MAX_SCAN_ROWS = 10_240
 """The maximum number of rows in one scan request. For a transactional scan, a store preallocates memory for all rows,
@@ -85,7 +84,7 @@ class KeysSpanRegionsError(Exception):
         self.end = end
 
 
-class StoreRpc(Generic[ResponseT]):
+class StoreRpc[ResponseT: Message]:
     """One RPC to a TiKV store, and the errors of the attempts to send it.
 
     - ``request``: a function that builds the message. Each attempt adds the current Region context.
@@ -217,11 +216,11 @@ class RegionClient:
             filled += more
         await run_groups(*groups)
 
-    async def run(self, call: StoreRpc[ResponseT], key: bytes, deadline: float) -> ResponseT:
+    async def run[ResponseT: Message](self, call: StoreRpc[ResponseT], key: bytes, deadline: float) -> ResponseT:
         response, _ = await self.fetch_response_and_region(call, key, deadline)
         return response
 
-    async def run_scan(
+    async def run_scan[ResponseT: Message](
         self, call: StoreRpc[ResponseT], start: bytes, end: bytes, deadline: float, *, reverse: bool
     ) -> tuple[ResponseT, tuple[bytes, bytes]]:
         """Scan the first Region of a range, or the last with ``reverse``. Return the response and the remaining
@@ -234,7 +233,7 @@ class RegionClient:
         response, region = await self.fetch_response_and_region(call, near, deadline)
         return response, (start, region.start)
 
-    async def fetch_response_and_region(
+    async def fetch_response_and_region[ResponseT: Message](
         self, call: StoreRpc[ResponseT], key: bytes, deadline: float
     ) -> tuple[ResponseT, RegionRoute]:
         """Send a call with retries. Return the response and the Region that served it."""
@@ -283,7 +282,7 @@ class RegionClient:
             await asyncio.sleep(wait)
             pause = min(2 * pause, _MAX_BACKOFF_S)
 
-    async def _send_once(
+    async def _send_once[ResponseT: Message](
         self, call: StoreRpc[ResponseT], key: bytes, region: RegionRoute, seconds: float
     ) -> ResponseT | Failure:
         peer_id, store_id, role = region.leader

@@ -6,14 +6,14 @@ import os
 from collections import Counter
 from dataclasses import dataclass
 from itertools import groupby
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from ycsbpy.measure.diagnosis import KeyMap
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-KeySample: TypeAlias = tuple[bytes, int, int]
+type KeySample = tuple[bytes, int, int]
 """A sampled request: its key, Region ID and store ID."""
 
 _KEY_RANGE_COUNT, _MAX_COLUMNS, _MAX_SAMPLES = 24, 96, 512

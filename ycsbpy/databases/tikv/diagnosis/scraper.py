@@ -105,7 +105,7 @@ def fetch_status_page(address: str, path: str, tls: TlsFiles | None, timeout_s: 
     """Fetch a page from a node's HTTP status port. Return an empty string on failure."""
     try:
         return b"".join(_create_status_port_client(address, tls, timeout_s).get(path)).decode(errors="replace")
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
 
 
@@ -244,7 +244,7 @@ class Scraper:
                     self._replicas = self._replicas or wanted_voters(PdHttp(endpoints, HTTP_TIMEOUT_S, tls))
             except ClusterError as error:
                 self._problem = str(error)
-            except (KeyError, TypeError, ValueError, AttributeError):
+            except KeyError, TypeError, ValueError, AttributeError:
                 self._problem = "PD's list of stores is invalid"
             if is_last:
                 return

@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TypeVar
 
-_Value = TypeVar("_Value")
-
-
-class DownsampledList(list[_Value]):
+class DownsampledList[Value](list[Value]):
     """A time series that stays within ``max_length`` values by lowering its resolution.
 
     When the list gets too long, every second value is removed, and new values are kept half as often as before. The
@@ -21,7 +17,7 @@ class DownsampledList(list[_Value]):
         self._stride = 1
         """The sampling stride: only every n-th value is kept."""
 
-    def add(self, value: _Value) -> None:
+    def add(self, value: Value) -> None:
         """Append a value, and halve the resolution if the list has become too long."""
         if (self._added_count - 1) % self._stride:
             self.pop()

@@ -10,9 +10,7 @@ import zlib
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import Any, NamedTuple, TypeVar
-
-ItemT = TypeVar("ItemT")
+from typing import Any, NamedTuple
 
 
 class CompressedSequenceChunk(NamedTuple):
@@ -35,7 +33,7 @@ def _decompress(page: CompressedSequenceChunk) -> Any:
 
 
 @dataclass(frozen=True)
-class CompressedSequence(Sequence[ItemT]):
+class CompressedSequence[ItemT](Sequence[ItemT]):
     """A read-only sequence that is stored as compressed pages, and builds each item on access."""
 
     pages: tuple[CompressedSequenceChunk, ...] = field(repr=False)

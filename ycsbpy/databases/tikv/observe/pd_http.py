@@ -12,7 +12,7 @@ from base64 import b64decode, b64encode
 from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.webclient import http_request
@@ -27,8 +27,6 @@ TIMEOUT_S = 5.0
 MIN_SERVER_ERROR_STATUS = 500
 """The lowest HTTP status that means a server error. After such an error, a GET is retried on another PD member, because
 the failing member may be cut off from PD's leader."""
-T = TypeVar("T")
-FallbackT = TypeVar("FallbackT")
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +63,7 @@ class StoreView:
         return any(key.lower() == "engine" and value.startswith("tiflash") for key, value in self.labels.items())
 
 
-def answer_or(ask: Callable[[], T], otherwise: FallbackT) -> T | FallbackT:
+def answer_or[T, FallbackT](ask: Callable[[], T], otherwise: FallbackT) -> T | FallbackT:
     """Return the result of the PD request ``ask()``, or the default ``otherwise`` if it raises ``ClusterError``.
 
     Use this where failures are expected. For example, PD rejects requests until the first store has joined.
@@ -105,7 +103,7 @@ class PdHttp:
         try:
             pairs = [(each["key"], each.get("value", "")) for each in response.get("kvs", ())]
             return {b64decode(key).decode(): b64decode(value).decode() for key, value in pairs}
-        except (AttributeError, KeyError, TypeError, ValueError):
+        except AttributeError, KeyError, TypeError, ValueError:
             raise ClusterError("PD sent an unexpected response: /v3/kv/range") from None
 
     def healthy(self) -> bool:

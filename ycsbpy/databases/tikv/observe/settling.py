@@ -224,7 +224,7 @@ class SettlingWatcher(NullObserver):
                 self._update(listing)
         except ClusterError as error:
             problem = str(error)
-        except (AttributeError, KeyError, TypeError, ValueError):
+        except AttributeError, KeyError, TypeError, ValueError:
             problem = "PD sent an unexpected response"
         if problem and (change := self._current) is not None:
             change.quiet_from_s = self._now_s()

@@ -170,7 +170,7 @@ class ControlServer:
         try:
             request = json.loads(text)
             command = request.pop("do")
-        except (ValueError, KeyError, AttributeError, TypeError):
+        except ValueError, KeyError, AttributeError, TypeError:
             send({"error": "invalid command: expected a JSON object with 'do'", "exit_code": UsageError.exit_code})
             return
         try:

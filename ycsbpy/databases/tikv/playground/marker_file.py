@@ -39,7 +39,7 @@ def read_data_dir_topology(folder: Path) -> Topology | None:
         reason = error.strerror
     except ValueError as error:
         reason = str(error)
-    except (KeyError, TypeError, AttributeError):
+    except KeyError, TypeError, AttributeError:
         reason = "it does not describe a playground"
     raise ClusterError(f"{folder / TOPOLOGY_FILE_NAME} cannot be used: {reason}") from None
 

@@ -42,7 +42,7 @@ def is_port_free(host: str, port: int) -> bool:
     """Return whether this process could listen on the port now."""
     try:
         socket.create_server((host, port)).close()
-    except (OSError, OverflowError):
+    except OSError, OverflowError:
         return False
     return True
 

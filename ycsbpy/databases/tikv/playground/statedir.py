@@ -88,7 +88,7 @@ def read_json(path: Path) -> Any:
     """Read a JSON file. Return ``None`` if the file is missing or invalid."""
     try:
         return json.loads(path.read_text())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.errors import ClusterError
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.client.lock_resolver import LockResolution
     from ycsbpy.databases.tikv.txn.client import TxnClient
 
-ResultT = TypeVar("ResultT")
 _PHASE_ENDED_MESSAGE = "the phase has ended"
 
 
@@ -57,7 +56,7 @@ class LockResolverThread:
             loop.call_soon_threadsafe(closing.set)
         thread.join()
 
-    def _submit(
+    def _submit[ResultT](
         self, request: Callable[[TxnClient, float], Coroutine[Any, Any, ResultT]], seconds: float
     ) -> Future[ResultT]:
         with self._lock:

@@ -325,7 +325,7 @@ class TiupBackend:
     def _post_command(self, body: dict[str, Any]) -> str:
         try:
             port = int((self._folder / "port").read_text())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             raise ClusterError(f"TiUP's playground {self._tag} does not respond: its port is unknown") from None
         try:
             with http_request(f"127.0.0.1:{port}", "/command", COMMAND_TIMEOUT_S, method="POST", body=body) as response:
