@@ -6,6 +6,7 @@ import inspect
 import re
 import sys
 import traceback
+from annotationlib import Format
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -53,13 +54,20 @@ def hint_if_not_utf8(error: BaseException) -> str:
     return "; save the file as UTF-8" if isinstance(error, SyntaxError) and "utf-8" in error.msg.lower() else ""
 
 
+def signature_of(function: Callable[..., object], *, follow_wrapped: bool = True) -> inspect.Signature:
+    """Return the arguments of a user's function or class, also if its annotations name what is not imported."""
+    return inspect.signature(  # noqa: TID251
+        function, follow_wrapped=follow_wrapped, annotation_format=Format.FORWARDREF
+    )
+
+
 def call_from_config[PluginT](plugin: type[PluginT], base: type, **arguments: object) -> PluginT:
     """Create a driver or a workload. Raises ``UsageError`` if its ``from_config`` is declared wrongly."""
     declared = inspect.getattr_static(plugin, "from_config")
     create: Callable[..., PluginT] = plugin.from_config  # type: ignore[attr-defined]
     usage = f"write @classmethod above def from_config(cls, {', '.join(arguments)})"
     if inspect.isfunction(function := getattr(declared, "__func__", declared)):
-        signature = inspect.signature(create, follow_wrapped=False)
+        signature = signature_of(create, follow_wrapped=False)
         if inspect.iscoroutinefunction(function):
             raise UsageError(f"{location_of(function)}: from_config only reads settings, so it is not async; {usage}")
         if function is declared and next(iter(signature.parameters), "") in ("cls", "self"):

@@ -39,6 +39,7 @@ import inspect
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, ClassVar
 
+from ycsbpy.config.user_code import signature_of
 from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
@@ -102,7 +103,7 @@ class DriverBase(ABC):
         By default, the class is called without arguments.
         """
         try:
-            inspect.signature(cls).bind()
+            signature_of(cls).bind()
         except TypeError as error:
             raise UsageError(f"{cls.__name__}(): {error}; pass it in a class method from_config(config)") from None
         return cls()

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Literal, cast, overload
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.properties import find_property
 from ycsbpy.config.property_class import Property
+from ycsbpy.config.user_code import signature_of
 from ycsbpy.config.values import Kind, format_value
 from ycsbpy.drivers.access import ISOLATION_LEVELS
 from ycsbpy.errors import UsageError
@@ -578,7 +579,7 @@ def _inspect_user_function(
     if not callable(function):
         raise UsageError(f"{function!r:.40} is not a function; name the decorator's arguments, as in weight=20")
     name = name or str(getattr(function, "__name__", ""))
-    arguments = tuple(inspect.signature(function).parameters.values())
+    arguments = tuple(signature_of(function).parameters.values())
     if not inspect.iscoroutinefunction(function) or len(arguments) < len(positional):
         raise UsageError(f"write async def {name}({', '.join(positional)})")
     named = (one for one in arguments[len(positional) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
@@ -617,7 +618,7 @@ def _parse_record_count(count: RecordCountOrCallback | None, name: str) -> int |
 def _wrap_parameter_callback(name: str, function: Callable[..., object]) -> RegisteredFunction:
     """Store a user's callback together with its argument names. The names select the settings to pass: ``lambda
     warehouses: …`` will receive the setting ``warehouses``."""
-    arguments = inspect.signature(function).parameters.values()
+    arguments = signature_of(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
     return RegisteredFunction(name, cast("AsyncUserFunction", function), tuple(named))
 

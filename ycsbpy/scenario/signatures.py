@@ -6,14 +6,16 @@ receive the random generator as ``price``.
 
 from __future__ import annotations
 
-import inspect
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import find_property
+from ycsbpy.config.user_code import signature_of
 from ycsbpy.errors import UsageError
 from ycsbpy.scenario.script import source_location_of
 
 if TYPE_CHECKING:
+    import inspect
+
     from ycsbpy.scenario.definition import RegisteredFunction, Scenario
 
 _POSITIONAL_ARGUMENTS = ("db", "draw")
@@ -31,7 +33,7 @@ def check_signature(step: RegisteredFunction, scenario: Scenario) -> None:
     """
     takes_draw = step in scenario.operations.values() or step in scenario.load_steps
     roles = _POSITIONAL_ARGUMENTS if takes_draw else _POSITIONAL_ARGUMENTS[:1]
-    arguments = list(inspect.signature(step.function).parameters.values())
+    arguments = list(signature_of(step.function).parameters.values())
     if any(argument.kind is argument.VAR_POSITIONAL for argument in arguments[:1]):
         return
     for role, argument in zip(roles, arguments, strict=False):

@@ -8,9 +8,9 @@ workloads can use them just as the built-in ones do.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from inspect import signature
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.user_code import signature_of
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES
 
@@ -111,7 +111,7 @@ class Workload(ABC):
         """Create the workload from properties. By default the class is called without arguments. Raises ``UsageError``
         if the properties are invalid."""
         try:
-            signature(cls).bind()
+            signature_of(cls).bind()
         except TypeError as error:
             raise UsageError(f"workload: {cls.__name__} needs arguments ({error}); define from_config") from error
         return cls()

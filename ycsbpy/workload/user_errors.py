@@ -6,7 +6,7 @@ import inspect
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.user_code import format_error_with_location, location_of
+from ycsbpy.config.user_code import format_error_with_location, location_of, signature_of
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.workload.base import Workload
 
@@ -28,7 +28,7 @@ def check_draw_method(workload_class: type[Workload]) -> None:
         raise UsageError(f"{location_of(draw)}: draw only describes an operation, so it is not async; {usage}")
     if inspect.isfunction(draw):
         try:
-            inspect.signature(draw, follow_wrapped=False).bind("self", "phase", "number")
+            signature_of(draw, follow_wrapped=False).bind("self", "phase", "number")
         except TypeError:
             raise UsageError(f"{location_of(draw)}: draw has the wrong arguments; {usage}") from None
 
