@@ -4,7 +4,7 @@
 
 The generated modules are in the repository and in the wheel, so that a user needs no protoc. They have to come from one
 version of it: generated code runs on protobuf of its own version and later ones, never on an older one, and
-``protobuf>=6.31.1`` is what the package asks for. Hence the pin on grpcio-tools, which is only needed here.
+``protobuf>=7.35.1`` is what the package asks for. Hence the pin on grpcio-tools, which is only needed here.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from importlib import metadata
 from pathlib import Path
 
 GRPCIO_TOOLS = "1.86"
-"""The version of grpcio-tools whose protoc makes code for protobuf 6.31.1."""
+"""The version of grpcio-tools whose protoc makes code for protobuf 7.35.1."""
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent

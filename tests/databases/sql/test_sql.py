@@ -84,7 +84,7 @@ def test_a_missing_library_is_one_line_with_the_command(monkeypatch):
     result = load("tidb")
     (line,) = result.stderr.splitlines()
     assert (result.exit_code, line.partition(";")[0]) == (1, "ycsbpy: tidb needs asyncmy")
-    assert line.endswith(" 'asyncmy>=0.3' 'cryptography>=42'")
+    assert line.endswith(" 'asyncmy>=0.3' 'cryptography>=51.0'")
 
 
 @pytest.mark.parametrize(

@@ -23,7 +23,7 @@ MONGODB = DatabaseRegistryEntry(
     driver="ycsbpy.databases.mongodb.driver:MongoDriver",
     database="ycsbpy.databases.mongodb.database:MongoDatabase",
     required_client_libraries=("pymongo",),
-    pip_requirements=("pymongo>=4.13", "scramp>=1.4.5"),
+    pip_requirements=("pymongo>=4.21", "scramp>=1.5"),
     url_syntax=UrlSyntax(
         schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", parse_url=_properties_from_url
     ),

@@ -35,7 +35,7 @@ MYSQL = DatabaseRegistryEntry(
     driver="ycsbpy.databases.mysql.driver:MysqlDriver",
     database="ycsbpy.databases.tidb.database:TidbDatabase",
     required_client_libraries=("asyncmy", "cryptography"),
-    pip_requirements=("asyncmy>=0.3", "cryptography>=42"),
+    pip_requirements=("asyncmy>=0.3", "cryptography>=51.0"),
     url_syntax=UrlSyntax(
         schemes=("mysql", "tidb"),
         example="mysql://USER@HOST/DATABASE",

@@ -37,7 +37,7 @@ POSTGRESQL = DatabaseRegistryEntry(
     driver="ycsbpy.databases.postgres.driver:PostgresDriver",
     database="ycsbpy.databases.postgres.database:PostgresDatabase",
     required_client_libraries=("asyncpg",),
-    pip_requirements=("asyncpg>=0.32", "scramp>=1.4.5", "asn1crypto>=1.5.1"),
+    pip_requirements=("asyncpg>=0.32", "scramp>=1.5", "asn1crypto>=1.5.1"),
     url_syntax=UrlSyntax(
         schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", parse_url=_read_postgresql_url
     ),

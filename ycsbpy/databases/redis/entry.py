@@ -24,7 +24,7 @@ REDIS = DatabaseRegistryEntry(
     driver="ycsbpy.databases.redis.driver:RedisDriver",
     database="ycsbpy.databases.redis.database:RedisDatabase",
     required_client_libraries=("hiredis",),
-    pip_requirements=("hiredis>=3.0",),
+    pip_requirements=("hiredis>=3.5",),
     url_syntax=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", parse_url=_properties_from_url),
     names_in_other_tools=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
     connection_settings=("pool_size", r"\w*timeout"),
