@@ -43,7 +43,7 @@ def test_a_missing_compiler_is_reported_in_one_sentence() -> None:
     ran = subprocess.run(command, cwd=ROOT, env={"PATH": ""}, capture_output=True, text=True, check=False)
     assert ran.returncode == 1
     assert ran.stdout == ""
-    assert re.fullmatch(r"ycsbpy has to be compiled here: install a C\+\+20 compiler .*\.\n", ran.stderr)
+    assert re.fullmatch(r"ycsbpy has to be compiled here: install a C\+\+23 compiler .*\.\n", ran.stderr)
 
 
 @CHECKOUT

@@ -172,4 +172,4 @@ def test_a_missing_generator_is_one_line(capsys: pytest.CaptureFixture[str], mon
     monkeypatch.setattr(metadata, "version", lambda _name: "1.2.3")
     monkeypatch.setitem(__import__("sys").modules, "grpc_tools", type("Tools", (), {"protoc": None}))
     assert generate.main(["--check"]) == 1
-    assert capsys.readouterr().err == "error: grpcio-tools is 1.2.3, the generated code is of 1.74.*\n"
+    assert capsys.readouterr().err == "error: grpcio-tools is 1.2.3, the generated code is of 1.86.*\n"
