@@ -118,8 +118,10 @@ def table(stores):
 
 
 def start_operator(cluster, **operator):
-    with suppress(urllib.error.HTTPError):  # the Region has another one
+    try:
         pd_post(cluster.pd_address, "/operators", **operator)
+    except urllib.error.HTTPError as refusal:  # the Region has another one
+        refusal.close()
 
 
 def change_epoch(table, target, **operator):

@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
+import urllib.error
 import urllib.parse
 import urllib.request
 from contextlib import ExitStack
@@ -178,6 +179,9 @@ def test_prometheus_itself_scrapes_the_playground(playground: Playground, tmp_pa
             given = urllib.parse.urlencode({"query": expr})
             try:
                 found: list[dict[str, Any]] = fetch(f"http://127.0.0.1:{port}/api/v1/query?{given}")["data"]["result"]
+            except urllib.error.HTTPError as not_ready:
+                not_ready.close()
+                return []
             except OSError:
                 return []
             return found
