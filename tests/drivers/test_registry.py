@@ -7,6 +7,7 @@ import importlib.metadata
 import sys
 import types
 from importlib.metadata import EntryPoint
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -178,6 +179,19 @@ def test_auto_says_why_it_passed_one_over() -> None:
         "tikv.driver: the native engine is not built; reinstall ycsbpy; "
         "driver \"tikv-client\" of ycsbpy cannot be imported: No module named 'tikv_client'"
     )
+
+
+@pytest.mark.usefixtures("without_engine")
+@pytest.mark.parametrize(("version", "chosen"), [("0.0.3", "python"), ("0.0.4", "tikv-client")])
+def test_an_old_tikv_client_is_passed_over(monkeypatch, version, chosen):
+    monkeypatch.setattr(importlib.metadata, "version", lambda _package: version)
+    library = SimpleNamespace(RawClient=None, TransactionClient=None)
+    monkeypatch.setitem(sys.modules, "tikv_client.asynchronous", library)
+    driver = "ycsbpy.databases.tikv.rust_driver"
+    monkeypatch.setattr(driver, None, raising=False)
+    monkeypatch.setitem(sys.modules, driver, None)  # other tests must not get a driver with this library
+    del sys.modules[driver]
+    assert choose_driver("tikv", make_config()).name == chosen
 
 
 def test_auto_takes_the_one_that_can_do_what_is_asked(certificates: Path, monkeypatch: pytest.MonkeyPatch) -> None:

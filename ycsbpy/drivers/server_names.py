@@ -47,13 +47,14 @@ def missing_packages_message(name: str) -> str:
     """Return an error message if a package in the named driver's pip extra is missing or too old, otherwise an empty
     string."""
     server = SERVER_DRIVERS[name]
-    lacking = [requirement for requirement in server.pip_requirements if not _is_installed(requirement)]
+    lacking = [requirement for requirement in server.pip_requirements if not meets_requirement(requirement)]
     if not lacking:
         return ""
     return f"{name} needs {' and '.join(lacking)}; {server.install_hint()}"
 
 
-def _is_installed(requirement: str) -> bool:
+def meets_requirement(requirement: str) -> bool:
+    """Return whether the installed packages meet a requirement of the form ``NAME>=VERSION``."""
     from importlib import metadata
 
     package, _, oldest = requirement.partition(">=")

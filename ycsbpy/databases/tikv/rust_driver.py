@@ -2,7 +2,7 @@
 
 The library has these limitations:
 
-- Its wheels support only CPython 3.11.
+- It has no wheels for our versions of Python, so users must build it.
 - It lacks TLS, API V2, TTLs, compare-and-swap, reverse scans, request batching, and one-phase and async commit.
 - It copies keys and values byte by byte, at about 20 ns per byte, while holding the GIL.
 - It always fetches a timestamp before a transactional read.
@@ -63,6 +63,7 @@ from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.library_access import RawKeyValueApi, TxnKeyValueApi
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
 from ycsbpy.drivers.access import CONFLICT_ERRORS, WRITE_CONFLICT, KeyValueApi, Pair
+from ycsbpy.drivers.server_names import meets_requirement
 from ycsbpy.drivers.write_overlay import UncommittedWrites
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome
@@ -136,6 +137,8 @@ class TikvClientDriver(TikvDriver):
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
         """Return an error message for each setting that tikv-client does not support, by property name."""
         refused = dict(super().refusals(settings))
+        if not meets_requirement("tikv-client>=0.0.4"):  # pip chooses 0.0.3, whose failures we would misjudge
+            refused["tikv.driver"] = "tikv-client is older than 0.0.4; build that version, or write tikv.driver=native"
         if settings.apiversion == "V2":  # clusters with V1TTL accept requests of V1
             refused["tikv.apiversion"] = "tikv-client supports only V1 and V1TTL; write tikv.driver=python"
         if settings.ca is not None:
