@@ -129,18 +129,19 @@ class MiniCluster:
     async def __aenter__(self) -> Self:
         starting = asyncio.ensure_future(asyncio.to_thread(self.start))
         try:
-            await asyncio.shield(starting)
+            await asyncio.wait([starting])
         except asyncio.CancelledError:
             # The thread cannot be cancelled, so wait for it and then stop what it started.
             await asyncio.gather(starting, return_exceptions=True)
             await asyncio.to_thread(self.stop)
             raise
+        starting.result()
         return self
 
     async def __aexit__(
         self, _kind: type[BaseException] | None, _value: BaseException | None, _trace: TracebackType | None
     ) -> None:
-        await asyncio.shield(asyncio.to_thread(self.stop))
+        await asyncio.shield(asyncio.to_thread(self.stop))  # noqa: TID251  nobody else would report an error
 
     # ---- start and stop ----
 

@@ -31,7 +31,8 @@ async def run_in_thread_until_done[ResultT](
     """
     running = asyncio.get_running_loop().run_in_executor(None, call)
     try:
-        return await asyncio.shield(running)
+        await asyncio.wait([running])
+        return running.result()
     except asyncio.CancelledError:
         cancel()
         while not running.done():

@@ -97,8 +97,10 @@ class KeyValueTable:
             return bool(self._quoted_name)
         if self._create_task is None or self._create_task.done():
             self._create_task = asyncio.create_task(self.create())
+        creating = self._create_task
+        await asyncio.wait([creating])
         try:
-            await asyncio.shield(self._create_task)
+            creating.result()
         except ClusterError as error:
             raise AccessError(Outcome.FAILED, "no_such_table", f"the table cannot be created: {error}") from None
         return True

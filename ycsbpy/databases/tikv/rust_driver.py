@@ -198,8 +198,13 @@ class TikvClientDriver(TikvDriver):
     async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> _Transaction:
         client = self.next_client()
         beginning = asyncio.ensure_future(client.begin(pessimistic=is_pessimistic))
+
+        async def begun() -> Any:
+            await asyncio.wait([beginning])
+            return beginning.result()
+
         try:
-            transaction = await self.answer(asyncio.shield(beginning), deadline)
+            transaction = await self.answer(begun(), deadline)
         except BaseException:
             beginning.add_done_callback(_roll_back_abandoned_txn)
             raise

@@ -91,7 +91,7 @@ class StoreService:
         return call
 
     async def _run_transactional(self, name: str, request: Any) -> bytes:
-        return await asyncio.shield(self._transactions.start(name, request))
+        return await asyncio.shield(self._transactions.start(name, request))  # noqa: TID251  it returns its errors
 
     async def _get_health_feedback(self, _data: bytes, _context: Context) -> bytes:
         feedback = kvrpcpb.HealthFeedback.FromString(self._health.now())

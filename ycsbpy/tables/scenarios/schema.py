@@ -148,7 +148,8 @@ async def _stop_between_statements(work: Awaitable[None], guard: DestructiveStat
     """Await a hook. If this is cancelled, let the hook's current statement end first, so that its outcome is known."""
     task = asyncio.ensure_future(work)
     try:
-        await asyncio.shield(task)
+        await asyncio.wait([task])
+        task.result()
     except asyncio.CancelledError:
         guard.is_stopping = True
         with suppress(YcsbpyError, TimeoutError):
