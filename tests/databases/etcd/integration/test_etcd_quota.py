@@ -31,7 +31,8 @@ def test_a_load_that_cannot_fit_is_refused(etcd, tmp_path):
     with pytest.raises(UsageError, match="rejects all writes at 16 MiB"):
         ycsbpy.load(database="etcd", properties=etcd.properties, recordcount=9000)
     assert etcd.cli("get", "", "--prefix", "--keys-only") == ""
-    invoke(etcd, "load", recordcount=5000, **BATCHES)
+    # At full speed, so small a quota can be within three polls, and then the watch stops the load.
+    invoke(etcd, "load --target 1000", recordcount=5000, **BATCHES)
     invoke(etcd, "load", 2, recordcount=5000, table="second")
     forced = invoke(etcd, "load --force --target 10 --duration 0.1", 1, recordcount=5000, table="second")
     assert "Check overridden" in forced.stderr
