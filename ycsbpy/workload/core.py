@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.workload.explain import WorkloadEstimates
 
 _LOAD, _INSERT, _OK = Phase.LOAD, OpKind.INSERT, Outcome.OK
-"""Enum members cached for the hot path, because CPython 3.11 calls a function for each lookup."""
+"""Enum members cached for the hot path."""
 _WRITER_ID_BITS = 32
 _READ_ABSENT_KIND_NAME = "READ_ABSENT"
 _PYTHON_ONLY_WORKLOAD_METHODS = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")

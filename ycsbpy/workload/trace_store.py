@@ -204,8 +204,7 @@ class DiskBackedList:
 
 
 class _TemporaryDatabase:
-    """A thread-safe temporary SQLite database. Write placeholders as ``?``, because early CPython 3.12 releases warn
-    about numbered ones such as ``?1``."""
+    """A thread-safe temporary SQLite database."""
 
     def __init__(self, path: str = "") -> None:
         self._database = sqlite3.connect(path, check_same_thread=False)
