@@ -131,9 +131,7 @@ def check_compiler() -> bool:
         "xcode-select": "xcode-select --install",
     }
     install = next((f" ('{command}')" for tool, command in packages.items() if shutil.which(tool)), "")
-    sys.exit(
-        f"ycsbpy has to be compiled here: install a C++23 compiler, such as GCC 16, and Python's headers{install}."
-    )
+    sys.exit(f"ycsbpy has to be compiled here: install a C++23 compiler (GCC 16) and Python's headers{install}.")
 
 
 def has_zlib() -> bool:

@@ -22,6 +22,7 @@ def test_a_server_knows_its_extra(server):
 def test_all_has_each_extra_for_users():
     (requirement,) = EXTRAS["all"]
     for_users = {name for name, packages in EXTRAS.items() if packages} - {"all", "test", "check", "docs"}
+    for_users.remove("tikv-client")  # pip finds no build of it, so it would fail to install `all`
     assert set(requirement.removeprefix("ycsbpy[").removesuffix("]").split(",")) == for_users
 
 
