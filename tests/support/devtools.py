@@ -113,4 +113,4 @@ async def opened(address: str, *, width: int = 1200, height: int = 900) -> Async
                 yield tab
         finally:
             running.terminate()
-            await running.wait()
+            await running.communicate()  # its children may keep the pipe open a little longer

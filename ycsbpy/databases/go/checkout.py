@@ -177,7 +177,7 @@ class _Builder:
                 if process.returncode is None:
                     with suppress(ProcessLookupError):
                         os.killpg(process.pid, signal.SIGKILL)
-                    await process.wait()
+                    await process.communicate()  # unlike wait(), this closes the pipe too
             if process.returncode:
                 errors.seek(0)
                 raise DriverError(f"{self._checkout} cannot be built: {_find_cause(errors)}; all messages are in {log}")
