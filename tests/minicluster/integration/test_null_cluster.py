@@ -118,7 +118,8 @@ def test_an_invalid_message_ends_the_stream(store: grpc.Channel) -> None:
 
 @pytest.mark.parametrize("driver", ["native", "tikv-client", "python"])
 def test_our_drivers_work_on_it_and_it_counts(cluster: NullCluster, driver: str) -> None:
-    pytest.importorskip("tikv_client" if driver == "tikv-client" else "ycsbpy")
+    if driver == "tikv-client":
+        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
     before = cluster.counts()
     properties: dict[str, Any] = {"tikv.pd": cluster.endpoint, "tikv.driver": driver, "threadcount": 8}
     properties |= {"fieldcount": 2, "fieldlength": 4, "recordcount": 300}
