@@ -40,6 +40,7 @@ from typing import Any
 
 SUPERVISOR_ID_ENV_VAR = "YCSBPY_SUPERVISOR"
 PROC = Path("/proc")
+_OWNER_POLL_S = 2.0
 EXIT_GRACE_PERIOD_S = 3.0
 POLL_INTERVAL_S = 0.02
 
@@ -230,17 +231,17 @@ def wait_for_owner_process_to_finish(reaper: OrphanProcessReaper, owner: int, ow
 
     Messages that are still in the pipe when it exits are handled too.
     """
-    watched = [sys.stdin.fileno()]
-    if hasattr(os, "pidfd_open"):
-        with contextlib.suppress(OSError):
-            watched.append(os.pidfd_open(owner))
-    gone = start_time(owner) != owner_start
+    pipe = sys.stdin.fileno()
     rest = b""
     while not reaper.is_owner_done:
-        ready, _, _ = select.select(watched, [], [], 0.0 if gone else None)
-        if watched[0] not in ready:
-            return
-        data = os.read(watched[0], 65536)
+        # If the owner has forked, the pipe stays open after its end.
+        is_gone = os.getppid() != owner and start_time(owner) != owner_start
+        ready, _, _ = select.select([pipe], [], [], 0.0 if is_gone else _OWNER_POLL_S)
+        if not ready:
+            if is_gone:
+                return
+            continue
+        data = os.read(pipe, 65536)
         if not data:
             return
         *lines, rest = (rest + data).split(b"\n")

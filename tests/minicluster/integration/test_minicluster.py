@@ -192,7 +192,6 @@ with MiniCluster(stores=1) as cluster:
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not hasattr(os, "pidfd_open"), reason="needs pidfd_open, which is Linux's")
 def test_an_owner_that_is_killed_while_its_own_child_holds_its_pipes() -> None:
     owner = Script(FORKS)
     heir, said = owner.says
