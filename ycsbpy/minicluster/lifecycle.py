@@ -2,8 +2,8 @@
 
 The owner gives the child two pipes. On the first, the child writes one line of JSON: how to reach it, or why it could
 not start. The second is never written to. It closes when the owner ends, for whatever reason, and then the child stops.
-On Linux the child also watches the owner's process, since another child of the owner could keep the pipe open. A
-process that was started by hand has no pipes and stops on SIGINT or SIGTERM.
+If a fork of the owner keeps that pipe open, the owner's reaper kills the child. A process that was started by hand has
+no pipes and stops on SIGINT or SIGTERM.
 """
 
 from __future__ import annotations
@@ -129,22 +129,15 @@ async def _start_unless(stop: asyncio.Event, server: Server) -> AsyncIterator[di
 @contextlib.contextmanager
 def _set_on_stop(stop: asyncio.Event, pipes: OwnerPipes) -> Any:
     loop = asyncio.get_running_loop()
-    watched: list[int] = []
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, stop.set)
     try:
         if pipes.owner_fd is not None:
-            watched.append(pipes.owner_fd)
-            owner = os.getppid()
-            if hasattr(os, "pidfd_open") and owner > 1:
-                with contextlib.suppress(OSError):
-                    watched.append(os.pidfd_open(owner))
-        for fd in watched:
-            loop.add_reader(fd, stop.set)
+            loop.add_reader(pipes.owner_fd, stop.set)
         yield
     finally:
-        for fd in watched:
-            loop.remove_reader(fd)
-            os.close(fd)
+        if pipes.owner_fd is not None:
+            loop.remove_reader(pipes.owner_fd)
+            os.close(pipes.owner_fd)
         for number in (signal.SIGTERM, signal.SIGINT):
             loop.remove_signal_handler(number)
