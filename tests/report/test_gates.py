@@ -165,6 +165,19 @@ def test_a_setting_that_both_sides_of_a_row_share_excuses_nothing():
     assert SweepResult(tuple(variants), _gate=Gate.parse(LOOSE)).exit_code == 5
 
 
+def test_rows_that_cannot_be_compared_for_one_reason_share_a_problem():
+    variants = [
+        SweepVariant({"env.build": build, "env.disk": disk}, (extract_run(build, report(driver={"tls": tls})),))
+        for build, tls in (("old", "on"), ("new", "off"))
+        for disk in ("ssd", "hdd", "nvme")
+    ]
+    result = SweepResult(tuple(variants), _gate=Gate.parse(LOOSE))
+    (failure,) = (problem for problem in result.problems if problem.exit_code)
+    assert (failure.kind, failure.exit_code) == (ProblemKind.NOT_COMPARED, 5)
+    assert all(disk in failure.text for disk in ("ssd", "hdd", "nvme"))
+    assert [comparison.exit_code for comparison in result.comparisons] == [5, 5, 5]
+
+
 def test_the_properties_that_turn_tls_on_exist():
     for name in TLS_PROPERTIES:
         database = name.partition(".")[0]

@@ -89,9 +89,7 @@ class Comparison:
         """Why the gate has not passed, worst first. Empty without ``--fail-on`` conditions."""
         if not self.conditions:
             return ()
-        found = [*self.failed, *self.behind, *self.obstacles, *self._regressions()]
-        for name, part in self.workloads.items():
-            found += (quote_problem(one, name) for one in part.problems if one.kind != ProblemKind.INCONCLUSIVE)
+        found = [*self.failed, *self.behind, *self.obstacles, *self._regressions(), *self._problems_of_workloads()]
         return worst_first([*found, *self._lack_of_evidence()])
 
     @property
@@ -109,6 +107,16 @@ class Comparison:
                 changes = format_truncated_list(f"{row.name} {format_row_change(row)}" for row in slower)
                 text = f"{changes} (--fail-on '{condition}')"
                 yield make_problem(ProblemKind.GOT_SLOWER, text)
+
+    def _problems_of_workloads(self) -> Iterator[Problem]:
+        """Yield each problem once, with the names of the workloads that have it."""
+        names_of: dict[Problem, list[str]] = {}
+        for name, part in self.workloads.items():
+            for problem in part.problems:
+                names_of.setdefault(problem, []).append(name)
+        for problem, names in names_of.items():
+            if problem.kind != ProblemKind.INCONCLUSIVE:
+                yield quote_problem(problem, format_truncated_list(names))
 
     def _lack_of_evidence(self) -> Iterator[Problem]:
         if conditions := [each for each in self.conditions if self.result_of(each) == "inconclusive"]:
