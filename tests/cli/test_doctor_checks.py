@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 from click.testing import CliRunner, Result
+from rust_client import need_rust_client
 
 from ycsbpy.cli.app import app
 from ycsbpy.cli.subcommands import doctor_checks
@@ -95,7 +96,7 @@ def test_settings_that_are_wrong_are_a_failure(tmp_path: Path) -> None:
 
 
 def test_drivers_that_cannot_do_what_is_asked_say_why() -> None:
-    pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+    need_rust_client()
     checks = doctor_checks.check_drivers(make_config({"tikv.apiversion": "V2"}))
     assert named(checks, "driver tikv-client").state is CheckStatus.NOTE
     assert "tikv.apiversion: tikv-client supports only V1" in named(checks, "driver tikv-client").text

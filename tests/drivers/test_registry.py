@@ -11,6 +11,7 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from rust_client import need_rust_client
 
 from ycsbpy.config import Kind, Property, make_config
 from ycsbpy.drivers import registry
@@ -195,7 +196,7 @@ def test_an_old_tikv_client_is_passed_over(monkeypatch, version, chosen):
 
 
 def test_auto_takes_the_one_that_can_do_what_is_asked(certificates: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+    need_rust_client()
     monkeypatch.setattr("ycsbpy.databases.tikv.native_driver._is_built_with_tls", lambda: False)
     choice = choose_driver("tikv", make_config({"tikv.ca": certificates / "ca.pem"}))
     assert choice.name == "python"
@@ -206,7 +207,7 @@ def test_auto_takes_the_one_that_can_do_what_is_asked(certificates: Path, monkey
 
 
 def test_a_named_driver_is_taken_without_a_reason_and_refuses_by_itself(certificates: Path) -> None:
-    pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+    need_rust_client()
     authority = certificates / "ca.pem"
     config = make_config({"tikv.driver": "tikv-client", "tikv.ca": authority, "tikv.pd": "127.0.0.1:2379"})
     choice = choose_driver("tikv", config)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import pytest
+from rust_client import need_rust_client
 
 from ycsbpy.config import make_config
 from ycsbpy.drivers.base import Driver
@@ -14,7 +14,7 @@ __all__ = ["made"]
 def made(name: str, pd: str, fields: int, **properties: object) -> Driver:
     """Create a driver for TiKV, not yet connected. ``tikv_type`` stands for the property ``tikv.type``."""
     if name == "tikv-client":
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
     values = {"tikv.pd": pd, "fieldcount": fields}
     values.update({key.replace("_", ".", 1): value for key, value in properties.items()})
     driver = driver_class(name).from_config(make_config(values))

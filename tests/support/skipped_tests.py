@@ -8,13 +8,14 @@ import os
 from collections import Counter
 
 import pytest
+import rust_client
 
 EXCUSES = [
     "it needs a real TiKV",  # no package has one; .ci/real runs these tests
     "it needs a real TiDB",  # the same
     "YCSBPY_GO_YCSB does not name go-ycsb",  # no package has it; other tests use rows that it has written
     "YCSBPY_GO_YCSB_SOURCE does not name a checkout",  # its build takes minutes; other tests have a tiny one
-    "its wheels are for CPython 3.11",  # tikv-client; for other versions, it must be built from its repository
+    rust_client.SKIP_REASON,  # for other versions, it must be built from its repository
     "the system does not allow it",  # mounts, firewalls and network namespaces, in a container or without root
     "this driver ",  # the contract of drivers has a rule about something that the database does not have
     "only drivers with coroutines",  # the same

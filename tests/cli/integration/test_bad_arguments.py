@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 from click.testing import CliRunner
 from processes import until
+from rust_client import need_rust_client
 
 from ycsbpy.cli.app import app
 
@@ -226,7 +227,7 @@ def filled(text: str, places: dict[str, str], *, pattern: bool = False) -> str:
 def test_bad_arguments(name: str, places: dict[str, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     arguments, code, pattern = CASES[name]
     if "tikv.driver=tikv-client" in arguments:
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
     if name == "silent PD":
         monkeypatch.setattr("ycsbpy.databases.tikv.playground.locate.RESPONSE_TIMEOUT_S", 1.0)
     folders = [one.removeprefix("TMPDIR=") for one in arguments if one.startswith("TMPDIR=")]

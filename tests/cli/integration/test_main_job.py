@@ -15,6 +15,7 @@ import pytest
 import tikv
 from click.testing import CliRunner
 from processes import until
+from rust_client import need_rust_client
 
 import ycsbpy
 from ycsbpy._native.workload import PHASE_LOAD, OperationSource, encode_row
@@ -91,7 +92,7 @@ def test_each_record_is_there_and_holds_what_was_drawn(loaded: MiniCluster) -> N
 
 
 def test_the_rust_client_reads_it_too(loaded: MiniCluster) -> None:
-    asynchronous = pytest.importorskip("tikv_client.asynchronous", reason="its wheels are for CPython 3.11")
+    asynchronous = need_rust_client("tikv_client.asynchronous")
 
     async def scan() -> list[tuple[bytes, bytes]]:
         client = await asynchronous.RawClient.connect([loaded.pd_address])

@@ -12,6 +12,7 @@ import psutil
 import pytest
 from click.testing import CliRunner
 from processes import port_is_open, until
+from rust_client import need_rust_client
 from terminal import CTRL_C, CTRL_D, UP, Terminal
 
 from ycsbpy.cli.app import app
@@ -42,7 +43,7 @@ def pipe(lines: str, *arguments: str) -> Result:
 )
 def test_a_pipe_with_every_driver(cluster: MiniCluster, driver: str) -> None:
     if driver == "tikv-client":
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
     flags = ["-p", f"tikv.pd={cluster.pd_address}", "-p", f"tikv.driver={driver}", "--table", f"shell-{driver}"]
     done = pipe(
         "# four commands\n"

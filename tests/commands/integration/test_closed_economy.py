@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 from click.testing import CliRunner
+from rust_client import need_rust_client
 from unrest import CHANGES, Unrest
 
 from ycsbpy.cli.app import app
@@ -79,7 +80,7 @@ def test_transactions_keep_the_total(
     four_stores: MiniCluster, client: list[str], unrest: str, changes: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if client[0] == "tikv-client":
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
     monkeypatch.setattr(tikv_driver, "OPEN_SECONDS", 60.0)  # drivers open while a store is dead
     monkeypatch.setattr(tikv_driver, "RETRY_SECONDS", 60.0)
     cluster = four_stores

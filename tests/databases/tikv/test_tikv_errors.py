@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 
 import pytest
+from rust_client import need_rust_client
 
 from ycsbpy.databases.tikv.client.errors import (
     LOST_RESPONSE_FAILURE,
@@ -84,7 +85,7 @@ RUST_TEXTS = [
 
 @pytest.mark.parametrize(("text", "name", "proof"), RUST_TEXTS, ids=[row[1] for row in RUST_TEXTS])
 def test_texts_of_the_rust_client(text: str, name: str, proof: WriteOutcome) -> None:
-    pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+    need_rust_client()
     from ycsbpy.databases.tikv.rust_driver import text_failure
 
     failure = text_failure(text)

@@ -10,6 +10,7 @@ import grpc
 import pytest
 import tikv
 from rawclient import RawClient, channel, region_error
+from rust_client import need_rust_client
 
 from ycsbpy.minicluster.store.crc64 import crc64
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -59,7 +60,7 @@ def run(test: Coroutine[Any, Any, None]) -> None:
 
 @pytest.fixture
 def tikv_client() -> Any:
-    return pytest.importorskip("tikv_client.asynchronous", reason="its wheels are for CPython 3.11").RawClient
+    return need_rust_client("tikv_client.asynchronous").RawClient
 
 
 def test_every_call_of_tikv_client(tikv_client: Any, pd: str) -> None:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 import tikv
+from rust_client import need_rust_client
 from turns import persist, turn_of_tikv_client, turn_of_tikv_python
 from unrest import CHANGES, Unrest
 
@@ -22,7 +23,7 @@ pytestmark = pytest.mark.long
 
 @pytest.mark.parametrize("kind", ["moved", "killed"])
 def test_every_call_of_tikv_client(three: MiniCluster, kind: str) -> None:
-    tikv_client = pytest.importorskip("tikv_client.asynchronous", reason="its wheels are for CPython 3.11").RawClient
+    tikv_client = need_rust_client("tikv_client.asynchronous").RawClient
 
     async def test() -> None:
         client = await tikv_client.connect([three.pd_address])
@@ -51,7 +52,7 @@ class Blocking:
 
 def test_every_blocking_call_of_tikv_client(three: MiniCluster) -> None:
     """The client runs the thread's event loop for each call, so the test must not run in one."""
-    raw_client = pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11").RawClient
+    raw_client = need_rust_client().RawClient
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
     try:

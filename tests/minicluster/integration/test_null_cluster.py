@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 from processes import port_is_open, until
+from rust_client import need_rust_client
 
 import ycsbpy
 from ycsbpy._native.workload import encode_row
@@ -119,7 +120,7 @@ def test_an_invalid_message_ends_the_stream(store: grpc.Channel) -> None:
 @pytest.mark.parametrize("driver", ["native", "tikv-client", "python"])
 def test_our_drivers_work_on_it_and_it_counts(cluster: NullCluster, driver: str) -> None:
     if driver == "tikv-client":
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
     before = cluster.counts()
     properties: dict[str, Any] = {"tikv.pd": cluster.endpoint, "tikv.driver": driver, "threadcount": 8}
     properties |= {"fieldcount": 2, "fieldlength": 4, "recordcount": 300}

@@ -11,6 +11,7 @@ import pytest
 from pdhelp import still_leaders
 from processes import no_traceback
 from rawclient import RawClient
+from rust_client import need_rust_client
 from turns import persist
 from unrest import CHANGES, Unrest
 
@@ -20,7 +21,7 @@ from ycsbpy.minicluster.store.versions import encode_key
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-tikv_client = pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+tikv_client = need_rust_client()
 
 
 @pytest.fixture(scope="module")

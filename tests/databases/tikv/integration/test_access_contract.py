@@ -11,6 +11,7 @@ import tikv
 from accesskit import BOUNDS, KEYS, random_call
 from driverkit import made
 from pdhelp import pd_get
+from rust_client import need_rust_client
 from scripted_cluster import run
 
 import ycsbpy
@@ -230,7 +231,7 @@ def test_each_put_has_its_own_time_to_live(table, clusters):
 @pytest.mark.release
 def test_a_long_scan_asks_for_pages(table, name, kind, monkeypatch):
     if name == "tikv-client":
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
     for module in ("client.raw_client", "txn.snapshot") if name == "python" else ("rust_driver",):
         monkeypatch.setattr(f"ycsbpy.databases.tikv.{module}.MAX_SCAN_ROWS", 2)
 

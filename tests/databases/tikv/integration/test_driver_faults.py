@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 import pytest
+from rust_client import need_rust_client
 from scripted_cluster import ScriptedCluster
 
 from ycsbpy.config import make_config
@@ -36,7 +37,7 @@ STORED = b"\x08\x00\x02\x08zero" + b"\x08\x02\x02\x06one"
 @pytest.fixture(params=["tikv-client", "python", "native"])
 def name(request: pytest.FixtureRequest) -> str:
     if request.param == "tikv-client":
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
     return str(request.param)
 
 
@@ -142,7 +143,7 @@ async def write_meets(name: str, kind: str, case: str) -> None:
 @pytest.mark.parametrize("outcome", [FAILED, UNKNOWN])
 def test_an_early_error_of_the_rust_client_is_that_of_the_first_attempt(outcome: Outcome) -> None:
     """The Rust client waits at least 2 ms before it repeats a request whose answer was lost."""
-    pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+    need_rust_client()
 
     async def test() -> None:
         async with ScriptedCluster() as cluster, opened("tikv-client", cluster) as driver:
@@ -379,7 +380,7 @@ def test_a_scan_whose_request_failed_is_made_again(name: str) -> None:
 
 def test_the_rust_client_gives_up_by_itself_in_the_end() -> None:
     """After ten attempts, in about 1.5 s, it reports the last error."""
-    pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+    need_rust_client()
 
     async def test() -> None:
         async with ScriptedCluster() as cluster, opened("tikv-client", cluster, tikv_timeout=20) as driver:

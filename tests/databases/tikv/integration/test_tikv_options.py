@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import tikv
 from click.testing import CliRunner
+from rust_client import need_rust_client
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
@@ -34,7 +35,7 @@ def cluster(tikv_clusters) -> Iterator[MiniCluster]:
 
 def made(name: str, cluster: MiniCluster, **properties: Any) -> TikvDriver:
     if name == "tikv-client":
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
     given = {key.replace("_", "."): value for key, value in properties.items()}
     driver = driver_class(name).from_config(make_config({"tikv.pd": cluster.pd_address, "fieldcount": 2, **given}))
     assert isinstance(driver, TikvDriver)
@@ -143,7 +144,7 @@ def test_what_a_driver_cannot_do_is_refused(
 def test_a_load_in_batches_is_complete(cluster: MiniCluster, name: str) -> None:
     """The batches contain several Regions, and the last one is smaller. Another client counts the rows."""
     if name == "tikv-client":
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
     table = f"batches-{name}"
     arguments = ["-p", f"tikv.pd={cluster.pd_address}", "-p", f"tikv.driver={name}", "--table", table]
     arguments += ["-p", "recordcount=100", "-p", "batch.size=7", "--threads", "4", "-p", "dataintegrity=true"]

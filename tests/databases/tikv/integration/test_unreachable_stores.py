@@ -5,6 +5,7 @@ import socket
 import pytest
 from click.testing import CliRunner
 from processes import reserved_port
+from rust_client import need_rust_client
 from scripted_cluster import ScriptedCluster, _unary, run
 
 import ycsbpy
@@ -77,7 +78,7 @@ def impatient_survey(monkeypatch):
 @pytest.mark.usefixtures("impatient_survey")
 def test_the_advertised_addresses_are_named_without_a_wait_for_an_election(name, how):
     if name == "tikv-client":
-        pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
+        need_rust_client()
 
     async def test():
         async with Cluster() as cluster:
