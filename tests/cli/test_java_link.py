@@ -77,7 +77,7 @@ def test_cleanup_has_the_time_for_closing_once_for_each_thread(command, monkeypa
     async def close(_):
         clock.ns += 50_000_000
 
-    monkeypatch.setattr("ycsbpy.jobs.server_checks.time", clock)
+    monkeypatch.setattr("ycsbpy.jobs.job_connection.time", clock)
     monkeypatch.setattr(MemoryDriver, "close", close)
     lines = re.findall(r"^\[CLEANUP\], (\S+), (\S+)$", ran(f"{command} memory {SMALL} -threads 3").stdout, re.MULTILINE)
     figures = {name.removesuffix("Latency(us)"): float(value) for name, value in lines}

@@ -4,6 +4,7 @@ import uuid
 from types import SimpleNamespace
 
 import pytest
+from places import place  # noqa: F401  a fixture
 from servers import PASSWORD, SERVERS, MongoDB, RedisStrings
 from tidb_cluster import with_tidb
 

@@ -214,10 +214,9 @@ def run_and_report(
 
     if job.config_to_complete_from_db is None:
         begin(job)
+        job = replace(job, on_config_completed=printer.set_job)
     else:
-        job = replace(
-            job, config_to_complete_from_db=replace(job.config_to_complete_from_db, on_config_completed=begin)
-        )
+        job = replace(job, on_config_completed=begin)
     stop = StopSignal(last_resort=exit_immediately)
     output_errors: list[OSError] = []
 

@@ -68,6 +68,9 @@ class TableColumns:
 class ColumnCatalog(BuiltInCatalog):
     """A catalog whose tables need a column for each field."""
 
+    upsert_keeps_other_columns = True
+    """Whether an insert over an existing row leaves the columns that it does not name as they were."""
+
     @abstractmethod
     def expect_columns(self, table: str, columns: WorkloadColumns) -> None:
         """Use these columns instead of YCSB's from now on, in statements, checks and new tables. Nothing is written."""

@@ -1,7 +1,7 @@
 """Executes one load or run in three steps, and returns its report.
 
 1. Validate the job without a server (``jobs/offline_checks.py``).
-2. Connect, and validate it against the server with reads only (``jobs/server_checks.py``).
+2. Connect, and validate it against the server with reads only (``jobs/job_connection.py``, ``jobs/server_checks.py``).
 3. Prepare the table and run the phases (``jobs/prepare_table.py``, ``jobs/job_phases.py``).
 
 So nothing is written until every check has passed. Each worker takes these steps too (``jobs/worker_parent.py``).
@@ -22,17 +22,13 @@ from ycsbpy.errors import DriverError
 from ycsbpy.jobs.event_log import EventLog
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.jobs.fresh_values import set_seed_for_field_values
+from ycsbpy.jobs.job_connection import JobConnection, connect_job_to_database, find_or_start_database
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.prepare_table import create_table_and_mark_in_use
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.jobs.server_checks import (
-    JobConnection,
-    connect_job_to_database,
-    find_or_start_database,
-    validate_job_against_server,
-)
+from ycsbpy.jobs.server_checks import admit_job
 from ycsbpy.jobs.watchers import list_watchers, serve_live_metrics_over_http
 from ycsbpy.jobs.worker_parent import (
     WorkerLauncher,
@@ -143,9 +139,7 @@ async def _validate_and_run_job(running: RunningJob, workers: WorkerLauncher | N
     started = None if workers is None else await stop.unless_requested(workers.start(running, database, stack))
     if resources is not None and not stop.reason:
         if started is None:
-            resources = await stop.unless_requested(
-                validate_job_against_server(running, database, resources, connection)
-            )
+            resources = await stop.unless_requested(admit_job(running, database, resources, connection))
         else:
             await stop.unless_requested(set_up_database_for_workers(running, database, resources, connection))
     if stop.reason:

@@ -77,8 +77,6 @@ class IncompleteJobConfig:
     error_if_still_incomplete: UsageError | None = None
     """The error to raise if required properties, such as ``recordcount``, cannot be read from the database. ``None`` if
     the user has set them all."""
-    on_config_completed: Callable[[Job], None] = lambda _: None
-    """A callback that receives the final job, once its missing settings have been read from the database."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,6 +121,8 @@ class Job:
     extra_input_files: tuple[PathWithDescription, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     config_to_complete_from_db: IncompleteJobConfig | None = None
+    on_config_completed: Callable[[Job], None] = lambda _: None
+    """A callback that receives the final job, if that takes settings from the database."""
     skipped_records: MissingRecordRanges = field(default_factory=MissingRecordRanges)
     """The records that a verification skips, because their inserts were never acknowledged."""
     reads_per_batch: int = 1
@@ -223,7 +223,7 @@ class Job:
         if config != deferred.user_supplied_config or deferred.error_if_still_incomplete is not None:
             new = deferred.build_job(config)
             job = replace(job, **{name: getattr(new, name) for name in _CONFIG_DERIVED_JOB_FIELDS})
-        deferred.on_config_completed(job)
+        self.on_config_completed(job)
         return job
 
     @property

@@ -9,20 +9,22 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.catalog import TableSample
 from ycsbpy.jobs.ordered_load import check_end_of_load, finish_load
 from ycsbpy.jobs.server_checks import make_heartbeat_info
 from ycsbpy.jobs.workload_checks import run_workload_checks
 from ycsbpy.tables.checks.after_phase import detect_data_loss
 from ycsbpy.tables.heartbeat import Heartbeat, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import adapt
+from ycsbpy.tables.lifecycle.foreign_rows import claim_table, find_foreign_row, refuse_foreign_row
 from ycsbpy.tables.table import BenchmarkTable
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from ycsbpy.drivers.database import Database
+    from ycsbpy.jobs.job_connection import JobConnection
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.server_checks import JobConnection
 
 
 @asynccontextmanager
@@ -58,10 +60,7 @@ async def _prepare_table(
         await adapter.create_table(table)
         if running.columns is not None:
             await running.columns.alter_table(running.start_barrier, running.notify, running.warn)
-        if job.loads_table and not (job.command == "load" and job.config_matches_workload):  # it stores no manifest
-            from ycsbpy.tables.lifecycle.ownership import claim_table
-
-            await claim_table(table)
+        await claim_table(job, table)
         await stack.enter_async_context(adapter.track_inserts_and_deletes(job, driver, table))
     if job.command == "load" or resources.database_starts_empty:
         await adapter.begin_load(job, driver, table, running.notify)
@@ -72,24 +71,32 @@ async def _prepare_table(
 async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
     from ycsbpy.tables.actions.drop import TableDropper
-    from ycsbpy.tables.lifecycle.ownership import claim_table
 
+    job = running.job
     # Delete the metadata even with --ignore-manifest.
     with_metadata = BenchmarkTable(table.driver, table.catalog, table.name)
     with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh_metadata()
-    dropped = await TableDropper(with_metadata, running.job.config, running.notify).run(running.job.workload)
+    dropper = TableDropper(with_metadata, job.config, running.notify)
+    dropped = await dropper.run(job.workload)
     first, *others = dropped._lines() or [""]  # noqa: SLF001  not for users
     for line in (f"dropdata: {first}", *others):
         running.notify(line)
     await table.refresh_metadata()
     table.has_only_benchmark_keys = not dropped.kept
-    if running.job.ingests:
+    if not table.foreign_row:  # the drop has seen every key, and the admission only a sample
+        table.foreign_row = await find_foreign_row(job, table, TableSample(dropper.kept_rows))
+        if table.foreign_row:
+            running.report_problem(refuse_foreign_row(job.config, table))
+    if job.ingests:
         from ycsbpy.tables.progress.ingested_ranges import check_table_can_be_ingested
 
-        await check_table_can_be_ingested(table, running.job)
-    if dropped.kept:  # workers would refuse these keys
-        await claim_table(table)
+        await check_table_can_be_ingested(table, job)
+    if dropped.kept:  # the claim went with the metadata, and workers would refuse these keys
+        await claim_table(job, table)
+    else:
+        table.foreign_row = ""
+        table.claimed_fields = []
 
 
 async def _check_data_after_last_phase(

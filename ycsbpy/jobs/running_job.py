@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.drivers.force import has_refusal
 from ycsbpy.jobs.conflicts import allowed_conflicts_warning
 from ycsbpy.jobs.event_log import with_ddl_job_events
 from ycsbpy.measure.facts import JobFacts, with_observed
@@ -102,6 +103,8 @@ class RunningJob:
 
     def notify(self, line: str) -> None:
         """Show a line. If it is a ``WarningLine``, show it only once, and keep it for the report."""
+        if has_refusal():  # nothing will run, and no check is overridden
+            return
         if not isinstance(line, WarningLine):
             self.show(line)
         elif line.message not in self._warnings:
@@ -115,7 +118,8 @@ class RunningJob:
     def report_problem(self, problem: Problem) -> None:
         """Show a problem now, and keep it for the report."""
         self.problems.append(problem)
-        self.observer.problem(problem)
+        if not has_refusal():
+            self.observer.problem(problem)
 
     def build_report(self) -> Document:
         """Build the report from the facts so far. ``conclude`` derives its verdict."""

@@ -1,36 +1,27 @@
-"""Connects to the database before a benchmark, reads the table's metadata, and checks that the server supports the job.
-
-Nothing is written here.
-"""
+"""Step 2 of a job: its admission, which makes all checks that need the server. Every job passes it, whatever its
+command or workload, and nothing is written here."""
 
 from __future__ import annotations
 
-import asyncio
 import math
-import time
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
-from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import NOTES
-from ycsbpy.drivers.columns import ColumnCatalog
-from ycsbpy.drivers.connection_log import current_connection_log
-from ycsbpy.drivers.database_names import describe_other_address
-from ycsbpy.drivers.force import refuse_unless_forced
-from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
-from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
-from ycsbpy.jobs.finalize import check_output_paths
+from ycsbpy.drivers.force import collect_refusals, has_refusal, is_forced, refuse_unless_forced
+from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.offline_checks import check_driver_supports_job, to_job_to_validate
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.driver_calls import get_custom_operation_handlers
 from ycsbpy.runner.phases import check_clients_connect
+from ycsbpy.runner.stop import REFUSED_CALL
 from ycsbpy.tables.actions.record_range import limit_run_to_existing_records
 from ycsbpy.tables.checks.before_run import are_all_records_missing, check_expected_records_exist
 from ycsbpy.tables.heartbeat import WriterProcessInfo, check_no_conflicting_writer, check_not_dropped
-from ycsbpy.tables.lifecycle.factory import adapt, open_table
+from ycsbpy.tables.lifecycle.factory import adapt
+from ycsbpy.tables.lifecycle.foreign_rows import examine_table, refuse_foreign_row
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.wording import format_truncated_list
@@ -39,137 +30,24 @@ from ycsbpy.workload.registry import settings_of
 from ycsbpy.workload.table_override import inherit_table_override
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from contextlib import AsyncExitStack
 
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.drivers.database import Database
-    from ycsbpy.jobs.job import Job, Notify
+    from ycsbpy.jobs.job import Job
+    from ycsbpy.jobs.job_connection import JobConnection
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
-_TABLE_READ_TIMEOUT_S = 5.0
 
-
-class JobConnection(NamedTuple):
-    """The open driver, table and workload of a connected job.
-
-    - ``table``: ``None`` if the database is temporary, or the driver cannot manage tables.
-    - ``workload``: the job's workload, with its key range adjusted to the records that currently exist.
-    - ``database_starts_empty``: whether the database has no records yet.
-    """
-
-    driver: Driver | SyncDriver
-    table: BenchmarkTable | None
-    workload: Workload
-    database_starts_empty: bool
-
-
-@asynccontextmanager
-async def find_or_start_database(job: Job, database: Database, notify: Notify) -> AsyncIterator[None]:
-    """Discover the job's database, or start one for the duration of the context."""
-    deferred_error = (
-        None if job.config_to_complete_from_db is None else job.config_to_complete_from_db.error_if_still_incomplete
-    )
-    may_start = job.settings.shard.is_unsharded and not job.needs_existing_data and deferred_error is None
-    is_judged = bool(job.slos or (job.baseline and job.baseline.gate.conditions))
-    async with AsyncExitStack() as stack:
-        try:
-            await stack.enter_async_context(
-                database.find_or_start_cluster(notify, may_start=may_start, is_judged=is_judged)
-            )
-        except NoClusterError:
-            if deferred_error is None or describe_other_address(job.config.unknown):
-                raise
-            raise deferred_error from None
-        yield
-
-
-async def connect_job_to_database(running: RunningJob, database: Database, stack: AsyncExitStack) -> JobConnection:
-    """Open the driver, read the table's metadata, and fill in the job's properties from it.
-
-    Call ``find_or_start_database`` first, so that the server's address is known. The driver stays open until ``stack``
-    closes.
-    """
-    connection = await stack.enter_async_context(AsyncExitStack())
-    await _open_job_driver(running, database, connection)
-    resources, deferred = await _build_job_connection(running, database), running.job.config_to_complete_from_db
-    if deferred is None:
-        return resources
-    config = deferred.user_supplied_config
-    if resources.table is not None:
-        config = await deferred.complete_from_database(resources.driver, resources.table, config)
-        if deferred.error_if_still_incomplete is not None and database.has_server:
-            await _check_table_has_data(resources.table)
-    elif running.job.command == "load" and not resources.database_starts_empty:
-        raise NotSupportedError(f"--resume: the driver {resources.driver.name} stores no load checkpoints")
-    running.job = running.job.with_resolved_config(config)
-    check_output_paths(running.job)
-    if database.reconfigure(running.job.database_config):  # an open driver cannot change its record format
-        await connection.aclose()
-        await _open_job_driver(running, database, connection)
-    return await _build_job_connection(running, database)
-
-
-async def _check_table_has_data(table: BenchmarkTable) -> None:
-    """Raise ``RunError`` if the table is missing or empty.
-
-    A run normally gets ``recordcount`` from the loaded table. Without this check, a user who forgot to load would get a
-    confusing error about that property.
-    """
-    with suppress(ClusterError, TimeoutError):
-        async with asyncio.timeout(_TABLE_READ_TIMEOUT_S):
-            if not table.metadata and await table.is_empty():
-                advice = "load it first, or name another with --table"
-                raise RunError(f"no such table, or an empty one: {printable(table.name)}; {advice}")
-
-
-async def _open_job_driver(running: RunningJob, database: Database, stack: AsyncExitStack) -> None:
-    driver = database.driver
-    if database.user_driver is None:
-        await stack.enter_async_context(_open_and_time_closing(running, driver))
-    stack.push_async_callback(wait_for_cancellations, driver, running.problems.append)
-    running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
-
-
-@asynccontextmanager
-async def _open_and_time_closing(running: RunningJob, driver: Driver | SyncDriver) -> AsyncIterator[None]:
-    async with open_driver(driver, running.notify):
-        yield
-        began_ns = time.perf_counter_ns()
-    running.closing_ns = current_connection_log().closing_ns + time.perf_counter_ns() - began_ns
-
-
-async def _build_job_connection(running: RunningJob, database: Database) -> JobConnection:
-    job = running.job
-    driver = database.driver
-    is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
-    table = None if is_new else open_table(driver, database.with_discovered_address(job.config), job.workload.table)
-    if table is not None:
-        await _refresh_table_metadata(
-            table, is_needed=job.command == "load" or job.config_to_complete_from_db is not None
-        )
-        if (manifest := table.dataset_manifest) is not None:
-            running.table_size, running.is_table_ingested = manifest.total_records, manifest.is_ingested
-        if (
-            job.adapter.may_have_own_fields
-            and database.user_driver is None
-            and isinstance(table.catalog, ColumnCatalog)
-        ):
-            from ycsbpy.jobs.workload_columns import JobColumns
-
-            running.columns = JobColumns(job, table, table.catalog)
-            await running.columns.open()
-    return JobConnection(driver, table, job.workload, is_new)
-
-
-async def validate_job_against_server(
+async def admit_job(
     running: RunningJob, database: Database, resources: JobConnection, stack: AsyncExitStack
 ) -> JobConnection:
     """Validate the job against the live server, and start the safety monitoring.
 
-    The monitoring stops the job if it endangers the server, for example by filling a disk. It lasts until ``stack``
-    closes.
+    One error names all checks that ``--force`` would override. The monitoring stops the job if it endangers the server,
+    for example by filling a disk. It lasts until ``stack`` closes.
 
     Return the driver, table and workload to use. Unless the job is a load, the workload's key range is adjusted to the
     records that currently exist.
@@ -178,26 +56,60 @@ async def validate_job_against_server(
     intent = to_job_to_validate(job, running.warn, is_new=resources.database_starts_empty)
     check_driver_supports_job(job, driver, intent)
     get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
-    if not (intent.verifies_data or intent.resumes_load):
-        await _check_all_servers_are_up(running, database)
-    await stack.enter_async_context(database.protect_server_during_job(running, intent))
-    await database.check_server_can_run_job(intent)
+    async with collect_refusals():
+        if not (intent.verifies_data or intent.resumes_load):
+            await _check_all_servers_are_up(running, database)
+        await stack.enter_async_context(database.protect_server_during_job(running, intent))
+        await database.check_server_can_run_job(intent)
+        if table is not None and job.may_write:
+            await _check_table_may_be_written(running, table, stack)
     workload = job.workload
     if job.command == "run" and not resources.database_starts_empty:
         workload = await _workload_for_existing_records(running, driver, table)
         workload = await _set_next_insert_key(running, driver, workload)
-    if table is not None and job.may_write:
-        await check_no_conflicting_writer(
-            table, WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
-        )
-        if job.command == "run":
-            schema, dot, _ = table.name.rpartition(".")
-            table.why_metadata_may_vanish = await database.why_not_replicated(schema + dot + NOTES)
-    if table is not None and job.loads_table:
-        await job.adapter.check_safe_to_load(job, table, running.report_problem)
+    if table is not None and job.may_write and job.command == "run":
+        schema, dot, _ = table.name.rpartition(".")
+        table.why_metadata_may_vanish = await database.why_not_replicated(schema + dot + NOTES)
     if table is not None and job.command == "load" and database.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
+
+
+async def _check_table_may_be_written(running: RunningJob, table: BenchmarkTable, stack: AsyncExitStack) -> None:
+    """Refuse a job whose writes could harm another command or an application, or would leave a mixed table."""
+    job = running.job
+    await check_no_conflicting_writer(table, WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job))
+    sample = await examine_table(job, table)
+    if table.foreign_row and not _let_only_reads_pass(running, table, stack):
+        running.report_problem(refuse_foreign_row(job.config, table))
+    if job.loads_table:
+        await job.adapter.check_safe_to_load(job, table, sample, running.report_problem)
+
+
+def _let_only_reads_pass(running: RunningJob, table: BenchmarkTable, stack: AsyncExitStack) -> bool:
+    """Put off the refusal of foreign rows until the first write, for a workload that may turn out to make none.
+
+    That write is not sent. It stops the job, and closing ``stack`` raises the refusal. Return false if the refusal is
+    due now.
+    """
+    job, stop = running.job, running.stop
+    has_tried_to_write = False
+
+    def refuse_write() -> NoReturn:
+        nonlocal has_tried_to_write
+        has_tried_to_write = True
+        if not stop.reason:
+            stop.request(REFUSED_CALL)
+        raise UsageError(f"{table} has others' data, so this write was not sent")
+
+    @stack.callback
+    def refuse_job() -> None:
+        if has_tried_to_write:
+            refuse_foreign_row(job.config, table)
+
+    if job.loads_table or is_forced(job.config) or has_refusal():
+        return False
+    return job.adapter.intercept_writes(refuse_write)
 
 
 async def _check_all_servers_are_up(running: RunningJob, database: Database) -> None:
@@ -219,21 +131,6 @@ async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncD
         await check_clients_connect(
             phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop, running.notify
         )
-
-
-async def _refresh_table_metadata(table: BenchmarkTable, *, is_needed: bool) -> None:
-    """Read the table's metadata from the database.
-
-    If the read fails and ``is_needed`` is false, continue without metadata instead of raising. A real outage is still
-    reported later, when the benchmark's operations fail.
-    """
-    try:
-        async with asyncio.timeout(None if is_needed else _TABLE_READ_TIMEOUT_S):
-            await table.refresh_metadata()
-    except ClusterError, TimeoutError:
-        if is_needed:
-            raise
-        table.uses_metadata = False
 
 
 async def _workload_for_existing_records(

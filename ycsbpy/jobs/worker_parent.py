@@ -12,10 +12,11 @@ from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
+from ycsbpy.jobs.job_connection import connect_job_to_database
 from ycsbpy.jobs.job_phases import finish_output_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
-from ycsbpy.jobs.server_checks import connect_job_to_database, validate_job_against_server
+from ycsbpy.jobs.server_checks import admit_job
 from ycsbpy.jobs.table_queries import add_unreadable_manifest_warning
 from ycsbpy.jobs.watchers import list_watchers
 from ycsbpy.report.document import deduplicated_warnings, job_facts_of
@@ -26,8 +27,8 @@ if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
     from ycsbpy.drivers.database import Database
+    from ycsbpy.jobs.job_connection import JobConnection
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.server_checks import JobConnection
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.report.export.measurement_writers import MeasurementWriters
@@ -94,7 +95,7 @@ async def set_up_database_for_workers(
     """
     job = running.job
     if job.drops_table and resources.table is not None:
-        await validate_job_against_server(running, database, resources, stack)
+        await admit_job(running, database, resources, stack)
         await drop_data(running, resources.table)
     elif job.command == "load" and resources.table is not None and database.has_server:
         await check_clients_connect(

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.config.values import printable
@@ -21,6 +21,7 @@ from ycsbpy.scenario.db import (
     raise_unhandled_errors,
 )
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
+from ycsbpy.scenario.read_only_keys import ReadOnlyKeys
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text, make_table_handle
 
 if TYPE_CHECKING:
@@ -40,7 +41,7 @@ def open_db_without_metrics(
     statistics."""
     table = replace(make_table_handle(scenario, config, driver), pessimistic=False)
     if not table.has_session_per_client:
-        access = _ReadOnlyKeyValueProxy(table.backend) if only_reads else table.backend
+        access = ReadOnlyKeys(table.backend, _refuse_write_of_hook, may_lock=False) if only_reads else table.backend
         yield db_type(replace(table, backend=access), access)
         return
     sessions = table.backend.clone_with_long_timeout(only_reads=only_reads)
@@ -137,16 +138,5 @@ class _OnConnectHookRunner:
             await call_hook_with_db(Db(self.table, session), step, self.scenario, self.config)
 
 
-@dataclass
-class _ReadOnlyKeyValueProxy:
-    """A proxy for a key-value client that rejects writes and forwards all other calls."""
-
-    wrapped_backend: Any
-
-    def begin(self, *, pessimistic: bool) -> _ReadOnlyKeyValueProxy:
-        return _ReadOnlyKeyValueProxy(self.wrapped_backend.begin())
-
-    def __getattr__(self, name: str) -> Any:
-        if name.startswith(("put", "delete", "compare")):
-            raise UsageError(READ_ONLY_HOOK_MESSAGE)
-        return getattr(self.wrapped_backend, name)
+def _refuse_write_of_hook() -> NoReturn:
+    raise UsageError(READ_ONLY_HOOK_MESSAGE)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from dataclasses import replace
 from functools import cached_property, partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy._native.workload import OperationChooser, OperationRngFactory
 from ycsbpy.config.values import printable
@@ -17,6 +17,7 @@ from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.database_advice import suggest_compatible_databases
 from ycsbpy.scenario.dry_run_output import dry_run_lines
 from ycsbpy.scenario.hooks import call_hook, connect_clients
+from ycsbpy.scenario.read_only_keys import ReadOnlyKeys
 from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRunSimulator
 from ycsbpy.scenario.statement_discovery import find_statements
@@ -56,6 +57,8 @@ class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
     """The kinds of calls that the target database supports: ``keys`` (key-value), ``sql`` or ``command``. All are
     assumed until the driver is known."""
     _db_command_validator: CommandCheck | None = None
+    on_write: Callable[[], NoReturn] | None = None
+    """If set, operations call this instead of writing a key."""
 
     def __init__(self, scenario: Scenario, config: DataLoadingConfig, seed: int) -> None:
         self.scenario, self.config, self.seed = scenario, config, seed
@@ -96,6 +99,8 @@ class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
         calls = {}
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_CUSTOM_OPERATION_KIND):
             counted = replace(table, backend=table.backend.counted_as(kind))
+            if self.on_write is not None:
+                counted = replace(counted, backend=ReadOnlyKeys(counted.backend, self.on_write))
             if table.has_session_per_client and not step.reads_values:
                 counted.backend.unread_row = UNREAD_ROW
             function = bind_parameters(step, self.scenario, self.config, self._before_run_results)
@@ -221,6 +226,7 @@ class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
     def with_seed(self, seed: int) -> Self:
         other = type(self)(self.scenario, self.config, seed)
         other._before_run_results = self._before_run_results  # noqa: SLF001  of the same class
+        other.on_write = self.on_write
         return other
 
     @property

@@ -61,7 +61,11 @@ class BenchmarkTable:
         self.batch_log_reader: Callable[[str], Awaitable[CommittedBatchLog | None]] | None = None
         """The function that reads the log of committed load batches. Set only for scenarios that keep such a log."""
         self.has_only_benchmark_keys = False
-        """Whether a load has found the table empty, or knows that the table's first load has."""
+        """Whether a job has found the table empty, or knows that the table's first load has."""
+        self.foreign_row = ""
+        """Describes a row that no benchmark is known to have written, if a job has found one before its writes."""
+        self.claimed_fields: list[str] | None = []
+        """The fields that users' workloads had written when the job began, or ``None`` if any row may be theirs."""
         self.check_metadata: Callable[[], Awaitable[None]] = self.refresh_metadata
         """Looks for lost metadata now, instead of at the next heartbeat."""
         self.failover_watch: FailoverWatch | None = None

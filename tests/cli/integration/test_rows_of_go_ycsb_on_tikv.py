@@ -4,7 +4,7 @@ import pytest
 from stored_rows import RECORDS, SHAPE, TikvRows, recorded
 
 import ycsbpy
-from ycsbpy.errors import RunError
+from ycsbpy.errors import UsageError
 
 AS_GO_YCSB = {**SHAPE, "profile": "go-ycsb"}
 
@@ -19,8 +19,11 @@ def test_its_rows_are_read_here(cluster):
     reads = {"table": "restored", "pd": cluster.pd_address, "operationcount": RECORDS, **SHAPE}
     reads["requestdistribution"] = "sequential"
     assert ycsbpy.run("workloadc", profile="go-ycsb", **reads).accounting.ok == RECORDS
-    with pytest.raises(RunError, match="was loaded with the keys of go-ycsb"):
-        ycsbpy.run("workloadc", **reads)
+    assert ycsbpy.run("workloadc", **reads).accounting.ok == RECORDS
+    with pytest.raises(UsageError, match="was loaded with the keys of go-ycsb"):
+        ycsbpy.run("workloadc", profile="ycsb", **reads)
+    ycsbpy.load("workloadc", **reads)
+    assert len(TikvRows(cluster, "restored").read()) == RECORDS
 
 
 @pytest.mark.parametrize("driver", ["native", "python"])

@@ -53,6 +53,8 @@ def quote(name: str) -> str:
 class SqliteCatalog(ColumnCatalog):
     """The tables of one SQLite file."""
 
+    upsert_keeps_other_columns = False
+
     is_drop_atomic = True  # so a refused drop writes nothing to an application's file
 
     def __init__(self, pool: ConnectionPool, fields: Sequence[str], field_length: int) -> None:

@@ -139,6 +139,8 @@ class TableDropper:
         self._table = table
         self._heartbeat: Heartbeat | None = None
         self._is_untouched = DROP_IN_PROGRESS_KEY not in table.metadata
+        self.kept_rows: list[tuple[bytes, Row | None]] = []
+        """The first keys that the drop has kept, with their rows."""
         self._first_batch: list[bytes] = []
         self._is_counting_only = False
         self.say = notify
@@ -314,6 +316,8 @@ class TableDropper:
                     chosen.append(key)
                 else:
                     result.kept += 1
+                    if len(self.kept_rows) < _READ_BATCH_SIZE:
+                        self.kept_rows.append((key, row))
                     stored_key = _key_to_utf8(self._table.name + self._table.catalog.separator) + key
                     result.example = min(result.example or stored_key, stored_key)
         if self._heartbeat is not None:

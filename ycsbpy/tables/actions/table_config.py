@@ -6,6 +6,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import PropertyError
+from ycsbpy.tables.actions.key_profile import with_profile_of_table
 from ycsbpy.tables.actions.record_range import find_end_of_records
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
 from ycsbpy.tables.metadata.manifest import (
@@ -39,6 +40,7 @@ async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: Be
     """
     if table.dataset_manifest is None:
         config = await make_data_lifecycle(config).infer_config_from_table_contents(table, config)
+        config = await with_profile_of_table(driver, table, config)
     try:
         return await _apply_table_metadata_to_config(driver, table, config)
     except PropertyError:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import nullcontext
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config.settings import RunSettings
 from ycsbpy.ops import Phase
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
+    from ycsbpy.drivers.catalog import TableSample
     from ycsbpy.drivers.database import Database, JobToValidate
     from ycsbpy.measure.summary import Summary
     from ycsbpy.scenario.load import ScenarioDataLoader
@@ -124,16 +125,19 @@ class WorkloadAdapter(DataLifecycle):
         """Set the random seed for the bytes of written values, so that each job writes different data. Keys and
         operation types are unaffected. The initial seed is 0."""
 
-    async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable, report: ProblemCallback) -> None:
-        """Raise ``UsageError`` if the existing data make it unsafe to load. ``report`` gets what ``--force`` allows."""
+    async def check_safe_to_load(
+        self, job: ReadOnlyJobView, table: BenchmarkTable, sample: TableSample, report: ProblemCallback
+    ) -> None:
+        """Raise ``UsageError`` if earlier loads make it unsafe to load. ``report`` gets what ``--force`` allows."""
         from ycsbpy.tables.lifecycle.leftovers import check_no_other_records_remain
-        from ycsbpy.tables.lifecycle.ownership import examine_table
 
-        if job.drops_table:  # the drop spares what is not a benchmark's
-            return
-        sample = await examine_table(job, table, report, writes_ycsb_rows=self.writes_ycsb_rows)
-        if job.command == "load":
+        if job.command == "load" and not job.drops_table:
             await check_no_other_records_remain(job, table, sample, report)
+
+    def intercept_writes(self, on_write: Callable[[], NoReturn]) -> bool:
+        """Make the run call ``on_write`` instead of each write, if only running shows whether the workload writes.
+        Return whether that is the case."""
+        return False
 
     async def create_table(self, table: BenchmarkTable) -> None:
         """Create the table unless it exists, before a job writes to it."""

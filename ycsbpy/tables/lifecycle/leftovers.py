@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.tables.lifecycle.ownership import is_claimed
@@ -14,7 +15,9 @@ from ycsbpy.tables.metadata.load_parts import ShardLoadRange
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.checkpoints import checkpoint_values
 from ycsbpy.tables.records.lookup import first_existing_record, make_key_generating_workload, records_exist
+from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
 from ycsbpy.wording import format_command
+from ycsbpy.workload.registry import declared_fields, settings_of
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -46,9 +49,23 @@ async def check_no_other_records_remain(
     else:
         difference = _describe_other_rows(sample, config)
         remains = bool(difference) and await _leaves_undescribed_records(job, table)
+    if not remains and (column := _find_column_that_stays(table, sample, job)):
+        difference, remains = f"with the field {column}", True
     if remains and not (old is None and await _has_every_key(table, new)):
         danger = f"{table} has records {printable(difference, 400)}, and this load would leave some among its own"
         report(refuse_unless_forced(config, danger, _advise_deletion(job, old, new)))
+
+
+def _find_column_that_stays(table: BenchmarkTable, sample: TableSample, job: ReadOnlyJobView) -> str:
+    """Return a field of earlier loads that this load would leave in its rows, because an upsert names its columns."""
+    settings = settings_of(job.workload)
+    if not isinstance(table.catalog, ColumnCatalog) or not table.catalog.upsert_keeps_other_columns or not settings:
+        return ""
+    recognizer = BenchmarkDataRecognizer(Manifest.from_config(job.config), table.dataset_manifest)
+    declared = declared_fields(job.workload)
+    written = {name.lower() for name in (settings.fieldnames if declared is None else declared.names)}
+    filled = {name.lower() for _, row in sample.rows for name in row or ()}
+    return min(filter(recognizer.is_benchmark_field, filled - written), default="")
 
 
 async def _has_every_key(table: BenchmarkTable, new: Manifest) -> bool:

@@ -1,6 +1,7 @@
-"""Keeps a load out of an application's table, and records whether a table may have had keys before its load.
+"""Says which rows of a table are a benchmark's, from the table's manifest and its claim.
 
-``BenchmarkDataRecognizer`` says what is a benchmark's, for a load as for a drop.
+``BenchmarkDataRecognizer`` knows YCSB's rows, for a job as for a drop. The claim says how to know those of a user's
+workload, and whether the table may have had keys before.
 """
 
 from __future__ import annotations
@@ -9,21 +10,20 @@ import json
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.columns import ColumnCatalog
-from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.tables.columns import are_all_columns_ours
 from ycsbpy.tables.field_lists import recorded_fields
 from ycsbpy.tables.metadata.manifest import CLAIM_METADATA_KEY, Manifest
 from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
-from ycsbpy.tables.records.sample import sample_table
 from ycsbpy.workload.base import Fields
 from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ycsbpy.config import Config
     from ycsbpy.drivers.catalog import TableSample
-    from ycsbpy.tables.job_view import ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -45,53 +45,50 @@ def was_empty_before_first_load(table: BenchmarkTable) -> bool:
     return (table.parse_metadata_entry(CLAIM_METADATA_KEY, _CLAIM_FORMAT) or {}).get("shared") is False
 
 
-async def claim_table(table: BenchmarkTable) -> None:
-    """Record that a benchmark has taken the table. Call this before writes that no manifest precedes."""
-    if not is_claimed(table):
-        claim = {**_CLAIM_FORMAT.version_field, "shared": not table.has_only_benchmark_keys}
-        await table.write_metadata(CLAIM_METADATA_KEY, json.dumps(claim))
+def read_claimed_fields(table: BenchmarkTable) -> list[str] | None:
+    """Return the fields that workloads have written besides the manifest's, or ``None`` if any row may be theirs."""
+    claim, manifest = table.parse_metadata_entry(CLAIM_METADATA_KEY, _CLAIM_FORMAT), table.dataset_manifest
+    if claim is not None and "fields" in claim:
+        return [str(name) for name in claim["fields"]] if isinstance(claim["fields"], list) else None
+    # Earlier releases stored only that a user's workload had been there.
+    if manifest is None or not manifest.is_from_built_in_workload:
+        return None if is_claimed(table) else []
+    return None if recorded_fields(table) or (claim is not None and not claim.get("shared")) else []
 
 
-async def examine_table(
-    job: ReadOnlyJobView, table: BenchmarkTable, report: ProblemCallback, *, writes_ycsb_rows: bool
-) -> TableSample:
-    """Sample a table before a load, and set its ``has_only_benchmark_keys``.
-
-    Raises ``UsageError`` if no benchmark has taken the table, and it has rows that no benchmark wrote.
-    """
-    sample = await sample_table(table.driver, table.catalog, table.name, job.config.text("keyprefix"))
-    if not sample.is_empty and not is_claimed(table):
-        await table.refresh_metadata()  # another shard may have begun since
-    table.has_only_benchmark_keys = sample.is_empty or was_empty_before_first_load(table)
-    if is_claimed(table) or (not writes_ycsb_rows and _is_later_shard_without_metadata(job, table)):
-        return sample
-    if reason := await describe_foreign_row(table, job.config, job.workload, sample):
-        danger = f"{table} has data that no benchmark is known to have written, and a load could replace them: {reason}"
-        report(refuse_unless_forced(job.config, danger, "choose another table with --table"))
-    return sample
-
-
-def _is_later_shard_without_metadata(job: ReadOnlyJobView, table: BenchmarkTable) -> bool:
-    """Return whether this is a later shard, which can know the other shards' rows only by YCSB's fields."""
-    return job.settings.shard.index > 0 and not table.uses_metadata
+async def write_claim(table: BenchmarkTable, fields: list[str] | None) -> None:
+    """Store the claim, with the result for ``read_claimed_fields``."""
+    claim = {**_CLAIM_FORMAT.version_field, "shared": not table.has_only_benchmark_keys, "fields": fields}
+    if (text := json.dumps(claim)) != table.metadata.get(CLAIM_METADATA_KEY):
+        await table.write_metadata(CLAIM_METADATA_KEY, text)
 
 
 async def describe_foreign_row(
-    table: BenchmarkTable, config: Config, workload: Workload | type[Workload] | None, sample: TableSample
+    table: BenchmarkTable,
+    config: Config,
+    workload: Workload | type[Workload] | None,
+    sample: TableSample,
+    claimed_fields: Sequence[str] = (),
 ) -> str:
     """Describe the first row of a sample that is not a benchmark's. Return an empty string if there is none."""
     if not sample.rows:
         return ""
     recognizer = BenchmarkDataRecognizer(Manifest.from_config(config), table.dataset_manifest)
-    recognizer.accept_fields(await find_fields_of_classes(table, workload))
+    recognizer.accept_fields(claimed_fields)
     if isinstance(table.catalog, ColumnCatalog):
+        recognizer.accept_fields(await find_fields_of_classes(table, workload))
         columns = await table.catalog.read_columns(table.name)
-        is_users_table = not (columns.is_created_by_ycsbpy or columns.has_legacy_definition)
-        reasons = (recognizer.why_sql_row_is_foreign(*pair, by_key=is_users_table) for pair in sample.rows)
+        has_known_keys = not (columns.is_created_by_ycsbpy or columns.has_legacy_definition or claimed_fields)
+        reasons = [recognizer.why_sql_row_is_foreign(*pair, by_key=has_known_keys) for pair in sample.rows]
     else:
         has_field_names = not table.driver.needs_tikv
-        reasons = (recognizer.why_record_is_foreign(*pair, has_field_names=has_field_names) for pair in sample.rows)
-    return next(filter(None, reasons), "")
+        reasons = [recognizer.why_record_is_foreign(*pair, has_field_names=has_field_names) for pair in sample.rows]
+    is_manifest_current = not all(reasons)
+    for (key, _), reason in zip(sample.rows, reasons, strict=True):
+        is_damaged_record = is_manifest_current and recognizer.matches_loaded_keys(key)
+        if reason and not is_damaged_record:
+            return reason
+    return ""
 
 
 async def find_fields_of_classes(table: BenchmarkTable, workload: Workload | type[Workload] | None) -> list[str]:

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.drivers.catalog import TableSample
     from ycsbpy.tables.job_view import ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.table import BenchmarkTable
@@ -89,12 +90,14 @@ class RecordsAdapter(WorkloadAdapter):
 class IngestAdapter(RecordsAdapter):
     """Serves a load with ``--ingest``."""
 
-    async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable, report: ProblemCallback) -> None:
+    async def check_safe_to_load(
+        self, job: ReadOnlyJobView, table: BenchmarkTable, sample: TableSample, report: ProblemCallback
+    ) -> None:
         from ycsbpy.tables.progress.ingested_ranges import check_table_can_be_ingested
 
         if not job.drops_table:  # otherwise, the check follows the drop
             await check_table_can_be_ingested(table, job)
-        await super().check_safe_to_load(job, table, report)
+        await super().check_safe_to_load(job, table, sample, report)
 
     def make_checkpointer(self, job: ReadOnlyJobView, table: BenchmarkTable) -> Checkpointer:
         from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer, KeyOrderCheckpointer

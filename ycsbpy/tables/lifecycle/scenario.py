@@ -7,7 +7,7 @@ import asyncio
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.drivers.catalog import TableSample
 from ycsbpy.drivers.registry import DATABASE_TIKV, database_of, driver_class
@@ -174,14 +174,16 @@ class ScenarioAdapter(WorkloadAdapter):
             reason = f"names only the scenario's metadata, so {table} would not be used"
             raise UsageError(f"--table {reason}; {hint_on_using_other_tables(self._scenario)}")
 
-    async def check_safe_to_load(self, job: ReadOnlyJobView, table: BenchmarkTable, report: ProblemCallback) -> None:
+    async def check_safe_to_load(
+        self, job: ReadOnlyJobView, table: BenchmarkTable, sample: TableSample, report: ProblemCallback
+    ) -> None:
         """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
 
         Existing rows are no conflict if the load is meant to add to them, with ``--resume`` or an explicit
         ``insertstart``.
         """
         if (catalog := _get_scenario_table_group(table)) is None:
-            await super().check_safe_to_load(job, table, report)
+            await super().check_safe_to_load(job, table, sample, report)
             return
         await self._validate_configured_table_name(catalog, table)
         table.has_only_benchmark_keys = True  # its drop goes by the tables that it has created, and not by keys
@@ -224,6 +226,12 @@ class ScenarioAdapter(WorkloadAdapter):
             implied = auto_overridden_setting_names(job.config) if earlier.status is LoadStatus.COMPLETE else ()
             table.dataset_manifest.check_same_schema(job.config, except_for=implied)
 
+    def intercept_writes(self, on_write: Callable[[], NoReturn]) -> bool:
+        if self._scenario._before_run_hooks_that_write:  # noqa: SLF001  ours
+            return False
+        self.workload.on_write = on_write
+        return True
+
     async def _read_load_state_of_own_tables(self, table: BenchmarkTable, config: Config) -> TableLoadState:
         """Return whether and how far the scenario's tables are loaded. Raises ``UsageError`` if one of them exists but
         was not created by this scenario."""
@@ -247,10 +255,6 @@ class ScenarioAdapter(WorkloadAdapter):
         schema, catalog = partial(self.workload.create_schema, driver, notify), _get_scenario_table_group(table)
         if isinstance(catalog, ScenarioKeyValueTable) and self.workload.is_loaded_via_key_value_api:
             await catalog.table_manager.create_key_value_table(self.workload.table)
-        if table is not None and catalog is None and self._scenario.schema_steps:  # it writes before the manifest
-            from ycsbpy.tables.lifecycle.ownership import claim_table
-
-            await claim_table(table)
         has_own_objects = (
             self.tables_listed_in_script or self.runs_custom_ddl or self._scenario._before_run_hooks_that_write  # noqa: SLF001
         )
@@ -321,8 +325,6 @@ class ScenarioAdapter(WorkloadAdapter):
             _get_scenario_table_group(table),
             self._scenario._before_run_hooks_that_write,  # noqa: SLF001
         )
-        if table is not None and catalog is None and job.may_write and not self.workload.needs_load:
-            await _claim_table_if_empty(table)
         if catalog is not None and shard.index == 0 and not self.workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.remember_absent_tables()
@@ -523,16 +525,6 @@ class ScenarioAdapter(WorkloadAdapter):
         if table.dataset_manifest is not None:
             return table.dataset_manifest.matches_workload(self._config)
         return bool(self._scenario._drop_steps) and not self.workload.needs_load and not await table.is_empty()  # noqa: SLF001
-
-
-async def _claim_table_if_empty(table: BenchmarkTable) -> None:
-    """Let a later drop recognise the keys of a scenario that has no load."""
-    from ycsbpy.tables.lifecycle.ownership import claim_table, is_claimed
-
-    with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
-        if table.uses_metadata and not is_claimed(table) and await table.is_empty():
-            table.has_only_benchmark_keys = True
-            await claim_table(table)
 
 
 async def _mark_table_as_damaged(table: BenchmarkTable) -> None:

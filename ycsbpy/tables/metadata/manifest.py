@@ -240,6 +240,11 @@ class Manifest:
         return self.workload.startswith("scenario ")
 
     @property
+    def is_from_built_in_workload(self) -> bool:
+        """Whether the loaded records are YCSB's rows, and not those of a scenario or of a user's class."""
+        return self.workload in _BUILT_IN_WORKLOADS
+
+    @property
     def ttl(self) -> str:
         """The load's ``tikv.ttl``, or an empty string if its records do not expire."""
         text = self.properties_for_load_phase.get("tikv.ttl", "0")

@@ -1,4 +1,4 @@
-"""Distinguishes benchmark records from an application's data, on any database. Loads and drops both use this rule."""
+"""Distinguishes benchmark records from an application's data, on any database. Jobs and drops both use this rule."""
 
 from __future__ import annotations
 
@@ -32,6 +32,7 @@ class BenchmarkDataRecognizer:
         field_starts = ["field", *(load.properties["fieldnameprefix"].lower() for load in loads)]
         self._field_pattern = re.compile(f"(?:{'|'.join(map(re.escape, field_starts))})[0-9]+")
         self._first_fields = {f"{start}0" for start in field_starts}
+        self._field_lengths = {load.properties["fieldlength"] for load in loads}
         self._loaded_key_numbers = range(0)
         if stored is not None and not stored.is_from_scenario and not stored.table_may_have_had_keys:
             self._loaded_key_numbers = range(_MIN_NUMBER_IN_HASHED_KEY, 2**63 + 1)
@@ -64,7 +65,7 @@ class BenchmarkDataRecognizer:
         """
         if not row or not all(map(self.is_benchmark_field, row)):
             return False
-        return self.has_ycsb_key_format(key) or any(name.lower() in self._first_fields for name in row)
+        return self._is_generated_key(key) or any(name.lower() in self._first_fields for name in row)
 
     def why_fields_are_foreign(self, names: Iterable[str]) -> str:
         """Describe the first field that neither YCSB nor a user's class writes; empty if there is none."""
@@ -77,6 +78,8 @@ class BenchmarkDataRecognizer:
         """Say why a key and its value are no benchmark's; empty if they are. TiKV's rows have no field names."""
         if self.is_benchmark_record(key, row) or (row and not has_field_names):
             return ""
+        if row and not self._class_fields.isdisjoint(map(str.lower, row)) and not self.why_fields_are_foreign(row):
+            return ""
         return f"its record {_show(key)} has other fields" if key else "one of its values is not a record"
 
     def why_sql_row_is_foreign(self, key: bytes, row: Row | None, *, by_key: bool) -> str:
@@ -84,11 +87,22 @@ class BenchmarkDataRecognizer:
 
         Whoever writes to a table must use its columns. So in a table of the user's, keys count too (``by_key``).
         """
+        if self._is_generated_row(key, row or {}):
+            return ""
         if reason := self.why_fields_are_foreign(row or ()):
             return reason
         if by_key and not self._is_generated_key(key):
             return f"its key {_show(key)} is not keyprefix and a number"
         return ""
+
+    def _is_generated_row(self, key: bytes, row: Row) -> bool:
+        """Return whether a row has a numbered key and a generated first field. The prefix of its key may then be any,
+        and the server may have filled its other columns, such as ``created_at``."""
+        found = _KEY_NUMBER_PATTERN.fullmatch(key)
+        lengths = {str(len(value)) for name, value in row.items() if name.lower() in self._first_fields}
+        if found is None or not lengths:
+            return False
+        return int(found["number"][-30:]) >= _MIN_NUMBER_IN_HASHED_KEY or lengths <= self._field_lengths
 
     def _is_generated_key(self, key: bytes) -> bool:
         if (found := _KEY_NUMBER_PATTERN.fullmatch(key)) is None:

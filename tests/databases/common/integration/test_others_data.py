@@ -131,7 +131,7 @@ def test_drop_and_dropdata_keep_it(place, table, key, is_loaded):
         invoke(server, "load --threads 8", table=table, recordcount=250, fieldcount=1, **{"batch.size": 50})
     application.put(table, key, RECORDS[key])
     assert "--all-keys" in invoke(server, "drop --yes", refusal(server), table=table).output
-    invoke(server, "load", refusal(server), table=table, recordcount=1, dropdata=True)
+    invoke(server, "load --force", refusal(server), table=table, recordcount=1, dropdata=True)
     assert application.has(table, key)
     invoke(server, "drop --yes --all-keys", table=table)
     assert not application.has(table, key)

@@ -2,9 +2,11 @@
 
 import pytest
 from serverkit import invoke
-from servers import MariaDB, PostgreSQL
+from servers import MariaDB, PostgreSQL, Redis
 from shared_servers import on
 from stored_rows import RECORDS, ROWS_ON, SHAPE, recorded, restore, rows_on
+
+from ycsbpy.report.document import read_document
 
 AS_GO_YCSB = {**SHAPE, "profile": "go-ycsb"}
 COMPLETE = f"{RECORDS} of {RECORDS} records are there"
@@ -18,6 +20,21 @@ def test_its_rows_are_checked_updated_and_dropped_here(server, table):
     assert rows_on(server, table).read() == recorded(server.name)["rows"]
     invoke(server, "drop --yes", table=table)
     assert COMPLETE not in invoke(server, "verify data", 3, table=table, **AS_GO_YCSB).stdout
+
+
+@on(*ROWS_ON)
+@pytest.mark.in_ci_with(server=[PostgreSQL, Redis])
+def test_its_command_lines_need_only_the_name_of_the_program_changed(server, table, tmp_path):
+    restore(server, table)
+    for command in ("load", "run"):
+        result = invoke(server, f"{command} -P workloada", 2, table=table, profile="ycsb", **SHAPE)
+        assert "-p profile=go-ycsb" in result.stderr
+    for command in ("run --ignore-manifest", "run", "verify data", "load --ignore-manifest", "load", "load"):
+        invoke(server, f"{command} -P workloada --json {tmp_path}/r.json", table=table, operationcount=20, **SHAPE)
+        document = read_document(f"{tmp_path}/r.json")
+        assert document.profile == "go-ycsb"
+        assert any("keys of go-ycsb" in warning for warning in document.warnings), command
+        assert rows_on(server, table).read() == recorded(server.name)["rows"]
 
 
 @on(*ROWS_ON)
