@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.drivers.catalog import TableSample
+    from ycsbpy.ops import Row
     from ycsbpy.tables.job_view import ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
@@ -47,7 +48,7 @@ async def check_no_other_records_remain(
     elif new.is_from_scenario:
         difference, remains = "of YCSB", not is_claimed(table) and any(row for _, row in sample.rows)
     else:
-        difference = _describe_other_rows(sample, config)
+        difference = _describe_other_rows(table, sample, config)
         remains = bool(difference) and await _leaves_undescribed_records(job, table)
     if not remains and (column := _find_column_that_stays(table, sample, job)):
         difference, remains = f"with the field {column}", True
@@ -61,11 +62,17 @@ def _find_column_that_stays(table: BenchmarkTable, sample: TableSample, job: Rea
     settings = settings_of(job.workload)
     if not isinstance(table.catalog, ColumnCatalog) or not table.catalog.upsert_keeps_other_columns or not settings:
         return ""
-    recognizer = BenchmarkDataRecognizer(Manifest.from_config(job.config), table.dataset_manifest)
     declared = declared_fields(job.workload)
     written = {name.lower() for name in (settings.fieldnames if declared is None else declared.names)}
-    filled = {name.lower() for _, row in sample.rows for name in row or ()}
-    return min(filter(recognizer.is_benchmark_field, filled - written), default="")
+    filled = {name.lower() for row in _list_benchmark_rows(table, sample, job.config) for name in row}
+    return min(filled - written, default="")
+
+
+def _list_benchmark_rows(table: BenchmarkTable, sample: TableSample, config: Config) -> list[Row]:
+    """Return the sampled rows with only YCSB's fields, and not with columns such as ``created_at``."""
+    is_ours = BenchmarkDataRecognizer(Manifest.from_config(config), table.dataset_manifest).is_benchmark_field
+    rows = ({name: value for name, value in row.items() if is_ours(name)} for _, row in sample.rows if row)
+    return list(filter(None, rows))
 
 
 async def _has_every_key(table: BenchmarkTable, new: Manifest) -> bool:
@@ -86,15 +93,13 @@ def _advise_deletion(job: ReadOnlyJobView, old: Manifest | None, new: Manifest) 
     return "-p dropdata=true deletes them first"
 
 
-def _describe_other_rows(sample: TableSample, config: Config) -> str:
+def _describe_other_rows(table: BenchmarkTable, sample: TableSample, config: Config) -> str:
     """Describe how the rows that another tool has loaded differ from those of this load; empty if they do not."""
     if sample.has_other_layout:
         return "in another layout"
     count, length = config.integer("fieldcount"), config.integer("fieldlength")
     distribution = config.text("fieldlengthdistribution")
-    for _, row in sample.rows:
-        if not row:
-            continue
+    for row in _list_benchmark_rows(table, sample, config):
         longest = max(map(len, row.values()))
         has_other_length = longest != length if distribution == "constant" else longest > length
         if len(row) != count or (has_other_length and distribution != "histogram"):
