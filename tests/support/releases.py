@@ -26,6 +26,7 @@ RELEASES = (
     "e1329192",
     "6ced4072",
     "059bea54",
+    "61359fa8",
 )
 """The oldest first."""
 

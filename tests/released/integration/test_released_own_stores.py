@@ -178,8 +178,21 @@ def test_a_finished_sweep_keeps_its_gates_result_until_its_server_changes(monkey
     assert "start.sh has changed" in command(*arguments, exit_code=2)
 
 
-@pytest.mark.parametrize("in_released_files", ["059bea54"], indirect=True)
-@pytest.mark.parametrize(("folder", "gate"), [("gate-failed", "rate -10%"), ("gate-passed", "rate -99%")])
+@pytest.mark.parametrize(
+    ("in_released_files", "folder", "gate"),
+    [
+        ("059bea54", "gate-failed", "rate -10%"),
+        ("059bea54", "gate-passed", "rate -99%"),
+        ("61359fa8", "gate-inconclusive", "rate -99.5%"),
+    ],
+    indirect=["in_released_files"],
+)
 def test_a_folder_keeps_its_gate_and_the_verdict(folder, gate):
     assert verdicts_of(result_in(folder)) == released_verdicts(folder)
     assert f"gate '{gate}': {folder.removeprefix('gate-')}" in command("report", folder)
+
+
+@pytest.mark.parametrize("in_released_files", ["61359fa8"], indirect=True)
+def test_a_suite_keeps_the_workload_that_it_has_skipped():
+    assert verdicts_of(result_in("suite")) == released_verdicts("suite")
+    assert "workload E" in command("report", "suite")

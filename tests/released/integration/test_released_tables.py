@@ -1,4 +1,4 @@
-"""The probes that killed runs of a release have left, and its tables with the columns of a ``Workload`` class."""
+"""A release's probes of killed runs, columns of ``Workload`` classes, claimed tables, and loads in key order."""
 
 import json
 import sqlite3
@@ -11,7 +11,7 @@ from releases import restore, unpacked
 from serverkit import ask, invoke, notes
 from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis, RedisStrings
 
-from ycsbpy import Operation, OpKind, Workload, read_document, run
+from ycsbpy import Operation, OpKind, Workload, read_document, run, verify_data
 from ycsbpy.cluster import Playground
 
 RELEASE = "6b790a5e"
@@ -187,3 +187,75 @@ def test_an_adopted_column_is_the_users_without_its_note(restored, tmp_path):
     database.sql("DELETE FROM ycsbpy_notes WHERE note LIKE '%columns%'")
     assert "coupon" in invoke(database, f"drop -P {tmp_path}/sampled.py --yes", 2).output
     assert sql_tables(database) == {"sampled"}
+
+
+def values_of_others(database, table):
+    """The value of ``user77``, which is an application's key although it looks like a benchmark's."""
+    if database.database == "redis":
+        return database.cli("hget", f"{table}/user77", "email")
+    return database.cli("get", f"{table}:user77", "--print-value-only")
+
+
+@pytest.mark.parametrize("kind", [*SQL_KINDS, Redis, Etcd, MongoDB], ids=lambda kind: kind.name)
+@pytest.mark.in_ci_with(kind=[SQLite, PostgreSQL, Redis, Etcd])
+def test_claimed_and_examined_tables_are_loaded_again_run_and_dropped(restored, tmp_path, kind):
+    database = restored("claims", "61359fa8")
+    workloads = {"claimed": f"-P {tmp_path}/baskets.py", "examined": "-P workloada"}
+    if kind in SQL_KINDS:
+        workloads["declared"] = f"-P {tmp_path}/declared.py"
+    for table, workload in workloads.items():
+        sizes = {"fieldcount": 2, "fieldlength": 40, "dataintegrity": "true"} if table == "examined" else {}
+        for command in ("run", "load", "run"):
+            done = invoke(database, f"{command} {workload}", table=table, recordcount=20, operationcount=20, **sizes)
+            assert "all successful" in done.output
+        invoke(database, f"drop {workload} --yes", table=table)
+        assert not notes(database, table)
+        assert table not in sql_tables(database) if kind in SQL_KINDS else is_empty(database, table)
+
+    if kind in (Redis, Etcd):  # the release has forced these loads into an application's tables
+        for table in ("claimed", "examined"):
+            invoke(database, f"drop {workloads[table]} --yes", table=f"{table}_shared")
+            assert values_of_others(database, f"{table}_shared") == "ann@example.com"
+            keys = (
+                ("keys", f"{table}_shared/*")
+                if kind is Redis
+                else ("get", f"{table}_shared:", "--prefix", "--keys-only")
+            )
+            assert len(database.cli(*keys).split()) == 1
+    if kind is Etcd:  # only the claim shows that the keys of a scenario without a load are its own
+        invoke(database, f"run -P {tmp_path}/visits.py", table="visits", operationcount=5)
+        invoke(database, f"drop -P {tmp_path}/visits.py --yes", table="visits")
+        assert is_empty(database, "visits")
+
+
+@pytest.mark.parametrize("kind", [*SQL_KINDS, MongoDB], ids=lambda kind: kind.name)
+@pytest.mark.in_ci_with(kind=[SQLite, MariaDB])
+def test_loads_in_key_order_are_run_resumed_and_dropped(restored, tmp_path, kind):
+    database, report = restored("key-order", "61359fa8"), tmp_path / "resumed.json"
+    [load] = read_document(str(tmp_path / f"{kind.name}.ingest.json")).phases
+    assert (load.records, load.ingest_method) == (200, "key_order")
+    baseline = f"--baseline {tmp_path / kind.name}.sorted.json"
+    compared = invoke(database, f"run -P workloadc --threads 1 {baseline}", table="sorted", operationcount=90).output
+    assert ("READ.p99" in compared, "different work" in compared) == (True, False)
+
+    unfinished = ["sorted_half"] if kind is SQLite else ["sorted_half", "sorted_suspect"]
+    for table in unfinished:
+        finished = json.loads(notes(database, table)["ingested"])["records"]
+        invoke(database, f"load -P workloada --resume --json {report}", table=table)
+        [resumed] = read_document(str(report)).phases
+        assert (resumed.records, resumed.ingest_method) == (200 - finished, "key_order")
+    for table in ("sorted", *unfinished):
+        verified = verify_data("workloada", database=database.database, properties=database.properties, table=table)
+        assert (verified.records, verified.error) == (200, None)
+        invoke(database, "drop --yes", table=table)
+        assert not notes(database, table)
+
+
+@pytest.mark.parametrize("kind", [MariaDB])
+def test_a_resumed_load_in_key_order_reads_all_records_after_signs_of_a_failover(restored):
+    database = restored("key-order", "61359fa8")
+    database.sql("DELETE FROM sorted_suspect ORDER BY ycsb_key LIMIT 1")
+    invoke(database, "load -P workloada --resume", 1, table="sorted_suspect")
+    assert database.sql("SELECT COUNT(*) FROM sorted_suspect") == "199"
+    invoke(database, "load -P workloada --resume", table="sorted_suspect")
+    assert database.sql("SELECT COUNT(*) FROM sorted_suspect") == "200"
