@@ -1,3 +1,3 @@
 """The version of ycsbpy, for modules that must not import the public interface in ``ycsbpy``."""
 
-__version__ = "0.15.0"
+__version__ = "0.16.0"

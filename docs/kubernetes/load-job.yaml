@@ -20,7 +20,7 @@ spec:
               job-name: ycsbpy
       containers:
         - name: ycsbpy
-          image: ycsbpy:0.15.0 # a Python image with ycsbpy installed
+          image: ycsbpy:0.16.0 # a Python image with ycsbpy installed
           resources:
             requests:
               cpu: "4"
