@@ -1,11 +1,18 @@
 """A gate passes only on proof, for the same work, and gives one answer wherever it is asked."""
 
+import bz2
 import gc
+import gzip
 import json
+import lzma
+import shlex
 import shutil
+import time
 import weakref
+from compression import zstd
 from dataclasses import replace
 from itertools import count
+from pathlib import Path
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -26,6 +33,7 @@ from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.report.document import Document, write_document
 from ycsbpy.report.run_extract import extract_run
 from ycsbpy.report.storage import report_sources
+from ycsbpy.report.storage.journal_folder import ReportAutosaveFolder
 from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.sweep_result import SweepResult
 
@@ -36,10 +44,12 @@ OUTAGE, COMMAND = (Impact(kind, "restart", 0) for kind in ("outage", "command"))
 FAILURE = make_problem(ProblemKind.OBJECTIVE_MISSED, "p99", 5)
 
 
-def report(speed=1, *, settings=None, driver=None, environment=None, database="redis", **changes):
+def report(speed=1, *, settings=None, driver=None, environment=None, database="redis", cluster=None, **changes):
     times = {"elapsed_ns": round(RUN.elapsed_ns / speed), "started_wall_ns": next(CLOCK) * reportkit.SECOND}
     phases = (replace(RUN, **times | changes),)
-    return Document("run", database, "", 0, {}, settings or {}, {}, driver or {}, phases, environment=environment or {})
+    return Document(
+        "run", database, "", 0, {}, settings or {}, cluster or {}, driver or {}, phases, environment=environment or {}
+    )
 
 
 def saved(path, document):
@@ -262,6 +272,213 @@ def test_other_databases_and_clients_are_not_pooled(other):
 
 def test_a_workload_without_old_runs_fails_the_gate():
     assert ycsbpy.compare(of_workload("a"), [of_workload("a"), of_workload("b")], fail_on=LOOSE).exit_code == 5
+
+
+@pytest.mark.parametrize(
+    ("other", "name"),
+    [
+        ({"settings": {"readproportion": "b"}}, "readproportion=b"),
+        ({"database": "pg"}, "on pg"),
+        ({"clients": 8}, "threadcount=8"),
+    ],
+)
+def test_a_workload_without_new_runs_fails_the_gate_of_a_folder_or_several_files(tmp_path, other, name):
+    usual = {"settings": {"readproportion": "a"}}
+    old, new = tmp_path / "old", tmp_path / "new"
+    saved(old / "a.json", report(**usual))
+    unpaired = saved(old / "b.json", report(**usual | other))
+    files = [saved(new / f"a{number}.json", report(**usual)) for number in (1, 2)]
+    outputs = ["--json", tmp_path / "out", "--junit", tmp_path / "xml", "--report", tmp_path / "page"]
+    for sources in ([new], files):
+        done = invoke("compare", "--old", old, "--new", *sources, "--fail-on", LOOSE, "--allow-inconclusive", *outputs)
+        assert (done.exit_code, json.loads((tmp_path / "out").read_text())["gates"]) == (5, {LOOSE: "failed"})
+        assert ET.parse(tmp_path / "xml").find("testsuite").get("failures") == "1"
+        assert all(name in text for text in (done.stdout, done.stderr, (tmp_path / "page").read_text()))
+        assert ycsbpy.compare(old, sources, fail_on=LOOSE).exit_code == 5
+    ungated = ycsbpy.compare(old, new)
+    assert (ungated.exit_code, bool(ungated.rows), name in ungated.warnings[0]) == (0, True, True)
+    assert ycsbpy.compare(old, files[:1], fail_on=LOOSE).exit_code == 0
+    Path(unpaired).rename(old / "b.failed.json")
+    assert ycsbpy.compare(old, new, fail_on=LOOSE).exit_code == 0
+
+
+def test_several_workloads_without_a_gate_name_the_one_that_is_missing():
+    old = [of_workload("a"), of_workload("b"), of_workload("a", database="pg")]
+    found = ycsbpy.compare(old, [of_workload("a"), of_workload("b")])
+    assert all("on pg has no new run" in text for text in (str(found), found.to_markdown()))
+
+
+COMPRESSORS = {"gz": gzip.compress, "xz": lzma.compress, "bz2": bz2.compress, "zst": zstd.compress, "GZ": gzip.compress}
+
+
+def bytes_of(document, tmp_path):
+    return Path(saved(tmp_path / "plain", document)).read_bytes()
+
+
+@pytest.mark.parametrize("suffix", COMPRESSORS)
+def test_the_compressed_reports_of_a_folder_count(tmp_path, suffix):
+    folder, compress = tmp_path / "reports", COMPRESSORS[suffix]
+    plain = saved(folder / "a.json", report())
+    failed, compressed = folder / f"b.failed.json.{suffix}", folder / f"c.json.{suffix}"
+    for path in (failed, compressed):
+        path.write_bytes(compress(bytes_of(report(), tmp_path)))
+    assert ycsbpy.compare(folder, report()).old == (plain, str(compressed))
+    assert [run.file for run in ycsbpy.trend(folder).failed] == [str(failed)]
+
+
+DAMAGES = {
+    **{f"b.json.{suffix}": lambda data, each=each: each(data)[:-40] for suffix, each in COMPRESSORS.items()},
+    "cut.json": lambda data: data[:12],
+    "empty.json": lambda _: b"",
+    "zeros.json": lambda data: bytes(len(data)),
+    "page.json": lambda _: b"<html>404</html>",
+    "unsigned.json": lambda data: data.replace(b'"tool"', b'"toil"'),
+    "newer.json.gz": lambda data: gzip.compress(data.replace(b'"schema": 2', b'"schema": 99')),
+    "b.json.lz4": lambda data: b"\x04\x22\x4d\x18\0" + data,
+    "link.json": None,
+}
+
+
+@pytest.mark.parametrize("name", DAMAGES)
+def test_a_file_that_is_named_like_a_report_and_cannot_be_read_is_an_error(tmp_path, name):
+    folder, other = tmp_path / "reports", saved(tmp_path / "other.json", report())
+    saved(folder / "a.json", report())
+    if DAMAGES[name]:
+        (folder / name).write_bytes(DAMAGES[name](bytes_of(report(), tmp_path)))
+    else:
+        (folder / name).symlink_to("gone")
+    assert_every_reader_refuses(folder, other, [name])
+
+
+def assert_every_reader_refuses(folder, other, names):
+    for words in (
+        ["compare", "--old", folder, "--new", other, "--last", 5, "--fail-on", LOOSE],
+        ["compare", "--old", other, "--new", folder],
+        ["run", "memory", "-P", "workloada", "--baseline", folder, "--json", folder / "next.json"],
+        ["report", folder],
+    ):
+        done = invoke(*words)
+        assert (done.exit_code, len(done.output.splitlines())) == (2, 1), done.output
+        assert all(name in done.output for name in names)
+    with pytest.raises(UsageError, match=names[-1]):
+        ycsbpy.trend(folder)
+
+
+def test_reports_from_the_future_are_refused(tmp_path):
+    folder, other = tmp_path / "reports", saved(tmp_path / "other.json", report())
+    saved(folder / "skewed.json", report(started_wall_ns=time.time_ns() + 60 * reportkit.SECOND))
+    assert ycsbpy.compare(folder, other, fail_on=LOOSE).exit_code == 0
+    names = [f"ahead{day}.json" for day in range(1, 6)]
+    for day, name in enumerate(names, 1):
+        saved(folder / name, report(started_wall_ns=time.time_ns() + day * 86_400 * reportkit.SECOND))
+    assert_every_reader_refuses(folder, other, names)
+    assert invoke("report", folder / names[0]).exit_code == 0
+
+
+def test_a_killed_run_among_the_new_ones_passes_no_gate(tmp_path):
+    old, new = saved(tmp_path / "old.json", report()), tmp_path / "new"
+    saved(new / "1.json", report())
+    journal = ReportAutosaveFolder(new / "2.json.unfinished-")
+    journal.save_report(report(problems=(FAILURE,)))
+    del journal  # which unlocks it, as the end of its process does
+    assert "2.json.unfinished-" in invoke("report", new).output
+    refused = invoke("compare", "--old", old, "--new", new, "--fail-on", LOOSE)
+    assert refused.exit_code == 2
+    assert invoke(*shlex.split(refused.output.rpartition(": ycsbpy ")[2])).exit_code == 0
+    assert ycsbpy.compare(old, new, fail_on=LOOSE).exit_code == 5
+
+
+def test_a_sweep_that_lacks_a_repetition_is_not_compared_until_it_is_resumed(tmp_path):
+    sweep = ["sweep", *NIGHT[1:], "--vary", "threadcount=1,2", "--repeat", 2, "--out", tmp_path]
+    assert invoke(*sweep).exit_code == 0
+    old = Path(tmp_path, "threadcount=1.2.json").rename(tmp_path / "old")
+    with pytest.raises(UsageError, match=r"lacks threadcount=1\.2\.json"):
+        ycsbpy.compare(old, tmp_path)
+    assert invoke(*sweep, "--resume").exit_code == 0
+    assert len(ycsbpy.compare(old, tmp_path).new) == 4
+
+
+TIKV = {"database": "tikv", "cluster": {"cluster_id": "1"}}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "code"),
+    [
+        ({"database": "pg"}, {"database": "memory"}, 5),
+        ({"database": "pg"}, {"database": "mysql"}, 5),
+        ({"database": "pg"}, {"database": "store:Kv"}, 5),
+        (TIKV, TIKV | {"cluster": {"cluster_id": "2", "version": "v8.5.0+ycsbpy"}}, 5),
+        (TIKV, TIKV | {"database": "python"}, 0),
+        ({"database": "pg"}, {"database": "postgresql"}, 0),
+    ],
+)
+def test_a_gate_needs_one_kind_of_database(old, new, code):
+    old, new = report(**old), report(**new)
+    assert ycsbpy.compare(old, new, fail_on=LOOSE, fail_inconclusive=False).exit_code == code
+    assert Baseline.read(old, LOOSE, fail_inconclusive=False).compare(new)[0].exit_code == code
+    assert ycsbpy.compare(old, new).row("rate").change.speed.value != "different work"
+
+
+def test_a_result_in_python_is_judged_like_its_report(tmp_path):
+    summary = ycsbpy.run("workloada", database="memory", recordcount=20, operationcount=200, save=tmp_path / "a.json")
+    document = ycsbpy.read_document(str(tmp_path / "a.json"))
+    found = ycsbpy.compare(replace(document, database="pg"), summary, fail_on=LOOSE, fail_inconclusive=False)
+    assert (found.exit_code, "pg, memory" in found.problems[0].text) == (5, True)
+
+
+NIGHT = ["run", "memory", "-P", "workloada", "-p", "recordcount=20", "-p", "operationcount=200", "--seed", "7"]
+
+
+@pytest.mark.parametrize("is_folder", [False, True], ids=["file", "folder"])
+@pytest.mark.parametrize(
+    ("flags", "code", "kind"),
+    [
+        ([], 0, "not_compared"),
+        (["--fail-on", LOOSE], 6, "inconclusive"),
+        (["--fail-on", LOOSE, "--allow-inconclusive"], 0, "inconclusive"),
+    ],
+)
+def test_the_first_run_that_passes_becomes_the_baseline_and_proves_nothing(tmp_path, is_folder, flags, code, kind):
+    file = tmp_path / "b.json"
+    night = [*NIGHT, "--baseline", tmp_path if is_folder else file, "--json", file]
+    assert invoke(*night, *flags, "--dry-run").exit_code == 2
+    failed = invoke(*night, *flags, "--slo", "p50<0.001us")
+    assert (failed.exit_code, [path.name for path in tmp_path.iterdir()]) == (5, ["b.failed.json"])
+    first = invoke(*night, *flags)
+    assert (first.exit_code, "becomes the baseline" in " ".join(first.output.split())) == (code, True)
+    assert kind in [problem.kind for problem in ycsbpy.read_document(str(file)).headlines]
+    second = invoke(*night, "--fail-on", "p50 +100000%", "--allow-inconclusive")
+    assert (second.exit_code, "gate 'p50 +100000%'" in second.output) == (0, True)
+
+
+def test_a_night_without_results_does_not_block_a_folder(tmp_path):
+    saved(tmp_path / "1.failed.json", replace(report(), phases=()))
+    assert invoke(*NIGHT, "--baseline", tmp_path, "--json", tmp_path / "2.json").exit_code == 0
+    assert (tmp_path / "2.json").is_file()
+
+
+def test_the_first_run_in_python_becomes_the_baseline(tmp_path):
+    file = tmp_path / "b.json"
+    summary = ycsbpy.run(
+        "workloada", database="memory", recordcount=20, operationcount=20, baseline=file, save=file, fail_on=LOOSE
+    )
+    assert (summary.problems[0].exit_code, file.is_file()) == (6, True)
+
+
+def test_a_missing_baseline_is_refused_unless_the_next_run_would_find_this_one(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("folder").mkdir()
+    other = saved(tmp_path / "other.json", report())
+    for words in (
+        "--baseline b.json --json typo.json",
+        "--baseline folder --json folder/b.txt",
+        f"--baseline b.json --baseline {other} --json b.json",
+    ):
+        assert invoke(*NIGHT, *words.split()).exit_code == 2
+    for baseline in ("b.json", "folder"):
+        advice = invoke(*NIGHT, "--baseline", baseline).output.rpartition("add ")[2]
+        assert invoke(*NIGHT, "--baseline", baseline, *shlex.split(advice)).exit_code == 0
+        assert len(Baseline.read(baseline, ()).runs) == 1
 
 
 def test_only_one_report_of_a_folder_is_in_memory_at_a_time(tmp_path, monkeypatch):

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 DAY_NS = 86_400 * 10**9
+_DAYS_BACK = 15_000
+"""Even the longest history must end in the past."""
 WORKLOAD_A = {"requestdistribution": "zipfian", "readproportion": "0.5", "updateproportion": "0.5"}
 WORKLOAD_B = {"requestdistribution": "zipfian", "readproportion": "0.95", "updateproportion": "0.05"}
 
@@ -50,7 +52,7 @@ def write_night(
     report["database"], report["driver"] = database, {"name": database, "server": database.title()}
     report["everything"] = {**WORKLOAD_A, "threadcount": "8", **properties}
     (phase,) = report["phases"]
-    phase["started_wall_ns"] += round(day * DAY_NS)
+    phase["started_wall_ns"] += round((day - _DAYS_BACK) * DAY_NS)
     phase["elapsed_ns"] = round(phase["elapsed_ns"] / speed)
     phase["clients"] = int(report["everything"]["threadcount"])
     path.write_text(json.dumps(report), encoding="utf-8")

@@ -62,7 +62,7 @@ def let_start_together(*paths):
     """Change the report files of shards that ran one after the other, as if they had had one ``--start-at``."""
     for path in map(Path, paths):
         report = json.loads(path.read_text())
-        report["phases"][-1]["started_wall_ns"] = 1_800_000_000 * 10**9
+        report["phases"][-1]["started_wall_ns"] = BEGAN
         path.write_text(json.dumps(report))
 
 

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import UsageError
 from ycsbpy.report.files import write_file
 from ycsbpy.report.page.trend_report import trend_report
-from ycsbpy.report.storage.report_sources import read_runs
+from ycsbpy.report.storage.journal_folder import describe_unfinished_runs
+from ycsbpy.report.storage.report_sources import check_not_from_future, read_runs, select_folder_paths
 from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.report.trend.result import Trend, find_trend
@@ -28,9 +29,11 @@ def trend(reports: ReportSources) -> Trend:
     """Find out when the performance changed in a history of runs, as ``ycsbpy report`` does for nightly reports.
 
     ``reports`` is a folder of JSON reports, or a list of files, folders, and results of ``run`` or ``capacity``. Loads
-    with ``--ingest`` are left out. Raises ``UsageError`` if a report cannot be read.
+    with ``--ingest`` are left out. Raises ``UsageError`` if a report cannot be read, or is dated in the future.
     """
-    return find_trend(collect_runs(reports, lambda _: None))
+    runs = collect_runs(reports, lambda _: None)
+    check_not_from_future(runs)
+    return find_trend(runs)
 
 
 def collect_runs(reports: ReportSources, notify: Notify) -> list[Run]:
@@ -49,13 +52,16 @@ def collect_runs(reports: ReportSources, notify: Notify) -> list[Run]:
     if ingests:
         names = f"{format_truncated_list(ingests)} {'are' if ingests[1:] else 'is'}"
         notify(WarningLine(f"{names} left out, because --ingest has sent files, which have no latencies"))
+    for unfinished in filter(None, map(describe_unfinished_runs, select_folder_paths(reports))):
+        notify(WarningLine(unfinished))
     if not runs:
         raise UsageError("these reports have no runs to compare; name one at a time")
     return list(runs.values())
 
 
 def write_history_reports(runs: Sequence[Run], page_file: str, csv_file: str, notify: Notify) -> None:
-    """Print what a history shows, and write its page, and its CSV file if ``csv_file`` is set. Raises ``RunError``."""
+    """Print what a history shows, and write its page, and its CSV file if one is named. Raises ``YcsbpyError``."""
+    check_not_from_future(runs)
     found = find_trend(runs)
     all_series, private = found._series, any(run.is_private for run in runs)  # noqa: SLF001  ours
     notify(str(found))

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import DatabaseSetup
     from ycsbpy.statistics.comparison import MetricWithUncertainty
 
-_SET_ASIDE_PATTERN = re.compile(r"\.failed(-[0-9]+)?\.json(\.gz)?$")
+_SET_ASIDE_PATTERN = re.compile(r"\.failed(-[0-9]+)?\.json(\.\w+)?$", re.IGNORECASE)
 
 
 class ReportTitle(NamedTuple):

@@ -10,7 +10,11 @@ from ycsbpy.comparison.estimators import IndependentRuns
 from ycsbpy.comparison.result import combine
 from ycsbpy.comparison.rows import Metric
 from ycsbpy.comparison.settings import differing_settings
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.server_names import SERVER_DRIVERS
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.wording import format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -20,8 +24,12 @@ if TYPE_CHECKING:
     from ycsbpy.comparison.run import Run
 
 
-def compare_each_workload(old: Iterable[Run], new: Iterable[Run], gate: Gate, last: int | None = None) -> Comparison:
+def compare_each_workload(
+    old: Iterable[Run], new: Iterable[Run], gate: Gate, last: int | None = None, *, needs_every_workload: bool = False
+) -> Comparison:
     """Compare the new runs of each workload with its own old runs, or with the ``last`` of those.
+
+    With ``needs_every_workload``, a workload that has only old runs fails the gate, or gets a warning without one.
 
     Raises ``UsageError`` if no old run is another than the new ones, or if the runs lack a metric of the gate.
     """
@@ -29,23 +37,71 @@ def compare_each_workload(old: Iterable[Run], new: Iterable[Run], gate: Gate, la
     old_runs = [run for run in without_copies([*new_runs, *old]) if not any(run is each for each in new_runs)]
     if not old_runs:
         raise UsageError("the old runs are the new ones, and a run cannot be compared with itself; make another run")
+    groups = _group_repetitions(new_runs)
+    baselines = [select_baseline(old_runs, group[0]) for group in groups]
+    unpaired = _find_unpaired(old_runs, groups, baselines) if needs_every_workload else []
+    names = _name_groups([group[0] for group in (*groups, *unpaired)])
+    parts = {}
+    for name, baseline, group in zip(names, baselines, groups, strict=False):
+        sides = (baseline[-last:] if last else baseline, group)
+        measured = [[run for run in side if run.figures] for side in sides]
+        part = compare(*sides, gate, IndependentRuns([measured], comparisons=len(groups)))
+        parts[name] = _with_judged_databases(part, *sides)
+    warnings = []
+    for name, runs in zip(names[len(groups) :], unpaired, strict=True):
+        if gate.conditions:
+            parts[name] = _fail_without_new_run(runs, gate)
+        else:
+            warnings.append(f"{name} has no new run, so it is not compared")
+    check_gate_applies(gate, list(parts.values()))
+    if len(parts) == 1:
+        whole = parts.popitem()[1]
+    else:
+        whole = combine({name: _without_foreign_conditions(part) for name, part in parts.items()}, gate)
+    return replace(whole, warnings=(*warnings, *whole.warnings))
+
+
+def _group_repetitions(runs: Iterable[Run]) -> list[list[Run]]:
     groups: list[list[Run]] = []
-    for run in new_runs:
+    for run in runs:
         group = next((each for each in groups if _is_repetition(each[0], run)), None)
         if group is None:
             groups.append([run])
         else:
             group.append(run)
-    parts = {}
-    for name, group in zip(_name_groups([group[0] for group in groups]), groups, strict=True):
-        baseline = select_baseline(old_runs, group[0])
-        sides = (baseline[-last:] if last else baseline, group)
-        measured = [[run for run in side if run.figures] for side in sides]
-        parts[name] = compare(*sides, gate, IndependentRuns([measured], comparisons=len(groups)))
-    check_gate_applies(gate, list(parts.values()))
-    if len(parts) == 1:
-        return parts.popitem()[1]
-    return combine({name: _without_foreign_conditions(part) for name, part in parts.items()}, gate)
+    return groups
+
+
+def _find_unpaired(old: Sequence[Run], groups: Sequence[list[Run]], baselines: Sequence[list[Run]]) -> list[list[Run]]:
+    """Return the old runs of each workload that no new run repeats. Ingests are left out, because they time nothing."""
+    paired = {id(run) for baseline in baselines for run in baseline}
+    others = (run for run in old if id(run) not in paired and not run.is_set_aside and not run.is_ingest)
+    return _group_repetitions(run for run in others if not any(_is_repetition(run, group[0]) for group in groups))
+
+
+def _fail_without_new_run(old: Sequence[Run], gate: Gate) -> Comparison:
+    files = format_truncated_list(run.file for run in old)
+    problem = make_problem(ProblemKind.NOT_COMPARED, f"it has no new run; add its report, or move {files} away")
+    return replace(compare(old, [], gate), obstacles=(problem,))
+
+
+def _with_judged_databases(comparison: Comparison, old: Sequence[Run], new: Sequence[Run]) -> Comparison:
+    """Fail a gate whose sides ran on different kinds of database, because it would not judge a build."""
+    kinds = dict.fromkeys(filter(None, map(_kind_of_database, (*old, *new))))
+    if len(kinds) < 2 or not comparison.conditions:
+        return comparison
+    advice = "measure a baseline on the same one, or gate a sweep with --vary database"
+    problem = make_problem(ProblemKind.NOT_COMPARED, f"different databases ({format_truncated_list(kinds)}); {advice}")
+    return replace(comparison, obstacles=(problem, *comparison.obstacles))
+
+
+def _kind_of_database(run: Run) -> str:
+    """Return one name for all names and drivers of a run's database; empty if it is unknown."""
+    if run.is_embedded:
+        return "the embedded cluster"
+    if run.database in SERVER_DRIVERS:
+        return SERVER_DRIVERS[run.database].name
+    return "tikv" if run.cluster_id else printable(run.database)
 
 
 def select_baseline(old: Sequence[Run], new: Run) -> list[Run]:
@@ -77,7 +133,7 @@ def is_same_workload(first: Run, second: Run) -> bool:
 
 
 def _is_same_test(first: Run, second: Run) -> bool:
-    return first.database == second.database and is_same_workload(first, second)
+    return _kind_of_database(first) == _kind_of_database(second) and is_same_workload(first, second)
 
 
 def _is_repetition(first: Run, second: Run) -> bool:

@@ -54,6 +54,8 @@ def with_report_files(
     """Return a copy of the job with its report files and baseline set. Raises ``UsageError`` for an unusable path."""
     job = replace(job, json_file=json_file, html_file=html_file, junit_file=junit_file, baseline=baseline)
     check_output_paths(job)
+    if baseline is not None:
+        baseline.check_exists_or_is_begun(json_file)
     return replace(job, recovery_journal=PartialResultsJournal(json_file or html_file))
 
 
@@ -98,8 +100,7 @@ def finalize_report(
     document = with_resume_advice(job, with_consistency_check_hint(job, document))
     comparison: list[str] = []
     if job.baseline is not None:
-        document, comparison = job.baseline.compare(document)
-        document, json_file = job.baseline.keep_failed_run_out_of_baseline(document, job.json_file)
+        document, comparison, json_file = job.baseline.judge(document, job.json_file)
         job = replace(job, json_file=json_file)
     if before_saving is not None:
         before_saving(document, comparison)

@@ -92,6 +92,8 @@ def dry_run(
     with_report_files(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     if baseline is not None:  # --json writes the explanation here, not a report
         check_no_overwrites(baseline.report_files, list_report_files(arguments.json_file))
+        if baseline.empty_path:
+            raise UsageError("the estimates of a dry run cannot become a baseline; leave out --baseline and --json")
     is_local = not make_launcher(job, workers).uses_remote_workers
     database = validate_job_without_connecting(
         job, lambda line: echo.notify(WarningLine(line)), is_local=is_local, is_dry_run=True

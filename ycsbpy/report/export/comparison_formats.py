@@ -77,7 +77,8 @@ def _store_costs(comparison: Comparison) -> dict[str, dict[str, float]]:
 
 def _summarize_workloads(comparison: Comparison) -> list[str]:
     gates = (text for text, _ in describe_regression_checks(comparison))
-    return [*(conclusion.text for conclusion in comparison_conclusions(comparison)), *gates]
+    warnings = (f"! {warning}" for warning in comparison.warnings)
+    return [*(conclusion.text for conclusion in comparison_conclusions(comparison)), *gates, *warnings]
 
 
 def comparison_rows(comparison: Comparison) -> tuple[ComparisonRow, ...]:

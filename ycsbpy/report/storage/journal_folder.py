@@ -26,12 +26,13 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.input_files import MIB, numbered_lines, parse_json
 from ycsbpy.config.user_folders import state_folder
+from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.dataclass_json import from_json_value
 from ycsbpy.measure.windows import Window, WindowLog, window_json_lines
 from ycsbpy.report.document import read_document, write_document
 from ycsbpy.report.files import write_or_save_elsewhere
-from ycsbpy.wording import format_command, format_seconds
+from ycsbpy.wording import format_command, format_seconds, format_truncated_list
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -149,6 +150,16 @@ def recover_report(name: str, notify: Callable[[str], None]) -> str:
     else:
         notify(f"recovered the result of a {document.command} whose output was lost as {target}{earlier}")
     return target
+
+
+def describe_unfinished_runs(folder: str | Path) -> str:
+    """Say which runs have left their saved results in a folder instead of a report; empty if none has."""
+    journals = sorted(path.parent for path in Path(folder).glob(f"*.json*{_JOURNAL_NAME_INFIX}*/document"))
+    if not journals:
+        return ""
+    names = format_truncated_list(printable(str(journal)) for journal in journals)
+    command = format_command("ycsbpy", "report", journals[0])
+    return f"{names}: a run was killed, or has not ended yet; to recover its report: {command}"
 
 
 def _folders_beginning_with(prefix: Path) -> list[Path]:
