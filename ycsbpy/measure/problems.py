@@ -244,6 +244,8 @@ class ProblemKind(StrEnum):
     """A safety check failed, and the command ran with --force."""
     DISK_ALMOST_FULL = _Kind("disk_almost_full", ClusterError, link="safety.md")
     """The job was stopped before a store or etcd's quota was full."""
+    MEMORY_ALMOST_FULL = _Kind("memory_almost_full", ClusterError, link="safety.md")
+    """The job was stopped before Redis reached its maxmemory."""
     FILES_LEFT = _Kind("files_left", link="loads.md#ingest-sst-files")
     """An ingest has uploaded files in vain, and the stores may still have them."""
     # replays

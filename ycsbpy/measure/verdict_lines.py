@@ -19,6 +19,7 @@ _REMARKS = (ProblemKind.WARNING, ProblemKind.NOT_A_BENCHMARK)
 """These warnings concern the setup, and do not say how a phase went."""
 _REWORDED_STOP_REASONS = {
     "a missed objective": "a missed SLO",
+    "low disk space": "a lack of space on the server",
     "a refused call": "a rejected call",
     "a mistake in the scenario": "a programming error in the scenario",
 }

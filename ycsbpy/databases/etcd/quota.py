@@ -9,13 +9,14 @@ from __future__ import annotations
 import asyncio
 import math
 from contextlib import asynccontextmanager
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.databases.common.space_limit import SpaceWatch, reserve_of
 from ycsbpy.databases.common.watcher import format_byte_size
 from ycsbpy.databases.etcd.counters import fetch_metrics
 from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.runner.stop import LOW_DISK
 from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
@@ -27,12 +28,11 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
 _DEFAULT_QUOTA_BYTES = 2 * 2**30
-_USABLE_FRACTION = 0.9
 _PAGE_BYTES, _PAGE_FILL, _MIN_RECORDS_PER_NODE = 4096, 0.9, 2
 """How etcd's storage engine, bbolt, packs records."""
 _FIELD_OVERHEAD_BYTES, _RECORD_OVERHEAD_BYTES = 8, 45
 _MAX_GROWTH_BYTES_PER_S = 200e6
-_MIN_POLL_INTERVAL_S, _MAX_POLL_INTERVAL_S = 0.05, 5.0
+_MIN_POLL_INTERVAL_S = 0.05
 _LOOK_AHEAD_POLLS = 3
 _ADVICE = "compact and defragment etcd, or raise its --quota-backend-bytes"
 
@@ -45,9 +45,12 @@ class _Space(NamedTuple):
     quota: float
 
     @property
-    def limit(self) -> float:
-        """The size up to which a job may fill the database. If little is left, it gets half of that."""
-        return max(_USABLE_FRACTION * self.quota, (self.size + self.quota) / 2)
+    def free(self) -> float:
+        return self.quota - self.size
+
+    @property
+    def reserve(self) -> float:
+        return reserve_of(self.quota, self.free)
 
     def __str__(self) -> str:
         return f"etcd holds {format_byte_size(self.in_use)}, and rejects all writes at {format_byte_size(self.quota)}"
@@ -63,20 +66,26 @@ async def stay_within_quota(
     needed = _stored_bytes(running.job.workload) if intent.loads_records else 0
     space = await _read_fullest_member(members)
     known = space or _Space(0, 0, _DEFAULT_QUOTA_BYTES)
-    if known.in_use + needed > known.limit:
+    if known.in_use + needed > known.quota - known.reserve:
         state = str(space or "etcd does not serve /metrics, so its default quota of 2 GiB is assumed")
         danger = f"this load needs about {format_byte_size(needed)}, but {state}" if needed else state
         advice = f"load fewer records, {_ADVICE}" if needed else _ADVICE
         running.report_problem(refuse_unless_forced(intent.config, danger, advice))
         yield
-    elif space is None:
+    elif space is None or math.isinf(space.quota):
         yield
     else:
-        watching = asyncio.create_task(_stop_before_quota(running, members, space))
-        try:
+        watch = SpaceWatch(
+            read_free=partial(_read_free, members),
+            reserve=space.reserve,
+            max_growth_bytes_per_s=_MAX_GROWTH_BYTES_PER_S,
+            min_poll_interval_s=_MIN_POLL_INTERVAL_S,
+            look_ahead=_LOOK_AHEAD_POLLS,
+        )
+        danger = f"etcd would soon reject all writes, at its quota of {format_byte_size(space.quota)}"
+        problem = make_problem(ProblemKind.DISK_ALMOST_FULL, f"{danger}; {_ADVICE}")
+        async with watch.stopping(running, space.free, problem):
             yield
-        finally:
-            watching.cancel()
 
 
 def _stored_bytes(workload: Workload) -> float:
@@ -90,21 +99,14 @@ def _stored_bytes(workload: Workload) -> float:
     return settings.insertcount / per_node * math.ceil(per_node * record / _PAGE_BYTES) * _PAGE_BYTES
 
 
-async def _stop_before_quota(running: RunningJob, members: MemberConnections, first: _Space) -> None:
-    space, growth = first, 0.0
-    while not growth or (space.size <= first.limit and space.size + _LOOK_AHEAD_POLLS * growth <= space.quota):
-        until_full_s = (first.limit - space.size) / _MAX_GROWTH_BYTES_PER_S
-        await asyncio.sleep(min(max(until_full_s, _MIN_POLL_INTERVAL_S), _MAX_POLL_INTERVAL_S))
-        before, space = space, await _read_fullest_member(members) or space
-        growth = max(0.0, space.size - before.size)
-    if not running.stop.reason and not running.has_run_measured_phase:
-        running.report_problem(make_problem(ProblemKind.DISK_ALMOST_FULL, f"{space}; {_ADVICE}"))
-        running.stop.request(LOW_DISK)
+async def _read_free(members: MemberConnections) -> float | None:
+    space = await _read_fullest_member(members)
+    return None if space is None else space.free
 
 
 async def _read_fullest_member(members: MemberConnections) -> _Space | None:
     spaces = await asyncio.gather(*(asyncio.to_thread(_read_space, member) for member in members.connected_members()))
-    return min(filter(None, spaces), key=lambda space: space.quota - space.size, default=None)
+    return min(filter(None, spaces), key=lambda space: space.free, default=None)
 
 
 def _read_space(member: EtcdConnector) -> _Space | None:

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from hiredis import ReplyError
 
 from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE
-from ycsbpy.databases.common.watcher import format_byte_size
 from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.counters import fetch_info
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
@@ -52,7 +51,6 @@ async def check_job_allowed(router: Router, intent: JobToValidate, info: Mapping
         replica = router.masters()[0].connector.server_label
         danger = f"{replica} is a replica of {master}, and loses what it accepts when it next copies its master"
         intent.warn(refuse_unless_forced(config, danger, f"set redis.addr to {master}").text)
-    is_new_table = False
     if not config.boolean("ignoremanifest"):
         key = metadata_key(intent.table)
         reply = await router.send(READ_OUTCOME_IF_NO_RESPONSE, key, encode_command(("HGETALL", key)))
@@ -61,28 +59,6 @@ async def check_job_allowed(router: Router, intent: JobToValidate, info: Mapping
                 "the user may not read the keys ycsbpy.tables/*, so the table has no manifest, and commands do not "
                 "notice each other"
             )
-        is_new_table = not reply
-    if intent.loads_records and info.get("maxmemory_policy") == "noeviction":
-        _check_load_fits(intent, info, len(router.masters()), is_new_table=is_new_table)
-
-
-def _check_load_fits(intent: JobToValidate, info: Mapping[str, str], masters: int, *, is_new_table: bool) -> None:
-    """Refuse a load whose values alone exceed ``maxmemory``, at which Redis rejects the writes of all its clients.
-
-    The memory in use counts only for a new table, because a load reuses the memory of the records that it replaces.
-    """
-    config, limit = intent.config, int(info.get("maxmemory", 0))
-    if not limit or config.text("fieldlengthdistribution") != "constant":
-        return
-    records = config.integer("insertcount" if config.value("insertcount") else "recordcount")
-    needed = records * intent.max_record_bytes // masters
-    free = max(0, limit - int(info.get("used_memory", 0))) if is_new_table else limit
-    if needed > free:
-        danger = (
-            f"this load needs over {format_byte_size(needed)} on each master, but Redis rejects all writes after "
-            f"{format_byte_size(free)}"
-        )
-        intent.warn(refuse_unless_forced(config, danger, "load fewer records, or raise maxmemory").text)
 
 
 async def _check_server_allows_workload(router: Router, intent: JobToValidate) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.redis.checks import check_job_allowed
@@ -18,12 +19,13 @@ from ycsbpy.drivers.database import Database
 from ycsbpy.errors import NotSupportedError
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import AsyncIterator, Mapping
 
     from ycsbpy.config import Config
     from ycsbpy.databases.redis.driver import RedisDriver
     from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.jobs.job import Notify
+    from ycsbpy.jobs.running_job import RunningJob
 
 
 class RedisDatabase(Database):
@@ -75,6 +77,18 @@ class RedisDatabase(Database):
 
     async def check_server_can_run_job(self, intent: JobToValidate) -> None:
         await check_job_allowed(self.driver.catalog_router, intent, self.driver.server_info)
+
+    @asynccontextmanager
+    async def protect_server_during_job(self, running: RunningJob, intent: JobToValidate) -> AsyncIterator[None]:
+        has_limit = self.driver.server_info.get("maxmemory", "0") != "0"
+        is_cluster = self.driver.settings.is_cluster  # its other masters may have one
+        if (has_limit or is_cluster) and (intent.writes_data or intent.config.boolean("check.writes")):
+            from ycsbpy.databases.redis.memory import check_memory
+
+            async with await check_memory(running, self.driver, intent):
+                yield
+        else:
+            yield
 
     async def count_evictions(self) -> dict[str, str] | None:
         if self.driver.server_version == "unknown":  # twemproxy would close the connection
