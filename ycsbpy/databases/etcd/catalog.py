@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from google.protobuf.message import Message
 
+    from ycsbpy.config import Config
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
@@ -38,9 +39,9 @@ _COMPACTION_ADVICE = "etcd keeps the old revisions; etcdctl compact and etcdctl 
 class EtcdCatalog(Catalog):
     """Manages the benchmark's tables and their metadata in etcd."""
 
-    def __init__(self, send: Callable[[object], Awaitable[Any]], *, force: bool) -> None:
+    def __init__(self, send: Callable[[object], Awaitable[Any]], config: Config) -> None:
         self._send = send
-        self._force = force
+        self._config = config
 
     async def notes(self, table: str) -> dict[str, str]:
         """Return all metadata entries that ycsbpy has stored for a table, by name."""
@@ -67,7 +68,7 @@ class EtcdCatalog(Catalog):
         ).kvs
 
     async def create(self, table: str) -> None:
-        await check_not_pd(self._send, force=self._force)
+        await check_not_pd(self._send, self._config)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         prefix, has_deleted = table_prefix(table), False

@@ -7,16 +7,18 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.force import is_forced
+from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.drivers.rowcodec import record_key, table_prefix
-from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
+from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.proto.etcdpb_pb2 import PutRequest, RangeRequest, RequestOp, TxnRequest
 from ycsbpy.wording import format_command
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
+    from ycsbpy.config import Config
     from ycsbpy.drivers.database import JobToValidate
+    from ycsbpy.measure.problems import Problem
 
     SendRequest = Callable[[object], Awaitable[Any]]
 
@@ -46,7 +48,8 @@ async def check_job_allowed(send: SendRequest, intent: JobToValidate) -> None:
     config, table = intent.config, intent.table
     key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")
     if intent.writes_data:
-        await check_not_pd(send, force=is_forced(config))
+        if overridden := await check_not_pd(send, config):
+            intent.warn(overridden.text)
         await check_writable(send, table, key)
     if await send_ignoring_permission_error(send, RangeRequest(key=key, keys_only=True)) is None:
         raise _permission_error("read", table)
@@ -61,16 +64,16 @@ async def check_job_allowed(send: SendRequest, intent: JobToValidate) -> None:
         )
 
 
-async def check_not_pd(send: SendRequest, *, force: bool) -> None:
-    """Raise ``UsageError`` if the server is the PD of a TiKV cluster, unless ``force`` is set.
+async def check_not_pd(send: SendRequest, config: Config) -> Problem | None:
+    """Refuse writes to the PD of a TiKV cluster. With ``--force``, return a warning instead.
 
     PD embeds etcd and has the same default port. A load could fill PD's storage, which stops the TiKV cluster.
     """
     response = await send_ignoring_permission_error(send, RangeRequest(key=_PD_CLUSTER_ID_KEY, keys_only=True))
-    if response is not None and response.kvs and not force:
-        raise UsageError(
-            "etcd.endpoints names the PD of a TiKV cluster, and writes would harm it; name another etcd, or add --force"
-        )
+    if response is None or not response.kvs:
+        return None
+    danger = "etcd.endpoints names the PD of a TiKV cluster, and writes would harm it"
+    return refuse_unless_forced(config, danger, "name another etcd")
 
 
 async def check_writable(send: SendRequest, table: str, key: bytes) -> None:

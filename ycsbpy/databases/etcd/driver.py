@@ -26,7 +26,6 @@ from ycsbpy.databases.etcd.properties import PROPERTIES, make_connectors
 from ycsbpy.databases.etcd.scenario_access import EtcdKeyValueApi
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.force import is_forced
 from ycsbpy.drivers.leader_reads import must_read_from_leader
 from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.ops import Outcome, Result
@@ -58,7 +57,7 @@ class EtcdDriver(Driver):
         self._calls = DatabaseCallRunner(config.number("etcd.timeout"), classify_error)
         self._fields = RecordFieldSorter(config)
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
-        self._catalog = EtcdCatalog(self.request, force=is_forced(config))
+        self._catalog = EtcdCatalog(self.request, config)
         self._info: dict[str, str] = {}
 
     @classmethod
