@@ -274,8 +274,7 @@ def _count_load_records(config: Config) -> int:
 
 def config_with_writes_enabled(config: Config) -> Config:
     """Turn off read-only session settings, so that the sweep can load and drop its tables."""
-    for name in _MYSQL_READ_ONLY_PROPERTIES & config.settings.keys():
-        config = config.with_value(name, "0", "the sweep")
+    config = config.without(*_MYSQL_READ_ONLY_PROPERTIES & config.settings.keys())  # 0 would let root write a replica
     if "pg.options" in config.settings and _PG_READ_ONLY_PATTERN.search(options := str(config.value("pg.options"))):
         config = config.with_value("pg.options", _PG_READ_ONLY_PATTERN.sub("off", options), "the sweep")
     return config

@@ -22,15 +22,23 @@ DEFAULT_SESSION_SETUP: tuple[str, ...] = (
 TAG_SESSION_SQL = "DO GET_LOCK(CONCAT('ycsbpy ', CONNECTION_ID()), 0)"
 """The statement that tags a session as the benchmark's, by taking a named lock that is never contended. The activity
 sampler in ``waits.py`` looks for this lock."""
-SESSION_STATE_QUERY = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
+SESSION_STATE_QUERY = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode, @@read_only LIMIT 1"
 """The query for the session settings that could falsify results. It has an explicit LIMIT, so that it returns a row
 even with ``sql_select_limit=0``."""
 
 _NO_SELECT_LIMIT = 2**64 - 1
 MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")
+_OBEY_READ_ONLY_SQL = tuple(
+    f"SET SESSION {name} = (@@{name} OR CONCAT(@@read_only) NOT IN ('0', 'OFF'))"
+    for name in ("transaction_read_only", "tx_read_only")  # a server knows at least one of these names
+)
+"""``read_only`` does not bind administrators, whose writes would make a replica diverge. Each session's own server
+evaluates the condition, because after a failover or behind a proxy, that may be the primary."""
 
 
-def sql_to_reset_session_variables(select_limit: object, completion_type: object, sql_mode: object) -> list[str]:
+def sql_to_reset_session_variables(
+    select_limit: object, completion_type: object, sql_mode: object, read_only: object
+) -> list[str]:
     """Return SET statements that reset the given session variables if their values would distort the benchmark. For
     example, a low ``sql_select_limit`` would cut results short.
 
@@ -41,6 +49,8 @@ def sql_to_reset_session_variables(select_limit: object, completion_type: object
         statements.append(f"SET SESSION sql_select_limit = {_NO_SELECT_LIMIT}")
     if str(completion_type) not in ("NO_CHAIN", "0"):  # COMMIT would begin a transaction, or end the connection
         statements.append("SET SESSION completion_type = 0")
+    if str(read_only) not in ("0", "OFF"):
+        statements += _OBEY_READ_ONLY_SQL
     modes = [mode for mode in MODES_THAT_CHANGE_VALUES if mode in str(sql_mode)]
     return statements + [f"SET SESSION sql_mode = REPLACE(@@sql_mode, '{mode}', '')" for mode in modes]
 

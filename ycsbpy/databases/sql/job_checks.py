@@ -134,6 +134,8 @@ class SqlPreflightChecker:
         if not self.planned_job.writes_data:
             return
         self._check_table_width()
+        if self.dialect.syntax.is_mysql:  # it says that it is read-only before it looks for the table
+            await self._probe(self.sql_builder.delete(self.planned_job.table, 1), 1)
         if not await self.table_admin.may_create_table(self.planned_job.table):
             user = printable(self.dialect.login.user)
             raise UsageError(
@@ -148,18 +150,23 @@ class SqlPreflightChecker:
     async def _check_privileges(self, operations: set[str]) -> None:
         table, lacking = printable(self.planned_job.table), []
         for right, sql, parameters in self._required_privileges(operations):
-            rejection = await self.table_admin.probe_privileges_via_explain(sql, parameters)
-            if rejection is not None and rejection.error == NO_PRIVILEGE_ERROR:
+            if await self._probe(sql, parameters) == NO_PRIVILEGE_ERROR:
                 lacking.append(right)
-            elif rejection is not None and rejection.error in _SERVER_IS_READ_ONLY_ERRORS:
-                raise UsageError(
-                    f"{self.dialect.server_label} is read-only, and this workload writes: {rejection.detail}"
-                )
         if lacking:
             user, rights = printable(self.dialect.login.user), ", ".join(lacking)
             raise UsageError(
                 f"this workload needs privileges that the user {user} lacks; grant {rights} on the table {table}"
             )
+
+    async def _probe(self, sql: str, parameters: int) -> str:
+        """Return the error with which the server would reject a statement. Raises ``UsageError`` if it is read-only."""
+        rejection = await self.table_admin.probe_privileges_via_explain(sql, parameters)
+        if rejection is not None and rejection.error in _SERVER_IS_READ_ONLY_ERRORS:
+            raise UsageError(
+                f"{self.dialect.server_label} is read-only, and this workload writes ({rejection.detail}); "
+                "connect to the primary"
+            )
+        return "" if rejection is None else rejection.error
 
     def _required_privileges(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
         """Yield each required privilege, with a statement that tests it and the statement's parameter count."""
