@@ -13,7 +13,7 @@ from ycsbpy.databases.sql.statements.parsing import (
     parse,
 )
 from ycsbpy.databases.sql.statements.scripts import split_script
-from ycsbpy.databases.sql.statements.session_changes import modifies_session_state
+from ycsbpy.databases.sql.statements.session_changes import modifies_session_state, outlasts_transaction
 from ycsbpy.databases.sql.statements.values import encode_postgres_parameter
 from ycsbpy.errors import NotSupportedError
 
@@ -141,3 +141,42 @@ def test_which_statements_change_only_their_session(text, on_postgres, on_mysql)
         on_postgres,
         on_mysql,
     )
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "SELECT pg_advisory_lock($1)",
+        'select 1 from t where pg_catalog."pg_try_advisory_lock_shared" (id)',
+        "(SELECT pg_advisory_unlock_all())",
+        "UPDATE jobs SET a = 1 WHERE pg_try_advisory_lock(id)",
+        "INSERT INTO t VALUES (set_config('app.tenant', '7', false))",
+        "CREATE TABLE t AS SELECT pg_advisory_lock(1)",
+        "SELECT setseed(0.5)",
+        "/* jobs */ LISTEN jobs",
+        "UNLISTEN *",
+        "RESET ALL",
+        "DISCARD ALL",
+        "DECLARE c NO SCROLL CURSOR WITH HOLD FOR SELECT 1",
+        "SELECT a INTO TEMP copied FROM t",
+        "CREATE TABLE pg_temp.t (a int)",
+    ],
+)
+def test_what_stays_in_a_session(text):
+    assert outlasts_transaction(text, POSTGRES_SYNTAX)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "SELECT pg_advisory_xact_lock($1), pg_try_advisory_xact_lock_shared(1)",
+        "SELECT 'pg_advisory_lock (1)', $$ into temp t $$, set_config('a.b', 'c', 'true')",
+        "NOTIFY jobs",
+        "DECLARE c CURSOR WITHOUT HOLD FOR SELECT 1",
+        "WITH one AS (SELECT 1) INSERT INTO temp SELECT * FROM one",
+        "CREATE FUNCTION f() RETURNS bool RETURN pg_try_advisory_lock(1)",
+        "SELECT my_pg_advisory_lock(1)",
+    ],
+)
+def test_what_leaves_a_session_as_it_was(text):
+    assert not outlasts_transaction(text, POSTGRES_SYNTAX)

@@ -131,7 +131,26 @@ def test_no_setting_reaches_other_applications(server, hook, statement):
 @pytest.mark.parametrize(
     ("statement", "hook"),
     [
+        ("SELECT pg_advisory_lock(7)", "operation"),
+        ("LISTEN jobs", "on_connect"),
+        ("SELECT 1; SELECT pg_advisory_lock(7)", "after_load"),
+    ],
+)
+def test_no_lock_or_listener_stays_in_a_shared_session(server, statement, hook):
+    try:
+        said = str(load_and_run(server, scenario_with(statement, hook)).problems)
+    except ycsbpy.YcsbpyError as error:
+        said = str(error)
+    assert "pooler" in said
+    assert server.sql("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'") == "0"
+    assert not any(server.sql("SELECT pg_listening_channels()") for _ in range(4))
+
+
+@pytest.mark.parametrize(
+    ("statement", "hook"),
+    [
         ("SELECT 1", "on_connect"),
+        ("SELECT pg_advisory_xact_lock(7)", "operation"),
         ("SET LOCAL lock_timeout = 77", "operation"),
         ("SELECT pg_catalog.set_config('lock_timeout', (70 + 7)::text, true)", "operation"),
         ("CREATE TEMPORARY TABLE scratch (a int, b int, c int, d int) ON COMMIT DROP", "operation"),

@@ -14,10 +14,14 @@ from ycsbpy.databases.sql.schema.actions import SqlEffectKind
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
-from ycsbpy.databases.sql.statements.session_changes import modifies_session_state
+from ycsbpy.databases.sql.statements.session_changes import (
+    SHARED_SESSION_MESSAGE,
+    modifies_session_state,
+    outlasts_transaction,
+)
 from ycsbpy.drivers.scenario_tables import ACTIVE_DESTRUCTIVE_SQL_GUARD
 from ycsbpy.drivers.sessions import StatementError
-from ycsbpy.errors import UsageError
+from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import WarningLine
 
@@ -26,6 +30,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.schema.script_guard import DestructiveSqlGuard
+    from ycsbpy.databases.sql.statements.parsing import Syntax
 
 _SET_STATEMENT_PATTERN = re.compile(r"set\b|(select|with)\b.*\bset_config\b", re.IGNORECASE | re.DOTALL)
 _BEGIN_OR_COMMIT_PATTERN = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
@@ -72,6 +77,8 @@ class ScriptSession(SqlSession):
             raise UsageError("db.sql: a script has a connection of its own; write BEGIN and COMMIT into the script")
         for step in statements:
             reject_unsupported_sql(step.text, syntax)
+            if self.session_factory.dialect.shares_sessions and _outlasts_script(step.text, syntax):
+                raise NotSupportedError(f"line {step.line} of the script: {SHARED_SESSION_MESSAGE}")
         if statements and all(modifies_session_state(step.text, syntax) for step in statements):
             # They are meant for other statements.
             self.session_factory.first_session_change = self.session_factory.first_session_change or statements[0].text
@@ -130,6 +137,12 @@ class ScriptSession(SqlSession):
         ending = ("SET CONSTRAINTS ALL IMMEDIATE", "RESET ALL", "RESET SESSION AUTHORIZATION", "RESET ROLE", "COMMIT")
         work = [step for step in statements if not _BEGIN_OR_COMMIT_PATTERN.match(step.text)]
         return [ScriptStatement("BEGIN", 1), *work, *(ScriptStatement(text, statements[-1].line) for text in ending)]
+
+
+def _outlasts_script(text: str, syntax: Syntax) -> bool:
+    """Return whether a statement changes more of its session than the settings, which are reset after the script."""
+    is_setting = _SET_STATEMENT_PATTERN.match(text) or text.lower().startswith("reset")
+    return not is_setting and outlasts_transaction(text, syntax)
 
 
 def _current_destructive_sql_guard() -> DestructiveSqlGuard:
