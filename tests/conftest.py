@@ -341,6 +341,14 @@ def _handlers() -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True)
+def _crashed_stores() -> Iterator[None]:
+    """Fail a test during which a real store has logged a ``FATAL`` line."""
+    yield
+    if (module := sys.modules.get("realcluster")) and (lines := module.STORE_LOGS.new_fatal_lines()):
+        pytest.fail("\n".join(["a store has crashed:", *lines]), pytrace=False)
+
+
+@pytest.fixture(autouse=True)
 def _seed_jitter(request: pytest.FixtureRequest) -> None:
     """Make the random pauses between retries the same in each run of a test."""
     random.seed(request.node.nodeid)

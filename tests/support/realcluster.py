@@ -30,7 +30,16 @@ from ycsbpy.processes.child import Child, ProcessSupervisor
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = ["PD_SERVER", "TIKV_SERVER", "RealCluster", "has_real_programs", "missing_programs", "needs_real_programs"]
+__all__ = [
+    "PD_SERVER",
+    "STORE_LOGS",
+    "TIKV_SERVER",
+    "RealCluster",
+    "StoreLogs",
+    "has_real_programs",
+    "missing_programs",
+    "needs_real_programs",
+]
 
 PD_SERVER, TIKV_SERVER = "YCSBPY_PD_SERVER", "YCSBPY_TIKV_SERVER"
 """The variables with the paths of the programs."""
@@ -61,6 +70,30 @@ def metrics_of(store):
     """The text of a store's ``/metrics``."""
     with build_opener(ProxyHandler({})).open(f"http://{store.status_address}/metrics", timeout=30) as response:
         return response.read().decode()
+
+
+class StoreLogs:
+    """Finds the crashes of stores, which a test may miss because the other stores go on."""
+
+    def __init__(self) -> None:
+        self._read_bytes: dict[Path, int] = {}
+
+    def follow(self, log: Path) -> None:
+        self._read_bytes.setdefault(log, 0)
+
+    def new_fatal_lines(self) -> list[str]:
+        """Return the ``FATAL`` lines since the last call, each after the path of its log."""
+        found = []
+        for log, offset in self._read_bytes.items():
+            with suppress(FileNotFoundError), log.open("rb") as file:
+                file.seek(offset if offset <= log.stat().st_size else 0)  # TiKV rotates its log
+                found += [f"{log}: {line.decode(errors='replace').strip()}" for line in file if b"[FATAL]" in line]
+                self._read_bytes[log] = file.tell()
+        return found
+
+
+STORE_LOGS = StoreLogs()
+"""The logs of all stores of a ``RealCluster``. ``conftest.py`` reads them after each test."""
 
 
 class RealCluster:
@@ -144,6 +177,8 @@ class RealCluster:
         return PdHttp(self.endpoints, tls=self.tls)
 
     def _start_store(self, place: ServerFolderAndPorts) -> Child:
+        for name in ("tikv.log", "output.log"):
+            STORE_LOGS.follow(place.folder / name)
         security = self._security("ca-path", "cert-path", "key-path")
         config = server_config.write_toml(
             place.folder / "tikv.toml", server_config.merge_configs(self._settings, security)

@@ -208,6 +208,10 @@ class TikvDatabase(Database):
             guard.reject_damaging_writes(intent.table)
         sends_files = job.ingest_method is IngestMethod.FILES
         await guard.check_raw_access_is_safe(intent.table, splits=job.should_pre_split_table or sends_files)
+        if self.tikv.replica_read != "leader":
+            from ycsbpy.databases.tikv.safety.follower_reads import check_follower_reads_are_safe
+
+            await check_follower_reads_are_safe(guard, intent)
         if sends_files:
             from ycsbpy.databases.tikv.ingest.checks import plan_ingest
 
