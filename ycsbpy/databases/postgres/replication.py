@@ -37,6 +37,10 @@ _SCHEMA_QUERY = """SELECT pubname::text FROM pg_catalog.pg_publication_namespace
 _TABLE_QUERY = """SELECT pubname::text FROM pg_catalog.pg_publication_tables
     JOIN pg_catalog.pg_namespace n ON nspname = schemaname
     JOIN pg_catalog.pg_class c ON relnamespace = n.oid AND relname = tablename WHERE c.oid = to_regclass($1::text)"""
+_CREATE_ON_BOTH_SERVERS = (
+    "first create the table on both servers, and then send the subscriber: ALTER SUBSCRIPTION {} REFRESH PUBLICATION"
+)
+"""Without the refresh, the subscriber silently ignores the table's rows."""
 _SUBSCRIPTION_COMMAND = re.compile(r"""START_REPLICATION SLOT ".*\(proto_version .* publication_names '(".*")'""")
 
 
@@ -77,7 +81,8 @@ class ReplicationGuard:
             return
         for table, advice in tables.items():
             for consumer in await self._receivers_of_new_table(table):
-                _refuse_or_warn(job, consumer, _describe_harm(table, consumer), advice)
+                subscription = self._dialect.quoted(consumer.slot)
+                _refuse_or_warn(job, consumer, _describe_harm(table, consumer), advice.format(subscription))
 
     async def protect(self, table: str) -> None:
         """Raise ``UsageError`` if creating this table would stop a subscription, and check all later tables too."""
@@ -94,7 +99,8 @@ class ReplicationGuard:
         return ""
 
     def _tables_to_create(self, job: JobToValidate) -> Iterator[tuple[TableName, str]]:
-        """Yield the tables that a job creates if they are missing, each with a way to avoid the harm."""
+        """Yield the tables that a job creates if they are missing, each with a way to avoid the harm. ``{}`` in
+        that stands for the subscription."""
         table = self._catalog.cached_table_definition(job.table).name
         if job.command == "run" and job.config.boolean("check.writes"):
             yield TableName("ycsbpy_probes_…", table.schema), "run without --check-writes"
@@ -102,7 +108,7 @@ class ReplicationGuard:
             yield TableName(NOTES, table.schema), "add --ignore-manifest, which needs no such table"
         if job.loads_records or (job.writes_data and not job.is_scenario):
             for name in list(map(_parse_name, job.scenario_tables)) or [table]:
-                yield name, "create the table on both servers first"
+                yield name, _CREATE_ON_BOTH_SERVERS
 
     async def _check_alteration(self, job: JobToValidate, table: TableName) -> None:
         """Refuse a job that would change the columns of a subscribed table."""

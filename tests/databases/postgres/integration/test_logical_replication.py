@@ -1,5 +1,7 @@
 """The tables that ycsbpy creates neither stop a logical replication, nor count as lost if it leaves them out."""
 
+import re
+
 import pytest
 from balancer import balancer
 from serverkit import invoke, said
@@ -60,8 +62,14 @@ def test_a_job_creates_no_table_that_stops_a_subscription(pair, tables, options,
             NewColumn, database="pg", properties=old.properties, recordcount=5, operationcount=1, ignoremanifest=True
         )
     assert not old.sql("SELECT 1 FROM information_schema.columns WHERE column_name = 'coupon'")
-    assert "subscription green" in said(old, "load --ignore-manifest", 2, table="other", recordcount=5)
+    refusal = said(old, "load --ignore-manifest", 2, table="advised", recordcount=5)
+    assert "subscription green" in refusal
     assert old.sql(TABLES) == "usertable"
+    for server in pair:
+        server.sql("CREATE TABLE advised (LIKE usertable INCLUDING ALL)")
+    new.sql(re.search("ALTER SUBSCRIPTION .* PUBLICATION", refusal)[0])
+    invoke(old, "load --ignore-manifest", table="advised", recordcount=5)
+    assert eventually(lambda: new.sql("SELECT count(*) FROM advised") == "5")
     invoke(old, "load --ignore-manifest", recordcount=5)  # the subscriber has this table
     assert "subscription green" in said(old, "load --force", table="other", recordcount=5)
 
