@@ -182,8 +182,6 @@ class Database:
     """Whether a scenario's pessimistic transaction locks keys and waits for other transactions' locks."""
     skips_noop_updates = False
     """Whether the server writes nothing for an update that changes nothing."""
-    unusual_durability_marks: tuple[str, ...] = ()
-    """The words in a table's layout which show that its writes may be less durable than an ordinary table's."""
     supports_tidb = False
     may_use_pd = False
     """Whether the driver may read ``tikv.pd``, although ycsbpy does not treat it as one for TiKV."""

@@ -21,7 +21,6 @@ _LOGIN_REFUSAL_CODES = frozenset({1044, 1045, 1049, 1130, 1698})
 class MysqlDatabase(SqlDatabase):
     driver: MysqlDriver
     skips_noop_updates = True
-    unusual_durability_marks = ("ENGINE=",)
 
     def is_login_refusal(self, error: BaseException) -> bool:
         return isinstance(error, MySQLError) and not _LOGIN_REFUSAL_CODES.isdisjoint(error.args[:1])
@@ -39,6 +38,7 @@ class MysqlDatabase(SqlDatabase):
 
     async def check_server_can_run_job(self, intent: JobToValidate) -> None:
         await self.driver.create_preflight_checker(intent).check_server_can_run_job()
+        await self._check_probes_stand_for_tables(intent)
         dialect = self.driver.dialect
         if dialect.is_benchmark_run_phase and (seconds := sum(each.stale_read_lag_s for each in dialect.variables)):
             intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")

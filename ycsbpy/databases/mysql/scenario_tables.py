@@ -37,6 +37,15 @@ class MysqlTableManager(SqlScenarioTableManager):
                 return f"the table {printable(name)} has the engine {engine}, which has no transactions"
         return ""
 
+    async def why_less_durable_than_new_table(self, names: Sequence[str]) -> str:
+        engines = await self._fetch_storage_engines(names)
+        if others := {name: engine for name, engine in engines.items() if engine and engine != "InnoDB"}:
+            [(default,)] = await self._rows("SELECT @@default_storage_engine")
+            for name, engine in others.items():
+                if engine != default:
+                    return f"the table {printable(name)} has the engine {engine}"
+        return ""
+
     async def tables_share_storage_engine(self, names: Sequence[str]) -> bool:
         engines = await self._fetch_storage_engines(names)
         return len(engines) == len(names) and len(set(engines.values())) == 1

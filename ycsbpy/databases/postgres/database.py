@@ -20,7 +20,6 @@ _LOGIN_REFUSALS = (LoginRefusedError, asyncpg.InvalidAuthorizationSpecificationE
 
 class PostgresDatabase(SqlDatabase):
     driver: PostgresDriver
-    unusual_durability_marks = ("UNLOGGED",)
 
     def is_login_refusal(self, error: BaseException) -> bool:
         return isinstance(error, _LOGIN_REFUSALS)
@@ -39,6 +38,7 @@ class PostgresDatabase(SqlDatabase):
 
     async def check_server_can_run_job(self, intent: JobToValidate) -> None:
         await self.driver.check_server_can_run_job(intent)
+        await self._check_probes_stand_for_tables(intent)
 
     async def may_read_stale_data(self) -> bool:
         return self.driver.dialect.server_is_read_only or self.driver.dialect.settings.load_balance_hosts

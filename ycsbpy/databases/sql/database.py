@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import ServerStatsMonitor
 from ycsbpy.drivers.database import Database
+from ycsbpy.drivers.force import refuse_unless_forced
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -54,3 +55,12 @@ class SqlDatabase(Database):
 
     async def find_unavailable_servers(self) -> Sequence[str]:
         return await self.driver.dialect.find_unavailable_servers()
+
+    async def _check_probes_stand_for_tables(self, intent: JobToValidate) -> None:
+        """Refuse ``--check-writes`` if the workload's tables can lose writes that the probes' table would keep."""
+        if intent.command != "run" or not intent.config.boolean("check.writes"):
+            return
+        manager = self.driver.create_table_manager()
+        if reason := await manager.why_less_durable_than_new_table(await manager.tables_of_job(intent)):
+            danger = f"--check-writes: {reason}, so it can lose writes while the probes' table loses none"
+            intent.warn(refuse_unless_forced(intent.config, danger, "run without --check-writes").text)

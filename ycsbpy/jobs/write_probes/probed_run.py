@@ -22,7 +22,6 @@ from ycsbpy.jobs.write_probes.writer import MAX_IN_FLIGHT, ProbeWriter
 from ycsbpy.measure.facts import with_facts
 from ycsbpy.measure.probe_times import ProbeTimes
 from ycsbpy.measure.server_info import WriteCheck
-from ycsbpy.report.formatting.durability import describe_table_layout, get_server_settings
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.tables.probe_tables import ProbeTable
 from ycsbpy.wording import format_command
@@ -88,7 +87,7 @@ class ProbedRun:
             finally:
                 self._sent = len(writer.acknowledged_s)
                 await self._remove_or_warn(client, _SHORT_PATIENCE_S if failure else _PATIENCE_S)
-        self._warn_of_other_durability(summary)
+        self._warn_of_other_durability()
         origin_s = summary.started_wall_ns / NS_PER_SECOND - clock_offset_s
         summary = with_facts(summary, probe_times=ProbeTimes(writer.sent_s, writer.acknowledged_s, origin_s))
         return replace(summary, write_check=self._build_result(writer.longest_gap_s, origin_s, failure))
@@ -159,11 +158,8 @@ class ProbedRun:
             raise kind(f"{_FLAG}: cannot write probes to a table of their own: {reason}") from error
         return client
 
-    def _warn_of_other_durability(self, summary: Summary) -> None:
+    def _warn_of_other_durability(self) -> None:
         """Name the settings of the workload that may weaken its writes, but not the probes."""
-        layout = describe_table_layout(get_server_settings(summary))
-        if any(mark in layout for mark in self._database.unusual_durability_marks):
-            self._running.warn(f"{_FLAG}: the probes' table is an ordinary one, unlike the workload's ({layout})")
         scenario = getattr(self._running.job.workload, "scenario", None)
         if getattr(scenario, "_connect_steps", None):
             self._running.warn(

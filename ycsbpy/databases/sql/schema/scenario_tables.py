@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.schema.objects import SchemaObjectManager
     from ycsbpy.databases.sql.sessions import SqlSession
+    from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.drivers.scenario_tables import (
         CommittedBatchLog,
         DatabaseObject,
@@ -184,6 +185,20 @@ class SqlScenarioTableManager(ScenarioTableManager):
 
     async def create_key_value_table(self, table: str) -> None:
         await KeyValueTable(self._dialect, self._catalog, table).create()
+
+    async def tables_of_job(self, intent: JobToValidate) -> Sequence[str]:
+        """Return the tables that a job may write. A scenario that lists none may write any in its schema."""
+        dialect = self._dialect
+        if intent.scenario_tables:
+            return intent.scenario_tables
+        if not intent.is_scenario or await self.has_key_value_table(intent.table):
+            return [dialect.qualified_name(self._catalog.cached_table_definition(intent.table).name)]
+        sql = f"SELECT table_name FROM information_schema.tables WHERE table_schema = {dialect.current_schema_sql}"
+        return [dialect.quoted(name) for (name,) in await self._rows(sql)]
+
+    async def why_less_durable_than_new_table(self, names: Sequence[str]) -> str:
+        """Describe a table that may lose writes which a new table would keep; empty if there is none."""
+        return await self.why_not_durable(names)
 
     async def has_key_value_table(self, table: str) -> bool:
         return (await self._catalog.refresh_table_definition(table)).is_key_value_table
