@@ -12,9 +12,9 @@ from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 CONFIG = make_config({})
 
 
-def error_of(check):
+def error_of(check, side_effects=()):
     async def admit():
-        async with collect_refusals():
+        async with collect_refusals(side_effects):
             refuse_unless_forced(CONFIG, "a store is down", "start it", ClusterError)
             await check()
 
@@ -35,6 +35,10 @@ def test_a_later_refusal_is_named_too():
     error = error_of(check)
     assert type(error) is UsageError
     assert "foreign rows; choose another table" in str(error)
+
+
+def test_what_else_the_flag_would_change_is_named():
+    assert "sends files" in str(error_of(lambda: asyncio.sleep(0), ["sends files"]))
 
 
 def test_a_later_error_hides_no_refusal():

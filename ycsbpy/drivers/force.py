@@ -16,7 +16,7 @@ from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Sequence
 
     from ycsbpy.config import Config
 
@@ -68,9 +68,13 @@ def has_refusal() -> bool:
 
 
 @asynccontextmanager
-async def collect_refusals() -> AsyncIterator[None]:
-    """Raise all refusals of the block as one error at its end. The block must not write to the database."""
+async def collect_refusals(side_effects: Sequence[str] = ()) -> AsyncIterator[None]:
+    """Raise all refusals of the block as one error at its end. The block must not write to the database.
+
+    The error also names the ``side_effects`` of ``--force``. Each continues the words "it also".
+    """
     refusals = _Refusals(asyncio.timeout(None))
+    remarks = [f"it also {effect}" for effect in side_effects]
     try:
         with _REFUSALS.set(refusals):
             async with refusals.timeout:
@@ -78,18 +82,18 @@ async def collect_refusals() -> AsyncIterator[None]:
     except TimeoutError:
         if not refusals.errors:
             raise
-        raise _combine(refusals.errors, "the other checks got no response in time, and it overrides them too") from None
+        remarks.append("it also overrides the other checks, which got no response in time")
     except YcsbpyError as error:
         if not refusals.errors:
             raise
-        raise _combine(refusals.errors, f"it does not help with this: {error}") from None
+        remarks.append(f"it does not help with this: {error}")
     finally:
         refusals.is_open = False
     if refusals.errors:
-        raise _combine(refusals.errors)
+        raise _combine(refusals.errors, remarks)
 
 
-def _combine(errors: list[UsageError | ClusterError], addition: str = "") -> UsageError | ClusterError:
+def _combine(errors: list[UsageError | ClusterError], remarks: Sequence[str] = ()) -> UsageError | ClusterError:
     """Return one error for failed checks. It is a ``ClusterError`` only if a healthy cluster would pass all."""
     texts = list(dict.fromkeys(map(str, errors)))
     if len(texts) == 1:
@@ -98,4 +102,4 @@ def _combine(errors: list[UsageError | ClusterError], addition: str = "") -> Usa
         numbered = " ".join(f"({number}) {text}." for number, text in enumerate(texts, 1))
         text = f"{len(texts)} checks have failed: {numbered} --force overrides all of them"
     kind = UsageError if any(isinstance(error, UsageError) for error in errors) else ClusterError
-    return kind(f"{text}; {addition}" if addition else text)
+    return kind("; ".join([text, *remarks]))

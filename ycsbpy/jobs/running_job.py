@@ -78,6 +78,8 @@ class RunningJob:
     """Prepares the table's columns, if the workload is a user's class and the database has columns."""
     watchers: list[PhaseWatcher] = field(default_factory=list)
     """The watchers of the measured phase, from ``list_watchers``."""
+    side_effects_of_force: list[str] = field(default_factory=list)
+    """What ``--force`` would change besides overriding refusals; see ``collect_refusals``."""
 
     async def run_measured_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run the measured phase within the watchers, or each step of the capacity search if the job has one."""

@@ -56,7 +56,9 @@ async def admit_job(
     intent = to_job_to_validate(job, running.warn, is_new=resources.database_starts_empty)
     check_driver_supports_job(job, driver, intent)
     get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
-    async with collect_refusals():
+    if intent.resumes_load:
+        running.side_effects_of_force.append("skips the checks of --resume")
+    async with collect_refusals(running.side_effects_of_force):
         if not (intent.verifies_data or intent.resumes_load):
             await _check_all_servers_are_up(running, database)
         await stack.enter_async_context(database.protect_server_during_job(running, intent))

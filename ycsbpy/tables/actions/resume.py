@@ -148,7 +148,8 @@ def _with_manifest_properties(config: Config, manifest: Manifest) -> Config:
         )
     if (names := manifest.secret_params_changed_since_load(config)) and not config.boolean("force"):
         raise _make_cannot_resume_error(
-            config, f"was loaded with another value of {names[0]}; --force continues with this one"
+            config,
+            f"was loaded with another value of {names[0]}; --force continues with it, and skips the safety checks",
         )
     values = {**manifest.properties, **manifest.properties_for_load_phase}
     if is_set_by_user(config, "recordcount"):

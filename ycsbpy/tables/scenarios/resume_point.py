@@ -73,7 +73,7 @@ def why_log_forbids_resume(log: CommittedBatchLog, config: DataLoadingConfig) ->
     if not allows_any_order and _did_load_steps_run_out_of_order(log, config.assign_records_to_load_steps()):
         return (
             "the database has lost records of a step, and a later step has run without them "
-            "(--force continues, if the steps do not depend on each other)"
+            "(--force continues, if the steps do not depend on each other, and skips the safety checks)"
         )
     return ""
 

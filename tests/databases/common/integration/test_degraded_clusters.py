@@ -52,6 +52,17 @@ def test_a_listed_server_is_down(server, table):
         assert_only_measurements_are_refused(server, address, table=table, **with_second_server(server, address))
 
 
+@on(Etcd)
+def test_the_refusal_names_the_other_check_that_force_would_override(server, table):
+    server.cli("put", f"{table}:config", "precious")
+    with reserved_port() as port:
+        address = f"127.0.0.1:{port}"
+        result = invoke(server, "load", 2, table=table, recordcount=5, **with_second_server(server, address))
+    (line,) = result.stderr.splitlines()
+    assert address in line
+    assert "--table" in line
+
+
 @on(Etcd, MariaDB, PostgreSQL, Router)
 def test_all_listed_servers_are_up(server, table):
     other_name = server.address.replace("127.0.0.1", "localhost")

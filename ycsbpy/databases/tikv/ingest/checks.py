@@ -72,6 +72,8 @@ async def find_stores_for_files(
         if reason and is_forced(job.config):
             running.report_problem(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{reason} (--force)"))
             return stores
+        if reason:
+            running.side_effects_of_force.append(f"sends files, although {reason}")
     if reason:
         running.warn(f"{reason}, so the load writes batches instead of files")
         return ()
