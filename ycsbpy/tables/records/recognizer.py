@@ -78,8 +78,10 @@ class BenchmarkDataRecognizer:
         """Say why a key and its value are no benchmark's; empty if they are. TiKV's rows have no field names."""
         if self.is_benchmark_record(key, row) or (row and not has_field_names):
             return ""
-        if row and not self._class_fields.isdisjoint(map(str.lower, row)) and not self.why_fields_are_foreign(row):
-            return ""
+        if row and not self.why_fields_are_foreign(row):
+            has_field_of_class = not self._class_fields.isdisjoint(map(str.lower, row))
+            if has_field_of_class or self._is_generated_row(key, row):  # go-ycsb's updates on etcd leave one field
+                return ""
         return f"its record {_show(key)} has other fields" if key else "one of its values is not a record"
 
     def why_sql_row_is_foreign(self, key: bytes, row: Row | None, *, by_key: bool) -> str:
@@ -96,10 +98,10 @@ class BenchmarkDataRecognizer:
         return ""
 
     def _is_generated_row(self, key: bytes, row: Row) -> bool:
-        """Return whether a row has a numbered key and a generated first field. The prefix of its key may then be any,
-        and the server may have filled its other columns, such as ``created_at``."""
+        """Return whether a row has a numbered key and generated fields. The prefix of its key may then be any, and
+        the server may have filled its other columns, such as ``created_at``."""
         found = _KEY_NUMBER_PATTERN.fullmatch(key)
-        lengths = {str(len(value)) for name, value in row.items() if name.lower() in self._first_fields}
+        lengths = {str(len(value)) for name, value in row.items() if self.is_benchmark_field(name)}
         if found is None or not lengths:
             return False
         return int(found["number"][-30:]) >= _MIN_NUMBER_IN_HASHED_KEY or lengths <= self._field_lengths
