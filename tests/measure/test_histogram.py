@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import gc
+
 import pytest
 from hdrh.histogram import HdrHistogram
 from hypothesis import given
@@ -7,7 +9,13 @@ from hypothesis import strategies as st
 from strategies import counted, latencies
 
 from ycsbpy._native.recording import MAX_TRACKABLE_NS, LatencyCounts
-from ycsbpy.measure.histogram import decode_histogram_base64, encode_histogram_base64, percentiles, to_hdr
+from ycsbpy.measure.histogram import (
+    decode_histogram_base64,
+    encode_histogram_base64,
+    encode_histogram_in_us,
+    percentiles,
+    to_hdr,
+)
 
 RANKS = (0.0, 50.0, 90.0, 99.0, 99.99, 100.0)
 
@@ -59,3 +67,19 @@ def test_another_layout_is_refused() -> None:
     other.record_value(5)
     with pytest.raises(ValueError, match="layout"):
         decode_histogram_base64(other.encode().decode())
+
+
+def test_no_histogram_waits_for_a_garbage_collection() -> None:
+    def count_histograms() -> int:
+        return sum(type(each) is HdrHistogram and hasattr(each, "counts") for each in gc.get_objects())
+
+    counts = LatencyCounts()
+    counts.record(2_000_000)
+    gc.disable()
+    before = count_histograms()
+    try:
+        decode_histogram_base64(encode_histogram_base64(counts))
+        encode_histogram_in_us(counts)
+        assert count_histograms() == before
+    finally:
+        gc.enable()

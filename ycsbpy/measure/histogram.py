@@ -10,8 +10,10 @@ from __future__ import annotations
 import base64
 import copyreg
 import ctypes
+import weakref
 import zlib
 from array import array
+from contextlib import suppress
 from functools import partial
 from itertools import compress
 from typing import TYPE_CHECKING
@@ -26,7 +28,7 @@ if TYPE_CHECKING:
 
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
     """Convert the counts to an ``HdrHistogram`` of nanoseconds (1 ns to 1 h, 3 digits)."""
-    histogram = HdrHistogram(MIN_TRACKABLE_NS, MAX_TRACKABLE_NS, SIGNIFICANT_DIGITS)
+    histogram = _without_cycle(HdrHistogram(MIN_TRACKABLE_NS, MAX_TRACKABLE_NS, SIGNIFICANT_DIGITS))
     if not _can_copy_buckets_directly(histogram):
         for index, count in _nonempty_buckets(counts):
             histogram.record_value(histogram.get_value_from_index(index), count)
@@ -36,6 +38,16 @@ def to_hdr(counts: LatencyCounts) -> HdrHistogram:
     if counts.total:
         histogram.min_value = counts.min_ns
         histogram.max_value = min(counts.max_ns, MAX_TRACKABLE_NS)
+    return histogram
+
+
+def _without_cycle(histogram: HdrHistogram) -> HdrHistogram:
+    """Let a histogram be freed with its last reference, although its encoder refers back to it.
+
+    It takes 270 kB, and a run in the native engine creates too few objects to trigger a full collection.
+    """
+    with suppress(AttributeError):  # these attributes are undocumented
+        histogram.encoder.histogram = weakref.proxy(histogram.encoder.histogram)
     return histogram
 
 
@@ -70,7 +82,7 @@ def encode_histogram_base64(counts: LatencyCounts) -> str:
 
 def encode_histogram_in_us(counts: LatencyCounts) -> str:
     """Encode counts as a base64 HdrHistogram of whole microseconds, rounded down as in YCSB."""
-    source, histogram = to_hdr(counts), HdrHistogram(1, MAX_TRACKABLE_NS // 1000, SIGNIFICANT_DIGITS)
+    source, histogram = to_hdr(counts), _without_cycle(HdrHistogram(1, MAX_TRACKABLE_NS // 1000, SIGNIFICANT_DIGITS))
     for index, count in _nonempty_buckets(counts):
         middle_ns = (source.get_value_from_index(index) + source.get_value_from_index(index + 1)) // 2
         histogram.record_value(min(middle_ns, counts.max_ns, MAX_TRACKABLE_NS) // 1000, count)
