@@ -93,6 +93,35 @@ def test_a_closed_terminal_interrupts_no_operation(monkeypatch: pytest.MonkeyPat
     assert [problem.title for problem in document.headlines] == ["Interrupted"]
 
 
+def test_after_sigterm_all_waits_share_one_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each of these waits would outlast the test."""
+    ended = []
+
+    class Paused(ycsbpy.MemoryDriver):
+        async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> ycsbpy.Result:
+            signal.raise_signal(signal.SIGTERM)
+            return await asyncio.Future()
+
+    async def run_and_clean_up(job: Job, *, stop: StopSignal, **options: Any) -> Document:
+        document = await run_job_async(job, stop=stop, **options)
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(asyncio.Future(), 3600)
+        await asyncio.wait([asyncio.Future()], timeout=3600)
+        next_request = asyncio.Event()
+        with stop.listening(next_request.set):
+            next_request.clear()
+            ended.append(await next_request.wait())
+        return document
+
+    monkeypatch.setattr("ycsbpy.jobs.event_loop._SIGTERM_GRACE_S", 0)
+    monkeypatch.setattr("ycsbpy.jobs.event_loop._HURRIED_CLEANUP_S", 0)
+    monkeypatch.setattr("ycsbpy.runner.run_monitor.SHUTDOWN_GRACE_PERIOD_NS", 0)
+    monkeypatch.setattr("ycsbpy.drivers.database.Database._new_driver", lambda *_: Paused())
+    job = Job.from_config("load", "memory", make_config({"recordcount": 1}))
+    [phase] = run_job(job, executor=run_and_clean_up).phases
+    assert (phase.accounting.unknown, ended) == (1, [True])
+
+
 def test_the_third_ctrl_c_is_the_last_resort_whatever_waits(monkeypatch: pytest.MonkeyPatch) -> None:
     ended = threading.Event()
 

@@ -20,6 +20,7 @@ from ycsbpy.drivers.user_drivers import unimportable_classes
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.packed_histograms import pack_series
+from ycsbpy.jobs.event_loop import hurry_cleanup
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
@@ -84,6 +85,8 @@ class Worker:
             case messages.TakeTurn(length_ns):
                 self._turn = asyncio.create_task(self._take_turn(length_ns))
             case messages.Stop(reason, is_forced, is_for_step):
+                if is_forced and not is_for_step:  # the parent may be killed soon, and needs the results first
+                    hurry_cleanup(asyncio.get_running_loop())
                 _request_stop(self._step_stop if is_for_step else self.stop, reason, is_forced=is_forced)
             case _:
                 self._barrier.handle_response(message)

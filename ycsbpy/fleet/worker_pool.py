@@ -202,8 +202,13 @@ class WorkerPool:
     def _forward_stop_requests(self, stop: StopSignal) -> AbstractContextManager[None]:
         """Return a context manager that forwards stop requests to the workers."""
 
+        was_forced = False
+
         def forward() -> None:
-            is_for_step = stop is not self._running.stop
+            nonlocal was_forced
+            if was_forced:  # further requests change nothing
+                return
+            was_forced, is_for_step = stop.forced, stop is not self._running.stop
             if stop.forced and not is_for_step:
                 self._forced_stop_at_s = self._forced_stop_at_s or self._now_s()
             for worker in self._workers:

@@ -23,6 +23,9 @@ _CLEANUP_TIMEOUT_S = 2.0
 _SIGNAL_POLL_S = 1.0
 """The interval at which ``run_blocking`` wakes up to handle signals, which it could otherwise miss while it waits. The
 interval is long, because each wake-up takes the GIL from the job."""
+_SIGTERM_GRACE_S, _HURRIED_CLEANUP_S, _LATE_WAIT_S = 3.0, 2.5, 0.1
+"""After SIGTERM, the time for the operations in flight, then for all of the clean-up, and then for each wait that is
+left. A container is killed after 10 s, and the report must be written by then."""
 
 
 class JobEventLoop(uvloop.Loop):
@@ -81,6 +84,21 @@ class JobEventLoop(uvloop.Loop):
         super().close()
 
 
+def hurry_cleanup(loop: asyncio.AbstractEventLoop) -> None:
+    """Give all timeouts and sleeps that begin on ``loop`` from now on one deadline, a few seconds away.
+
+    Each step of a job's clean-up has a timeout of its own, and on a server that hangs, they would add up. A step that
+    this deadline cuts short sees its usual timeout. asyncio's timers all come from ``call_later``; replacing it only
+    now keeps the timers of a running phase in native code.
+    """
+    deadline_s, call_later = loop.time() + _HURRIED_CLEANUP_S, loop.call_later
+
+    def call_by_deadline(delay_s: float, *arguments: Any, **options: Any) -> asyncio.TimerHandle:
+        return call_later(min(delay_s, max(deadline_s - loop.time(), _LATE_WAIT_S)), *arguments, **options)
+
+    vars(loop).setdefault("call_later", call_by_deadline)
+
+
 def run_and_close_loop[T](loop: asyncio.AbstractEventLoop, work: Awaitable[T]) -> T:
     """Run ``work``, then close the loop. Unlike ``asyncio.run``, do not wait forever for stuck tasks and threads."""
     try:
@@ -118,6 +136,7 @@ def run_blocking[T](work: Coroutine[Any, Any, T], interrupt: Callable[[], object
 @contextmanager
 def stop_on_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, notify: Notify) -> Iterator[None]:
     """Turn Ctrl-C, SIGTERM and SIGHUP into stop requests within the context. Under ``nohup``, SIGHUP stays ignored.
+    SIGTERM forces the stop a few seconds later, because its sender does not wait long.
 
     Start and close ``loop`` inside the context, so that no ``KeyboardInterrupt`` can break off either step.
     """
@@ -126,7 +145,14 @@ def stop_on_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, notify: N
         return
     received: list[int] = []
 
+    def end_soon(next_request_s: float = _HURRIED_CLEANUP_S) -> None:
+        hurry_cleanup(loop)
+        stop.request()
+        loop.call_later(next_request_s, end_soon, _LATE_WAIT_S)  # a step that retries ends only at a new request
+
     def stop_requested(number: int) -> None:
+        if number == signal.SIGTERM:
+            loop.call_later(_SIGTERM_GRACE_S, end_soon)
         if number == signal.SIGHUP and stop.reason:  # closing a terminal may send several
             return
         received.append(number)
