@@ -76,6 +76,7 @@ cdef extern from "servers/sql/scenario_statements.hpp" namespace "ycsbpy::sql" n
         bool is_complete
         bool is_in_transaction
         bool has_run
+        bool has_warnings
         uint64_t changed
         size_t columns
         size_t rows

@@ -52,6 +52,8 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         int64_t add_field(string) except +
         int64_t put(OperationBlock&) except +
         void close() except +
+        void discard() except +
+        uint64_t count_taken_operations() except +
         bool is_full() except +
         int not_full_event_fd()
         bool is_exhausted() except +

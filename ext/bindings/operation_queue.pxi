@@ -208,6 +208,12 @@ cdef class OperationQueue:
     def close(self):
         dereference(self._queue).close()
 
+    def discard(self):
+        dereference(self._queue).discard()
+
+    def count_taken_operations(self):
+        return dereference(self._queue).count_taken_operations()
+
     def is_full(self):
         return dereference(self._queue).is_full()
 

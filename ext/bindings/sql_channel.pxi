@@ -33,6 +33,7 @@ cdef class Rows(list):
     cdef readonly size_t _bytes_read
     cdef public size_t _bytes_written
     cdef readonly bint _is_query
+    cdef readonly bint _has_warnings
 
 
 @cython.final
@@ -82,6 +83,7 @@ cdef Rows decode_result_rows(Reply* reply, unread_row=None):
         (<list> rows).append(row)
     rows.changed = reply.changed
     rows._bytes_read = reply.value_bytes()
+    rows._has_warnings = reply.has_warnings
     return rows
 
 

@@ -5,15 +5,38 @@ from cpython.long cimport PyLong_AsLongLongAndOverflow
 from cpython.object cimport PyObject, PyTypeObject
 from cpython.ref cimport Py_INCREF
 from libc.stdint cimport uint8_t
+from libcpp.unordered_set cimport unordered_set
 
 from awaitable cimport PYGEN_ERROR, PYGEN_RETURN, PySendResult, set_send_slot
 from cxx_servers cimport PlanWriter, kChangedRows, kFoundRows
 
+import threading as _threading
+
+
+cdef extern from "Python.h":
+    ctypedef struct PyFrameObject
+    ctypedef struct PyCodeObject:
+        int co_flags
+
+    enum:
+        CO_COROUTINE
+        CO_GENERATOR
+        CO_ASYNC_GENERATOR
+
+    PyFrameObject* PyEval_GetFrame()
+    PyFrameObject* PyFrame_GetBack(PyFrameObject*)
+    PyCodeObject* PyFrame_GetCode(PyFrameObject*)
+    void Py_XDECREF(PyObject*)
+
+
 cdef size_t MAX_PLANNED_CALLS = 10_000  # ends a loop that runs until a statement finds no row
+cdef object refusal = _threading.local()  # `reason` ends this thread's plan, even if the function catches the exception
 
 
 class NeedsPython(BaseException):
-    pass
+    def __init__(self, reason):
+        super().__init__(reason)
+        refusal.reason = refusal.__dict__.get("reason") or reason
 
 
 cdef class SqlPlanRecorder:
@@ -28,10 +51,13 @@ cdef class SqlPlanRecorder:
     cdef readonly uint8_t last_assumed_bit
     cdef readonly bint has_used_found_result
     cdef uint64_t _run  # tells a result of this run from one that the function has kept
+    cdef unordered_set[size_t] _accepted_addresses  # of `_accepted_code`, because hashing a code object is slow
+    cdef list _accepted_code
 
     def __init__(self, dict known not None, some_rows):
         self._known, self._some_rows = known, some_rows
         self._results = b""
+        self._accepted_code = []
         self._is_awaited = True
 
     def start(self, uint64_t number, uint32_t kind, uint32_t rollback, bytes results not None):
@@ -42,6 +68,7 @@ cdef class SqlPlanRecorder:
         self.call_count = self.assumption_count = 0
         self.has_used_found_result = False
         self._run += 1
+        refusal.reason = None
 
     def sql(self, text, /, *values):
         if not self._is_awaited:
@@ -67,12 +94,16 @@ cdef class SqlPlanRecorder:
         self.write_statement(index, values)
 
     def add_event(self, str name not None, uint64_t amount):
+        if not self._is_awaited:
+            raise NeedsPython("counts an event before it awaits a call")
         self._plan.add_event(as_utf8_view(name), amount)
 
     def add_failure(self, str name not None, str detail not None):
         self._plan.add_failure(as_utf8_view(name), as_string_view(detail.encode(errors="replace")))
 
     def steps(self):
+        if (reason := refusal.reason) is not None:
+            raise NeedsPython(reason)
         if not self._is_awaited:
             raise NeedsPython("does not await a call")
         return self._plan.bytes()
@@ -94,10 +125,31 @@ cdef class SqlPlanRecorder:
         self._plan.end_statement(position)
         return position
 
+    cdef int check_awaiting_functions(self) except -1:
+        """Show the subclass each function that an error of the awaited statement would pass through."""
+        cdef PyFrameObject* frame = PyEval_GetFrame()
+        cdef PyCodeObject* code
+        while frame != NULL:
+            code = PyFrame_GetCode(frame)
+            Py_XDECREF(<PyObject*> code)  # the frame keeps it
+            if code.co_flags & (CO_COROUTINE | CO_GENERATOR | CO_ASYNC_GENERATOR) == 0:
+                break
+            if not self._accepted_addresses.count(<size_t> code):
+                if reason := self.why_function_needs_python(<object> code):
+                    refusal.reason = reason  # an exception could make the function's handler try again forever
+                    break
+                self._accepted_code.append(<object> code)
+                self._accepted_addresses.insert(<size_t> code)
+            frame = PyFrame_GetBack(frame)
+            Py_XDECREF(<PyObject*> frame)  # it is still running
+        return 0
+
     cdef bint ask(self, _PlannedResult result, uint8_t bit) except -1:
         """Return whether a call has found or changed rows. If the engine has not made it yet, assume so."""
         if result.run != self._run:
             raise NeedsPython("uses a result of another operation")
+        if not result.is_awaited:
+            raise NeedsPython("does not await a call")
         if result.call < <size_t> len(self._results):
             if (<uint8_t> self._results[result.call]) & bit == 0:
                 return False
@@ -112,13 +164,23 @@ cdef class SqlPlanRecorder:
 @cython.final
 @cython.no_gc
 @cython.freelist(8)
+@cython.collection_type("sequence")  # otherwise, `match` would skip a pattern for a list without asking
 cdef class _PlannedResult:
-    """What `db.sql` returns while an operation is planned: an awaitable that is its own result."""
+    """What `db.sql` returns while an operation is planned: an awaitable that is its own result.
+
+    It allows a truth test and the attribute `changed`. Everything else that a list allows ends the plan.
+    """
 
     cdef SqlPlanRecorder recorder
     cdef uint64_t run
     cdef size_t call
     cdef size_t position
+    cdef bint is_awaited
+
+    cdef refuse(self):
+        if not self.is_awaited:
+            raise NeedsPython("does not await a call directly")
+        raise NeedsPython("uses a result for more than a truth test")
 
     def __await__(self):
         return self
@@ -126,28 +188,55 @@ cdef class _PlannedResult:
     def __bool__(self):
         return self.recorder.ask(self, kFoundRows)
 
-    @property
-    def changed(self):
+    def __getattribute__(self, name):  # `isinstance` comes here too, for `__class__`
+        if name != "changed":
+            self.refuse()
         return self.recorder._some_rows if self.recorder.ask(self, kChangedRows) else 0
 
+    def __setattr__(self, _name, _value):
+        self.refuse()
+
     def __len__(self):
-        raise NeedsPython("counts the rows of a result")
+        self.refuse()
 
     def __iter__(self):
-        raise NeedsPython("uses the rows of a result")
+        self.refuse()
 
-    def __getitem__(self, _):
-        raise NeedsPython("uses the rows of a result")
+    def __getitem__(self, _index):
+        self.refuse()
 
-    def __eq__(self, _):
-        raise NeedsPython("uses the rows of a result")
+    def __setitem__(self, _index, _value):
+        self.refuse()
+
+    def __delitem__(self, _index):
+        self.refuse()
+
+    def __richcmp__(self, _other, int _operator):
+        self.refuse()
+
+    def __add__(self, _other):
+        self.refuse()
+
+    def __radd__(self, _other):
+        self.refuse()
+
+    def __mul__(self, _other):
+        self.refuse()
+
+    def __rmul__(self, _other):
+        self.refuse()
 
     def __repr__(self):
-        raise NeedsPython("uses the rows of a result")
+        self.refuse()
 
 
-cdef PySendResult await_planned_result(result, _, PyObject** result_out) except PYGEN_ERROR:
-    (<_PlannedResult> result).recorder._is_awaited = True
+cdef PySendResult await_planned_result(awaited, _, PyObject** result_out) except PYGEN_ERROR:
+    cdef _PlannedResult result = <_PlannedResult> awaited
+    result_out[0] = NULL
+    if result.is_awaited:
+        result.refuse()
+    result.recorder.check_awaiting_functions()
+    result.is_awaited = result.recorder._is_awaited = True
     Py_INCREF(result)
     result_out[0] = <PyObject*> result
     return PYGEN_RETURN

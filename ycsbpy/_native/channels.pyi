@@ -57,6 +57,7 @@ class Rows(list[tuple[Any, ...]]):
 
     changed: int
     _bytes_written: int
+    _has_warnings: bool
 
 @final
 class TransactionErrorState:

@@ -19,13 +19,16 @@ HAS_TLS: bool
 class NeedsPython(BaseException):
     """A scenario's operation does something that no plan can express. The text follows the operation's name.
 
-    It is no ``Exception``, so that the operation does not catch it.
+    It is no ``Exception``, so that the operation does not catch it. If it does, ``steps`` raises it again.
     """
+
+    def __init__(self, reason: str) -> None: ...
 
 class SqlPlanRecorder:
     """Records the calls of a scenario's operation as a plan. It assumes that each statement finds and changes rows.
 
-    A subclass defines ``on_first_call()``, and ``on_new_statement(text)``, which returns an entry for ``known``.
+    A subclass defines ``on_first_call()``, ``on_new_statement(text)``, which returns an entry for ``known``, and
+    ``why_function_needs_python(code)``, which judges each function that awaits a statement, directly or not.
     """
 
     def __init__(self, known: dict[str, tuple[int, int]], some_rows: object) -> None:
@@ -116,6 +119,12 @@ class OperationQueue:
 
     def close(self) -> None:
         """Signal that no more operations follow, so that the clients stop after the last one."""
+
+    def discard(self) -> None:
+        """Close the queue, and drop the operations that no client has taken. Any thread may call this."""
+
+    def count_taken_operations(self) -> int:
+        """Return how many operations the clients have taken. Any thread may call this."""
 
     def is_full(self) -> bool:
         """Return whether the queue is at its size limit.

@@ -83,14 +83,22 @@ class SqlPlanner(ABC):
     """The names of the phase's operations, by kind."""
     statements: Sequence[PlannedStatement]
     """The statements so far. A plan refers to one by its index."""
-    examples: Sequence[ExampleStatement]
+    examples: Sequence[ExampleStatement] = ()
     """The statements that were found before the phase, once for each combination of their values' types."""
-    steps_to_prepare: bytes
+    steps_to_prepare = b""
     """A step for each example that an operation sends if it finds its rows."""
-    prepared_text_count: int
+    prepared_text_count = 0
     failure_names: Collection[str]
     """The errors with which plans have ended so far. All are script errors."""
     max_retries: int
+    on_replan: Callable[[], None]
+    leave_rest_to_python: Callable[[str], None]
+    """The owner of the engine's queue sets these two, and ``replan`` calls them. The text is the reason."""
+
+    @abstractmethod
+    async def try_operations(self) -> None:
+        """Call the operations with made-up results, to find ``examples``. Raises ``UnsupportedByNativeEngineError`` if
+        one needs Python."""
 
     @abstractmethod
     def plan(self, phase: Phase, number: int) -> tuple[int, bytes, bytes | None] | str:

@@ -124,6 +124,7 @@ async def _try_connect_native_engine(
         await clients.stop_signal.unless_requested(hooks.before_phase(clients.driver, plan.phase))
         try:
             planner = hooks.create_sql_planner(clients.driver, plan.phase)
+            await clients.stop_signal.unless_requested(planner.try_operations())
         except UnsupportedByNativeEngineError as error:
             return str(error)
         adapter = clients.engine_adapter = adapter.create_adapter_for_custom_sql(planner)

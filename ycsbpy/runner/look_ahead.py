@@ -3,11 +3,12 @@
 This serves custom ``Workload`` classes, trace replays and scenarios that read no values. Operations are generated in
 order, on the event loop's thread. Slow generation can delay the start of an operation, but not its response.
 
-In two cases, the engine drains the queue, and the Python driver sends the remaining operations:
+In three cases, the Python driver sends the remaining operations:
 
 - The engine cannot send an operation, for example because a value is not ``bytes``.
 - A time-limited run inserts auto-incremented keys. When time runs out, queued inserts are discarded. Their keys would
   then be missing from the table, so such inserts must not be queued.
+- A scenario's operations find no rows so often that calling them again costs more than running them in Python.
 """
 
 from __future__ import annotations
@@ -44,6 +45,9 @@ _OPS_TO_CHECK_FOR_NATIVE_SUPPORT = 1000
 in Python."""
 _INITIAL_QUEUE_FILL_TIMEOUT_S = 0.2
 """The time limit for each round of pregenerating operations before the measurement starts."""
+_REPLANS_PER_OPERATION, _MAX_EXCESS_REPLANS = 1.2, 50
+"""Python takes over when some stretch of operations has had this excess over so many replans each. The margin keeps a
+chance cluster of empty results in the engine."""
 
 
 class _NondeterministicInsertKeyError(Exception):
@@ -86,11 +90,14 @@ class OperationPregenerator:
         is_trace = workload.key_order is not None  # a trace is read only once, and its keys are given
         if planner is not None:
             self._generate = planner.plan
+            planner.on_replan, planner.leave_rest_to_python = self._count_replan, self._discard_queue
         elif plan.time_limit_s is not None and plan.engine != "native" and not is_trace:
             self._generate = self._generate_op_and_check_determinism
         self._order_dependent_inserts: list[Any] = []
         """Both versions of the first insert, if generating it twice gave different keys; otherwise empty."""
         self._is_generation_done = False
+        self._why_discarded = ""
+        self._excess_replans, self._taken_at_last_replan = 0.0, 0
         self._error: Exception | None = None
         self._unsent_operations: list[Any] = []
         """Operations that were generated but that the engine will not send."""
@@ -211,6 +218,21 @@ class OperationPregenerator:
     def _operation_number_at(self, index: int) -> int:
         return self._plan.shard.to_global_operation_numbers(index, 1)[0]
 
+    # -- on the engine's threads
+
+    def _count_replan(self) -> None:
+        taken = self.queue.count_taken_operations()
+        allowed = _REPLANS_PER_OPERATION * (taken - self._taken_at_last_replan)
+        self._excess_replans, self._taken_at_last_replan = max(0, self._excess_replans + 1 - allowed), taken
+        if self._excess_replans > _MAX_EXCESS_REPLANS:
+            self._discard_queue("the operations test more than one empty result each, which Python does faster")
+
+    def _discard_queue(self, reason: str) -> None:
+        """Let the engine finish only the operations that it has taken, unless the user insists on it."""
+        if self._plan.engine != "native" and self.queue.count_taken_operations() < self._count:
+            self._why_discarded = self._why_discarded or reason
+            self.queue.discard()
+
     # -- after the engine has ended
 
     def why_engine_stopped_early(self, state: PhaseState) -> str:
@@ -243,6 +265,8 @@ class OperationPregenerator:
         )
 
     def _unsupported_reason(self) -> str:
+        if self._why_discarded:
+            return self._why_discarded
         if self._order_dependent_inserts:
             return "the workload's inserts depend on the order of generation, and a timed run must leave none unsent"
         if not self.queue.last_rejection_reason:

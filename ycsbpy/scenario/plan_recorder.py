@@ -5,6 +5,7 @@ The hot path is in ``ext/bindings/sql_plan.pxi``. Whatever a plan cannot express
 
 from __future__ import annotations
 
+import dis
 import threading
 from typing import TYPE_CHECKING, NoReturn
 
@@ -18,6 +19,7 @@ from ycsbpy.scenario.step_executor import exception_text, result_of_exception
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
+    from types import CodeType
 
     from ycsbpy._native.workload import Draw
     from ycsbpy.drivers.sessions import ExampleStatement, SessionFactory
@@ -28,6 +30,8 @@ FOUND_AND_CHANGED = 3
 _NO_STATEMENT = 0xFFFFFFFF
 _MAX_STATEMENTS = 25_000
 _MAX_EVENTS = 100
+_HANDLER_OPCODE = dis.opmap["PUSH_EXC_INFO"]
+"""Each handler of ``except``, ``finally`` and ``with`` begins with this instruction."""
 
 
 class StatementTable:
@@ -115,7 +119,7 @@ class PlanRecorder(SqlPlanRecorder):
             for _ in running:
                 running.close()
                 raise NeedsPython("awaits something other than db.sql")
-        except Exception as error:  # noqa: BLE001  the scenario's
+        except (Exception, SystemExit) as error:  # noqa: BLE001  the scenario's
             if not (results and isinstance(error, AssertionError)):  # it may be the fault of the made-up results
                 raise NeedsPython(
                     f"raises an exception when planned ({exception_text(operation.step, error)})"
@@ -127,9 +131,14 @@ class PlanRecorder(SqlPlanRecorder):
                 self.add_statement(operation.commit)
         if not self.call_count:
             raise NeedsPython("sends no statement")
+        return self.steps()
+
+    def record_rest(self, number: int, results: bytes) -> bytes:
+        """Return the steps after the calls that the operation is known to make first."""
+        steps = self.record(number, results)
         if self.call_count < len(results):
             raise NeedsPython("depends on more than its arguments")
-        return self.steps()
+        return steps
 
     def record_failure(self, name: str, detail: str) -> bytes:
         """Return a step that ends the operation with a script error."""
@@ -167,15 +176,34 @@ class PlanRecorder(SqlPlanRecorder):
     def on_new_statement(self, text: str) -> tuple[int, int]:
         return self.operation.add_call(text)
 
+    def why_function_needs_python(self, code: CodeType) -> str:
+        """Judge a function that awaits a statement by its whole code, because a call reaches only some branches."""
+        if _HANDLER_OPCODE in code.co_code[::2]:  # in the engine, a failed statement ends the attempt
+            return "awaits a statement in a function with try or with"
+        if "type" in code.co_names:  # a planned result cannot notice this call
+            return "awaits a statement in a function that uses type"
+        return ""
+
 
 class _SomeRows:
-    """The ``changed`` of a statement that has changed rows, but nobody knows how many. Arithmetic raises
-    ``TypeError``."""
+    """The ``changed`` of a statement that has changed rows, but nobody knows how many. It allows only a truth test."""
 
     def _refuse(self, *_: object) -> NoReturn:
         raise NeedsPython("uses the number of changed rows")
 
-    __eq__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = __index__ = __repr__ = _refuse
+    def __getattribute__(self, name: str) -> object:
+        """Refuse only what an ``int`` has, because tools that inspect all objects of a module come here too."""
+        if name == "__class__":  # for ``isinstance``
+            return int
+        getattr(1, name)  # raises AttributeError for any other name
+        return _SomeRows._refuse(self)
+
+    __eq__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = __repr__ = __format__ = _refuse
+    __index__ = __neg__ = __pos__ = __abs__ = __invert__ = __round__ = __trunc__ = _refuse
+    __add__ = __sub__ = __mul__ = __truediv__ = __floordiv__ = __mod__ = __divmod__ = __pow__ = _refuse
+    __radd__ = __rsub__ = __rmul__ = __rtruediv__ = __rfloordiv__ = __rmod__ = __rdivmod__ = __rpow__ = _refuse
+    __and__ = __or__ = __xor__ = __lshift__ = __rshift__ = _refuse
+    __rand__ = __ror__ = __rxor__ = __rlshift__ = __rrshift__ = _refuse
 
 
 _SOME_ROWS = _SomeRows()

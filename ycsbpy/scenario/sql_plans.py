@@ -7,15 +7,15 @@ in a coroutine. ``test_planned_operations.py`` compares the two.
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+import asyncio
+import random
+import threading
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.engine import NeedsPython
 from ycsbpy.drivers.engine_adapter import SqlPlanner, UnsupportedByNativeEngineError
-from ycsbpy.drivers.sessions import StatementError
-from ycsbpy.ops import Outcome, error_name_for_exception
+from ycsbpy.ops import error_name_for_exception
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.scenario.plan_recorder import FOUND_AND_CHANGED, PlannedOperation, PlanRecorder, StatementTable
 from ycsbpy.scenario.script import source_file_of, source_location_of
@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 _CALLS_PER_KNOWN_STATEMENT, _MAX_CALLS_WITHOUT_NEWS = 40, 100_000
 """The search for an operation's statements ends after so many calls without a new one. Any that it misses are prepared
 at their first use."""
+_MAX_RANDOM_PATHS, _MAX_CALLS_ON_RANDOM_PATHS = 300, 10_000
+"""These limit the search for branches that only empty results lead to."""
 _RARE_REPLANS = 0.01
 """Above this share of the operations, it is cheaper to plan both outcomes ahead than to have the engine ask."""
 
@@ -45,8 +47,8 @@ class ScenarioPlanner(SqlPlanner):
         table: TableHandle,
         source: OperationRngFactory,
     ) -> None:
-        """Try out the phase's operations, which ``functions`` has by kind, with their parameters bound. Raises
-        ``UnsupportedByNativeEngineError`` if one needs Python."""
+        """``functions`` has the phase's operations by kind, with their parameters bound. Raises
+        ``UnsupportedByNativeEngineError`` if the scenario needs Python."""
         if not scenario._traits.uses_no_global_state:  # noqa: SLF001  ours
             raise UnsupportedByNativeEngineError("the scenario does not declare traits(stateless=True)")
         if scenario._connect_steps:  # noqa: SLF001  ours
@@ -61,17 +63,22 @@ class ScenarioPlanner(SqlPlanner):
             kind: PlannedOperation(kind, step, function, source.rng_for_operation, statements)
             for kind, (step, function) in functions.items()
         }
-        with ThreadPoolExecutor(1) as thread:  # which has no event loop, so a function cannot start a task
-            trials = list(thread.map(_Trial, self._operations.values()))
-        self.examples = [example for trial in trials for example in trial.examples.values()]
-        self.steps_to_prepare = b"".join(trial.steps_to_prepare for trial in trials)
-        self.prepared_text_count = len({text for trial in trials for text in trial.prepared_texts})
         self._recorders = {kind: PlanRecorder(operation) for kind, operation in self._operations.items()}
         self._spare_recorders: dict[int, list[PlanRecorder]] = {kind: [] for kind in functions}
         self._only_kind = next(iter(functions)) if len(functions) == 1 else 0
         self._choose = chooser.draw
         self._plans = self._replans = 0
         self._are_replans_common = False
+
+    async def try_operations(self) -> None:
+        has_ended = threading.Event()
+        try:  # the thread has no event loop, so a function cannot start a task
+            trials = [await asyncio.to_thread(_Trial, operation, has_ended) for operation in self._operations.values()]
+        finally:
+            has_ended.set()
+        self.examples = [example for trial in trials for example in trial.examples.values()]
+        self.steps_to_prepare = b"".join(trial.steps_to_prepare for trial in trials)
+        self.prepared_text_count = len({text for trial in trials for text in trial.prepared_texts})
 
     def plan(self, phase: Phase, number: int) -> tuple[int, bytes, bytes | None] | str:
         kind = self._only_kind or self._choose(phase, number).kind
@@ -87,12 +94,13 @@ class ScenarioPlanner(SqlPlanner):
     def _plan_alternative(self, recorder: PlanRecorder, number: int) -> bytes | None:
         """Return the steps that follow if the only assumption is wrong, unless they depend on more than that."""
         results = bytes([FOUND_AND_CHANGED] * recorder.last_assumed_call)
-        steps = recorder.record(number, results + bytes([FOUND_AND_CHANGED ^ recorder.last_assumed_bit]))
+        steps = recorder.record_rest(number, results + bytes([FOUND_AND_CHANGED ^ recorder.last_assumed_bit]))
         return None if recorder.has_used_found_result else steps
 
     def replan(self, kind: int, number: int, results: bytes) -> bytes:
         self._replans += 1
         self._are_replans_common |= self._replans > _RARE_REPLANS * self._plans
+        self.on_replan()
         operation = self._operations[kind]
         spare = self._spare_recorders[kind]
         try:
@@ -100,11 +108,12 @@ class ScenarioPlanner(SqlPlanner):
         except IndexError:
             recorder = PlanRecorder(operation)
         try:
-            return recorder.record(number, results)
+            return recorder.record_rest(number, results)
         except NeedsPython as reason:  # too late, because the operation has begun in the engine
-            step = operation.step
-            detail = f"{source_location_of(step.function)}: after an empty result, {step.name} {reason}"
-            return recorder.record_failure(error_name_for_exception("UsageError"), f"{detail}; add -p engine=python")
+            problem = f"after an empty result, {operation.step.name} {reason}"
+            self.leave_rest_to_python(problem)
+            detail = f"{source_location_of(operation.step.function)}: {problem}; add -p engine=python"
+            return recorder.record_failure(error_name_for_exception("UsageError"), detail)
         finally:
             spare.append(recorder)
 
@@ -112,19 +121,18 @@ class ScenarioPlanner(SqlPlanner):
 class _Trial(PlanRecorder):
     """Calls an operation before the phase, to find its statements and anything that needs Python."""
 
-    def __init__(self, operation: PlannedOperation) -> None:
+    def __init__(self, operation: PlannedOperation, is_cancelled: threading.Event) -> None:
         super().__init__(operation)
         self.examples: dict[object, ExampleStatement] = {}
         self._calls: list[ExampleStatement] = []
-        self._tried_calls: set[object] = set()
-        self._failing_call: int | None = None
-        self._has_failed = False
+        self._is_cancelled = is_cancelled
         try:
             if operation.step.expected:
                 raise NeedsPython("has expect=")
             with detect_missing_awaits() as client:
                 client.db = self.db
                 usual = self._find_statements()
+                self._try_empty_results()
             if self.db._pending_script_error is not None:  # noqa: SLF001  hidden from users
                 raise NeedsPython("does not await a call")
         except NeedsPython as reason:
@@ -133,63 +141,46 @@ class _Trial(PlanRecorder):
         self.steps_to_prepare = self.record_statements(usual)
 
     def _find_statements(self) -> list[ExampleStatement]:
-        """Fill ``examples``, and return those that the operation sends if it finds its rows."""
+        """Return the statements that the operation sends if it finds its rows."""
         usual: dict[object, ExampleStatement] = {}
         number = calls_without_news = 0
         while calls_without_news <= min(_CALLS_PER_KNOWN_STATEMENT * len(usual), _MAX_CALLS_WITHOUT_NEWS):
             plan = self.record(number)
-            calls = self._calls
             known = len(usual)
-            usual.update((_shape(call), call) for call in calls)
-            calls_without_news += len(calls)
+            usual.update((_shape(call), call) for call in self._calls)
+            calls_without_news += len(self._calls)
             if len(usual) > known:
                 calls_without_news = 0
                 if self.record(number) != plan:
                     raise NeedsPython("depends on more than its arguments")
-                for position, (text, _) in enumerate(calls):
-                    self._try_other_outcomes(number, position, text)
             number += 1
         return list(usual.values())
 
-    def _try_other_outcomes(self, number: int, position: int, text: str) -> None:
-        """Let a call find nothing, and then let it fail. This is done once for each line and position."""
-        index, _ = self.operation.known[text]
-        if (call := (self.operation.table.statements[index].places, position)) in self._tried_calls:
-            return
-        self._tried_calls.add(call)
-        self.record(number, bytes([FOUND_AND_CHANGED] * position + [0]))
-        self._failing_call = position
-        with suppress(Exception):
-            self.start(number, 0, 0, b"")
-            next(self.operation.function(self.db, self.operation.draw_of(number)).__await__(), None)
-        self._failing_call = None
-        self._has_failed = False
+    def _try_empty_results(self) -> None:
+        """Call the operation with random results, of which about half, or only about one, are empty. So a branch shows
+        whether it takes several empty results, or one after many others."""
+        choices = random.Random(0)  # noqa: S311  no secret
+        longest, calls = self.call_count, 0
+        for number in range(_MAX_RANDOM_PATHS):
+            empty_share = 1 / 2 if number % 2 else 1 / longest
+            weights = (empty_share / 2,) * FOUND_AND_CHANGED + (1 - empty_share,)  # for each combination of the bits
+            self.record(number, bytes(choices.choices(range(len(weights)), weights, k=longest)))
+            longest = max(longest, self.call_count)
+            calls += longest
+            if calls > _MAX_CALLS_ON_RANDOM_PATHS:
+                break
 
     def record(self, number: int, results: bytes = b"") -> bytes:
+        if self._is_cancelled.is_set():
+            raise NeedsPython("was interrupted")
         self._calls = []
         return super().record(number, results)
 
     def sql(self, text: str, /, *values: object) -> Any:
-        self._require_no_failure()
-        if self.call_count == self._failing_call:
-            return self._fail_call()
         result = super().sql(text, *values)
         self.examples.setdefault(_shape((text, values)), (text, values))
-        if self._failing_call is None:
-            self._calls.append((text, values))
+        self._calls.append((text, values))
         return result
-
-    def on_event(self, event: str, amount: int) -> None:
-        self._require_no_failure()
-        super().on_event(event, amount)
-
-    async def _fail_call(self) -> NoReturn:
-        self._has_failed = True
-        raise StatementError(Outcome.FAILED, "trial")
-
-    def _require_no_failure(self) -> None:
-        if self._has_failed:  # in the engine, an error ends the attempt
-            raise NeedsPython("goes on after a failed statement")
 
 
 def _shape(call: ExampleStatement) -> object:

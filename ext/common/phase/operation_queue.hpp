@@ -75,6 +75,10 @@ class OperationQueue {
             return 0;
         }
         const std::lock_guard lock(_mutex);
+        if (_is_closed) {  // by `discard`
+            block = {};
+            return 0;
+        }
         if (_readers.empty() && _bytes < kMaxBytesScannedForExamples) {
             collect_distinct_query_shapes(block);
         }
@@ -89,6 +93,21 @@ class OperationQueue {
         const std::lock_guard lock(_mutex);
         _is_closed = true;
         wake_idle_readers();
+    }
+
+    /// Close the queue, and drop the operations that no client has taken. Any thread may call this.
+    void discard() {
+        const std::lock_guard lock(_mutex);
+        _is_closed = true;
+        while (!_blocks.empty()) {
+            drop_first_block();
+        }
+        wake_idle_readers();
+    }
+
+    [[nodiscard]] std::uint64_t count_taken_operations() {
+        const std::lock_guard lock(_mutex);
+        return _taken;
     }
 
     /// Whether the queue is full. If so, `not_full_event_fd` becomes readable when a quarter of the queue is free
@@ -271,6 +290,7 @@ class OperationQueue {
     [[nodiscard]] QueuedOperationInfo read_next_operation(ClientStateBase& client) {
         OperationBlock& block = _blocks.front();
         const QueuedOperationInfo head = block.next_header();
+        ++_taken;
         client.scenario_kind = head.scenario_kind;
         if (client.batch == nullptr) {
             block.next_row(client.op);
@@ -310,6 +330,7 @@ class OperationQueue {
     std::size_t _bytes = 0;
     std::vector<std::unique_ptr<Reader>> _readers;
     Order _order;
+    std::uint64_t _taken = 0;
     std::uint64_t _key_waits = 0;
     std::int64_t _empty_since_ns = 0;
     bool _producer_is_waiting = false;

@@ -269,7 +269,9 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         reader.read_byte();
         reply.changed = read_lenenc_int(reader);
         read_lenenc_int(reader);  // the last inserted id
-        on_result_end(reader.read_little_endian(2));
+        const std::uint64_t status = reader.read_little_endian(2);
+        reply.has_warnings = !reader.empty() && reader.read_little_endian(2) != 0;
+        on_result_end(status);
     }
 
     /// Start a result set. If a procedure returns several, the reply keeps the last one with columns.

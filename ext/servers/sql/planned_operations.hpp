@@ -158,7 +158,7 @@ class PlannedOperationCodec final : public servers::Codec {
             results.clear();
             events.clear();
             bytes_written = rows_changed = 0;
-            has_committed = has_planned_failure = false;
+            has_planned_failure = false;
         }
 
         /// Take the steps before the next statement, and return whether there is one. A failure ends the steps.
@@ -221,7 +221,7 @@ class PlannedOperationCodec final : public servers::Codec {
         bool is_attempting = false;
         bool has_called = false;       ///< whether this attempt has sent one of the scenario's own statements
         bool has_alternative = false;  ///< whether the queue has brought the steps for a wrong assumption too
-        bool has_committed = false;    ///< whether a write outside of a transaction has succeeded
+        bool has_committed = false;    ///< whether a write stays, even if the operation fails
         bool has_planned_failure = false;
     };
 
@@ -342,6 +342,8 @@ class PlannedOperationCodec final : public servers::Codec {
             const Statement& statement = *execution.in_flight;
             execution.count_statement(now, !reply.error_code.empty());
             if (statement.counts.index == execution.header.rollback) {
+                // MySQL warns if it cannot undo a change, as on MyISAM.
+                execution.has_committed = execution.has_committed || reply.has_warnings;
                 return finish_call();
             }
             if (!reply.error_code.empty()) {
@@ -422,7 +424,7 @@ class PlannedOperationCodec final : public servers::Codec {
             }
         }
 
-        /// End an attempt whose failure is already recorded. Whatever happens to ROLLBACK does not change that.
+        /// End an attempt whose failure is already recorded. An error of ROLLBACK does not change that.
         void roll_back(std::int64_t now) {
             const bool will_close = _call->connection_action_after_error() == servers::ConnectionAction::close;
             if (_execution->is_transaction() && _protocol->reply.is_in_transaction && !will_close) {
@@ -468,6 +470,7 @@ class PlannedOperationCodec final : public servers::Codec {
         if (!is_retry) {
             execution.counts = &_counts.by_kind[execution.header.kind];
             execution.counts->sums.transactions += execution.is_transaction() ? 1 : 0;
+            execution.has_committed = false;
             execution.retries = 0;
             execution.began_ns = now;
         }

@@ -60,6 +60,7 @@ class Reply {
     bool is_complete = false;
     bool is_in_transaction = false;  ///< unchanged after a MySQL error, which has no status flags
     bool has_run = false;            ///< false if the server rejected the statement before executing it
+    bool has_warnings = false;       ///< only on MySQL, for a statement without rows
     std::uint64_t changed = 0;       ///< rows that were inserted, updated or deleted
     std::size_t columns = 0;
     std::size_t rows = 0;
@@ -76,7 +77,7 @@ class Reply {
         cells.clear();
         _data.clear();
         error_code.clear();
-        is_complete = false;
+        is_complete = has_warnings = false;
         changed = columns = rows = _value_bytes = 0;
     }
 

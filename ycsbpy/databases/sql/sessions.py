@@ -399,9 +399,11 @@ class SqlTransaction(SqlTransactionBase, SqlSession):
                 await self._key_value_transaction.rollback()
             elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
                 with suppress(AccessError):
-                    await self._send_transaction_control("ROLLBACK")
+                    reply = await self._send_transaction_control("ROLLBACK")
                     if self._must_read_rollback_warnings and self.session_factory.dialect.syntax.is_mysql:
                         await self._read_warnings_of_rollback()
+                    elif reply._has_warnings:  # MySQL could not undo a change, as on MyISAM
+                        self._has_committed = True
         finally:
             self.release()
 

@@ -1,12 +1,17 @@
 """Operations that read no values send the same and report the same in the native engine as in coroutines."""
 
 import asyncio
+import contextlib
 import itertools
+import os
 import re
+import runpy
+import signal
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 import pytest
+from generated_operations import OperationWriter
 from scenariokit import load, run
 from serverkit import invoke
 from servers import MariaDB, PostgreSQL, eventually
@@ -16,6 +21,7 @@ from slow_proxy import Proxy
 import ycsbpy
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.errors import NotSupportedError
+from ycsbpy.scenario import sql_plans
 
 ENGINES = ("native", "python")
 SIZES = {"oltp": {"recordcount": 20, "tables": 2}, "tpcb": {"recordcount": 20}}
@@ -88,7 +94,8 @@ def mysql_requests(data):
     executed = [
         (statements[packet[1:5][::-1]], packet[5:]) if packet[0] == 0x17 else (packet[1:], b"")
         for packet in packets
-        if packet[0] == 0x17 or re.match(rb"\x03(BEGIN|COMMIT|ROLLBACK|SET TRANSACTION|UPDATE)", packet)
+        if packet[0] == 0x17
+        or re.match(rb"\x03(BEGIN|COMMIT|ROLLBACK|SET TRANSACTION|UPDATE|INSERT|SELECT n )", packet)
     ]
     return prepared, executed
 
@@ -111,20 +118,21 @@ def postgres_requests(data):
 
 
 def run_and_listen(server, scenario, **properties):
-    """The summary, and what was prepared and executed on the client's connection."""
+    """The summary, and what was prepared and executed on the client's connections."""
     with Proxy(server.port) as proxy:
         summary = run(server, scenario, **properties, **server.properties_at(proxy.port))
-    *_, data = (data for data in proxy.requests.values() if re.search(rb"WHERE a?id = [?$\d]", data))
-    return summary, *(mysql_requests if server.database == "mysql" else postgres_requests)(bytes(data))
+    parse = mysql_requests if server.database == "mysql" else postgres_requests
+    sent = [parse(bytes(data)) for data in proxy.requests.values() if re.search(rb"WHERE a?id = [?$\d]", data)]
+    return summary, sent[-1][0], [statement for _, executed in sent for statement in executed]
 
 
-def run_on_both_paths(server, scenario, prepare, **properties):
-    """Assert that both paths send and report the same, and return the engine's summary and statements."""
+def run_on_both_paths(server, scenario, prepare, *, first_engine="native", **properties):
+    """Assert that both paths send and report the same, and return the first one's summary and statements."""
     summaries, results = [], []
-    for engine in ("auto", "python"):
+    for engine in (first_engine, "python"):
         prepare()
         summary, _, executed = run_and_listen(server, scenario, engine=engine, seed=7, **properties)
-        assert summary.engine == engine.replace("auto", "native"), summary.why_python
+        assert engine in (summary.engine, "auto")
         summaries.append(summary)
         results.append((executed, *without_times(summary)))
     for native, python in zip(*results, strict=True):
@@ -166,6 +174,59 @@ def test_any_combination_of_results_chooses_the_same_statements(server, counters
     summary, _ = run_on_both_paths(server, scenario, lambda: reset(server, counters), operationcount=60, **setting)
     assert summary.calls["it"].events.keys() == {"all", "neither"}
     assert 0 < summary.accounting.failed < summary.calls["it"].events["neither"]
+
+
+def compare_generated_operation(server, counters, folder, seed):
+    writer, path = OperationWriter(seed, counters), folder / f"generated_{seed}.py"
+    path.write_text(writer.source)
+    scenario = scenario_of(runpy.run_path(str(path))["it"], transaction=seed % 2 == 0)
+    settings = {"mysql.prepare": "never"} if server.database == "mysql" else {}  # some statements may never be executed
+    settings["first_engine"] = "auto" if writer.needs_python else "native"
+    # No statement depends on the values in the rows, so the table needs no reset.
+    run_on_both_paths(server, scenario, lambda: None, operationcount=30, **settings)
+
+
+@on(MariaDB, PostgreSQL)
+@pytest.mark.parametrize("first_seed", [0, 4])
+def test_generated_operations_send_and_report_the_same(server, counters, tmp_path, first_seed):
+    for seed in range(first_seed, first_seed + 4):
+        compare_generated_operation(server, counters, tmp_path, seed)
+
+
+@on(MariaDB, PostgreSQL)
+@pytest.mark.release
+@pytest.mark.parametrize("first_seed", range(100, 400, 20))
+def test_many_generated_operations_send_and_report_the_same(server, counters, tmp_path, first_seed):
+    for seed in range(first_seed, first_seed + 20):
+        compare_generated_operation(server, counters, tmp_path, seed)
+
+
+@on(PostgreSQL)
+@pytest.mark.sanitized
+@pytest.mark.parametrize(("lookups", "engine"), [(2, "native"), (10, "mixed")])
+def test_python_takes_over_if_operations_test_more_than_one_empty_result(server, counters, lookups, engine):
+    async def it(db, draw):
+        for _ in range(lookups):
+            if not await db.sql(f"SELECT n FROM {counters} WHERE id = $1", draw.between(1, 8)):
+                db.count("missing")
+
+    summary, _ = run_on_both_paths(server, scenario_of(it), lambda: None, first_engine="auto", operationcount=80)
+    assert (summary.engine, summary.accounting.ok) == (engine, 80)
+
+
+@on(MariaDB)
+@pytest.mark.sanitized
+def test_a_rollback_that_leaves_rows_makes_the_outcome_unknown(server, counters):
+    server.sql(f"ALTER TABLE {counters} ENGINE = MyISAM")
+
+    async def it(db, draw):
+        await db.sql(ADD.format(counters), 1 if draw.number < 2 else 9)
+        await db.sql(f"INSERT INTO {counters} (id) VALUES ($1)", 2)
+
+    scenario = scenario_of(it, transaction=True)
+    summary, _ = run_on_both_paths(server, scenario, lambda: reset(server, counters), operationcount=3)
+    ended, total = summary.accounting, server.sql(f"SELECT SUM(n) FROM {counters}")
+    assert (ended.unknown, ended.failed, total) == (2, 1, "2")
 
 
 @on(PostgreSQL)
@@ -419,6 +480,29 @@ async def with_finally(db, draw):
         await db.sql("SELECT 2")
 
 
+async def with_match(db, draw):
+    match await db.sql("SELECT 1 WHERE 1 = 0"):
+        case []:
+            await db.sql("SELECT 2")
+
+
+async def with_try_in_a_branch_that_no_trial_reaches(db, draw):
+    if not await db.sql("SELECT 1 WHERE 1 = 0") and draw.number == 10**9:
+        with contextlib.suppress(Exception):
+            await db.sql("SELECT 2")
+
+
+async def with_try_around_a_helper(db, draw):
+    while True:
+        with contextlib.suppress(BaseException):
+            return await with_nothing_special(db, draw)
+
+
+async def with_float_after_two_empty_results(db, draw):
+    if not await db.sql("SELECT 1 WHERE 1 = 0") and not await db.sql("SELECT 2 WHERE 1 = 0"):
+        await with_float(db, draw)
+
+
 async def with_own_begin(db, draw):
     await db.sql("BEGIN")
     await db.sql("COMMIT")
@@ -512,13 +596,41 @@ def test_the_time_is_right_after_an_empty_result(server):
 def test_a_rare_branch_that_needs_python_is_a_script_error_and_rolled_back(server, counters):
     async def it(db, draw):
         await db.sql(ADD.format(counters), 1)
-        if not await db.sql("SELECT 1 WHERE 1 = 0") and draw.number == 5:
+        if not await db.sql("SELECT 1 WHERE 1 = 0") and draw.number >= 310:
             await with_float(db, draw)
 
-    summary = run(server, scenario_of(it, transaction=True), operationcount=6)
+    summary = run(server, scenario_of(it, transaction=True), operationcount=315)
     [error] = summary.errors
-    assert (error.count, server.sql(f"SELECT SUM(n) FROM {counters}")) == (1, "5")
+    assert (summary.engine, error.count, server.sql(f"SELECT SUM(n) FROM {counters}")) == ("mixed", 1, "314")
     assert "engine=python" in error.example
+
+
+@on(PostgreSQL)
+def test_a_long_operation_is_tried_only_a_few_times(server):
+    numbers = []
+
+    async def it(db, draw):
+        numbers.append(draw.number)
+        for row in range(2000):
+            await db.sql("SELECT $1 + 1", row)
+
+    assert run(server, scenario_of(it, transaction=True)).engine == "native"
+    assert len(numbers) < 20
+
+
+@on(PostgreSQL)
+def test_ctrl_c_ends_the_trial_of_an_operation(server, monkeypatch):
+    cancellations, original = [], sql_plans._Trial
+
+    def interrupted_trial(operation, is_cancelled):
+        os.kill(os.getpid(), signal.SIGINT)
+        cancellations.append(is_cancelled.wait(60))
+        return original(operation, is_cancelled)
+
+    monkeypatch.setattr(sql_plans, "_Trial", interrupted_trial)
+    summary = run(server, scenario_of(with_nothing_special))
+    assert (summary.stopped_by, summary.accounting.done) == ("interrupt", 0)
+    assert eventually(lambda: cancellations == [True])
 
 
 async def unpacks(db, draw):
