@@ -23,6 +23,7 @@ from ycsbpy.databases.sql.statements.mysql_literals import (
 )
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, max_cached_statements, parse
 from ycsbpy.databases.sql.statements.session_changes import (
+    SHARED_SESSION_MESSAGE,
     modifies_session_state,
     outlasts_transaction,
     restarts_transaction,
@@ -52,10 +53,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import ExampleStatement
 
 _MIXED_APIS_MESSAGE = "a transaction can use either the key-value API or db.sql; write two transactions"
-_SHARED_SESSION_MESSAGE = (
-    "this statement changes a session that the pooler also gives to other applications; write SET LOCAL in each "
-    "transaction, or use the pooler's session mode"
-)
 _SHOW_WARNINGS_SQL = "SHOW WARNINGS /* of ROLLBACK */"
 _INCOMPLETE_ROLLBACK_CODE = 1196
 """MySQL's warning code for a rollback that could not undo all changes."""
@@ -246,7 +243,7 @@ class SqlSessionFactory(SessionFactory):
         if self.only_reads and parsed.effect in (SqlStatementCategory.WRITES, SqlStatementCategory.UNKNOWN):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if self.dialect.shares_sessions and outlasts_transaction(text, syntax):
-            raise NotSupportedError(_SHARED_SESSION_MESSAGE)
+            raise NotSupportedError(SHARED_SESSION_MESSAGE)
         if self.inlines_parameters and parsed.parameter_order:
             reject_backslash_quotes(text)
         if len(self.known) >= max_cached_statements(text):
