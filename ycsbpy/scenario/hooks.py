@@ -3,6 +3,7 @@ checks."""
 
 from __future__ import annotations
 
+import re
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
@@ -10,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.masking import make_record_text_printable
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import current_connection_log
+from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.drivers.sessions import READ_ONLY_HOOK_MESSAGE
 from ycsbpy.errors import ClusterError, NotSupportedError, RunError, UsageError
 from ycsbpy.scenario.cancellation import fail_if_awaited_task_cancelled
@@ -21,6 +23,7 @@ from ycsbpy.scenario.db import (
     raise_unhandled_errors,
 )
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
+from ycsbpy.scenario.source_literals import collect_literals
 from ycsbpy.scenario.step_executor import bind_parameters, exception_text, make_table_handle
 
 if TYPE_CHECKING:
@@ -30,6 +33,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.sessions import Session
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
+
+_SESSION_OBJECT_PATTERN = re.compile(r"(create|prepare)\b", re.IGNORECASE)
+_SETTING_NAME_PATTERN = re.compile(r"\b(?:set|set_config|use)\W+(?:(?:session|local)\W+)?(\w+)", re.IGNORECASE)
 
 
 @contextmanager
@@ -75,10 +81,24 @@ async def call_hook(
         result = await call_hook_with_db(db, step, scenario, config)
     setting = getattr(db._table.backend, "first_session_change", "")  # noqa: SLF001  only SQL servers have it
     if setting and step in scenario.lookups.values():
-        current_connection_log().setting_before_run = printable(
-            make_record_text_printable(" ".join(setting.split())), 80
-        )
+        _check_clients_get_setting(" ".join(setting.split()), scenario, config)
     return result
+
+
+def _check_clients_get_setting(statement: str, scenario: Scenario, config: Config) -> None:
+    """Refuse a run whose ``before_run`` has changed a setting of its own session, which the clients would lack.
+
+    A temporary table or a prepared statement causes only a warning, because an operation that needs it fails.
+    """
+    shown = printable(make_record_text_printable(statement), 80)
+    if not _SESSION_OBJECT_PATTERN.match(statement):
+        connect_steps = scenario._connect_steps.values()  # noqa: SLF001  hidden from users
+        named = _SETTING_NAME_PATTERN.search(statement)
+        if named and re.search(rf"\b{named[1]}\b", " ".join(collect_literals(connect_steps)), re.IGNORECASE):
+            return
+        danger = f'"{shown}" is for the connection of before_run, so the clients would run without it'
+        refuse_unless_forced(config, danger, "send it in a function with @on_connect, unless only before_run needs it")
+    current_connection_log().setting_before_run = shown
 
 
 async def call_hook_with_db(

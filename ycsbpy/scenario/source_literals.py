@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.input_files import read_text
 from ycsbpy.drivers.scenario_tables import FSTRING_FIELD_PLACEHOLDER
 from ycsbpy.errors import UsageError
+from ycsbpy.scenario.effective_code import find_statements_without_effect
 from ycsbpy.scenario.script import source_file_of
 
 if TYPE_CHECKING:
@@ -40,28 +41,33 @@ executes it.
 """
 
 
-def collect_literals(steps: Iterable[RegisteredFunction]) -> list[str]:
+def collect_literals(steps: Iterable[RegisteredFunction], *, only_sent: bool = False) -> list[str]:
     """Return the literals in the source code of the given user functions, and the contents of the SQL files that they
-    name, in source order. Functions without source code are skipped."""
-    return [
-        text
-        for step in steps
-        for text in _LiteralCollector(Path(source_file_of(step.function)).parent).visit_value(step.function)
-    ]
+    name, in source order. Functions without source code are skipped.
 
-
-def checksum_of_sql_in_functions(steps: Iterable[RegisteredFunction]) -> str:
-    """Return a checksum of the SQL and other literals in the given scenario functions, to detect later edits.
-
-    Comments, layout and variable names do not affect the checksum. It is empty if there are no literals.
+    ``only_sent`` leaves out the literals that cannot reach the database, such as those of a log message.
     """
-    tokens = [token for text in collect_literals(steps) for token in _TOKEN_OR_COMMENT_PATTERN.findall(text) if token]
+    literals: list[str] = []
+    for step in steps:
+        collector = _LiteralCollector(Path(source_file_of(step.function)).parent, only_sent=only_sent)
+        literals += collector.visit_value(step.function)
+    return literals
+
+
+def checksum_of_sql_in_functions(steps: Iterable[RegisteredFunction], *, only_sent: bool = True) -> str:
+    """Return a checksum of the literals that make up the statements of scenario functions, to detect later edits.
+
+    Comments, layout, messages and variable names do not affect the checksum. It is empty if there are no literals.
+    """
+    literals = collect_literals(steps, only_sent=only_sent)
+    tokens = [token for text in literals for token in _TOKEN_OR_COMMENT_PATTERN.findall(text) if token]
     return hashlib.sha256(json.dumps(tokens).encode()).hexdigest()[:12] if tokens else ""
 
 
 class _LiteralCollector:
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder
+    def __init__(self, folder: Path, *, only_sent: bool) -> None:
+        self._folder, self._only_sent = folder, only_sent
+        self._skipped: set[ast.stmt] = set()
         self._seen: set[int] = set()
 
     def visit_value(self, value: object) -> Iterator[str]:
@@ -113,10 +119,14 @@ class _LiteralCollector:
             variables.pop(name, None)
         definitions = (node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
         if definition := next(definitions, None):
+            if self._only_sent:
+                self._skipped |= find_statements_without_effect(definition)
             for statement in definition.body:
                 yield from self._visit_node(statement, variables)
 
     def _visit_node(self, node: ast.AST, variables: Mapping[str, object]) -> Iterator[str]:
+        if node in self._skipped:
+            return
         children: Iterable[ast.AST] = ast.iter_child_nodes(node)
         match node:
             case ast.Expr(value=ast.Constant()):  # a docstring

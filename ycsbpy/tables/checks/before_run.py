@@ -9,12 +9,14 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import allowed_misses, database_may_evict_records
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError, UsageError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.heartbeat import check_not_dropped
 from ycsbpy.tables.lifecycle.factory import adapt, open_table
 from ycsbpy.tables.metadata.load_parts import ShardLoadRange
+from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY
 from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_possibly_lost_record_ranges
 from ycsbpy.tables.records.lookup import RECORD_SAMPLE_SIZE, estimate_missing_fraction, records_exist
 from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
@@ -104,8 +106,7 @@ async def _check_load_state(
     them empty, so they check only the saved load progress.
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
-    if inspect_tables and (changes := adapt(job.workload).schema_change_warning(table)):
-        report(make_problem(ProblemKind.SCHEMA_CHANGED, changes))
+    _check_schema_is_unchanged(job, report, table)
     state = await read_table_state(table, job.config, records, inspect_tables=inspect_tables)
     if state.status is LoadStatus.CREATED_BY_SOMEONE_ELSE:
         text, is_empty = f"{state.problem_message}, and the run takes the data as they are", await table.is_empty()
@@ -131,6 +132,24 @@ async def _check_load_state(
         await _report_table_never_loaded(job, report, table)
     else:
         await _check_key_hashing_matches(job, report, driver, records)
+
+
+def _check_schema_is_unchanged(job: ReadOnlyJobView, report: ProblemCallback, table: BenchmarkTable) -> None:
+    """Refuse to measure the tables of a scenario whose script now creates other ones."""
+    if not isinstance(table.catalog, ScenarioTableGroup) or not table.uses_metadata:
+        return
+    from ycsbpy.tables.metadata.created_objects import CreatedObjects
+    from ycsbpy.tables.scenarios.schema import hooks_changed_since_load
+
+    created = CreatedObjects.parse(table.metadata.get(CREATED_TABLES_METADATA_KEY, ""), table.name)
+    if created is None or not (changed := hooks_changed_since_load(created, table.catalog.inventory.workload.config)):
+        return
+    danger = f"the scenario's {' and '.join(changed)} changed after the load, so the database may lack that change"
+    if job.needs_existing_data:  # it measures nothing
+        report(make_problem(ProblemKind.SCHEMA_CHANGED, danger))
+    else:
+        advice = "load it again with -p dropdata=true, unless you have changed the tables by hand"
+        report(refuse_unless_forced(job.config, danger, advice))
 
 
 async def _check_incomplete_load(
@@ -226,12 +245,8 @@ async def _report_table_never_loaded(job: ReadOnlyJobView, report: ProblemCallba
     unloaded table would look misleadingly fast."""
     is_empty = await table.is_empty()
     text = adapt(job.workload).message_for_unloaded_table(table, is_empty=is_empty)
-    _report_or_raise(
-        job,
-        report,
-        make_problem(ProblemKind.NOT_LOADED, f"{text}; load it first, or write --ignore-manifest"),
-        is_fatal=is_empty,
-    )
+    advice = "load it first" if is_empty else "load it first, or write --ignore-manifest"
+    _report_or_raise(job, report, make_problem(ProblemKind.NOT_LOADED, f"{text}; {advice}"), is_fatal=is_empty)
 
 
 async def _check_key_hashing_matches(

@@ -240,13 +240,14 @@ async def check_no_user_rows_deleted(inventory: ScenarioDbObjectInventory, notif
 def hooks_changed_since_load(created_objects: CreatedObjects, config: DataLoadingConfig) -> list[str]:
     """Return the names of the scenario hooks (``schema``, ``after_load``) whose checksums have changed since the
     load."""
-    now = _hash_schema_creation_code(config) if created_objects.checksums_of_schema_code else {}
-    return [
-        name for name, then in (created_objects.checksums_of_schema_code or {}).items() if now.get(name, then) != then
-    ]
+    changed = dict(created_objects.checksums_of_schema_code or {})
+    for only_sent in (True, False):  # until 0.15.0, a checksum covered all literals
+        now = _hash_schema_creation_code(config, only_sent=only_sent) if changed else {}
+        changed = {name: then for name, then in changed.items() if now.get(name, then) != then}
+    return list(changed)
 
 
-def _hash_schema_creation_code(config: DataLoadingConfig) -> dict[str, str]:
+def _hash_schema_creation_code(config: DataLoadingConfig, *, only_sent: bool = True) -> dict[str, str]:
     """Return checksums of a scenario script's DDL functions, to detect when the user edits them.
 
     The result is empty for built-in benchmarks, so that a ycsbpy upgrade is not mistaken for an edit.
@@ -254,7 +255,7 @@ def _hash_schema_creation_code(config: DataLoadingConfig) -> dict[str, str]:
     if builtin_scenario_version(config.source) is not None:
         return {}
     functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
-    return {name: checksum_of_sql_in_functions(steps.values()) for name, steps in functions.items()}
+    return {name: checksum_of_sql_in_functions(each.values(), only_sent=only_sent) for name, each in functions.items()}
 
 
 class _SchemaChangeSupervisor:

@@ -11,7 +11,7 @@ from servers import Etcd, MariaDB, PostgreSQL, Redis
 from shared_servers import on
 
 import ycsbpy
-from ycsbpy.errors import RunError
+from ycsbpy.errors import RunError, UsageError
 
 SQL = (PostgreSQL, MariaDB)
 
@@ -130,10 +130,21 @@ def test_a_setting_of_before_run_reaches_no_client(server, writes, statements):
     async def look(db, draw):
         seen.add(str((await db.sql(query))[0][0]))
 
-    summary = run(server, scenario, threadcount=4, operationcount=20)
+    with pytest.raises(UsageError, match=r"on_connect.*--force"):
+        run(server, scenario)
+    assert not seen
+    summary = run(server, scenario, threadcount=4, operationcount=20, force=True)
     assert len(seen) == 1
     assert seen.isdisjoint({"77", "77ms"})
     assert ["on_connect" in each.text for each in summary.problems if each.title == "Settings not kept"] == [True]
+
+    @scenario.on_connect
+    async def configure_client(db):
+        await db.sql(f"SET {name} = 77")
+
+    seen.clear()
+    assert "Settings not kept" not in str(run(server, scenario).problems)
+    assert seen in ({"77"}, {"77ms"})
 
 
 @on(*SQL, Etcd)

@@ -191,7 +191,7 @@ def test_a_queue_that_a_run_has_consumed_runs_with_a_warning(server, table):
 
 
 @on(PostgreSQL, MongoDB)
-def test_a_run_warns_if_the_schema_has_changed_since_the_load(server, table):
+def test_a_run_is_refused_if_the_schema_has_changed_since_the_load(server, table):
     create, index, ping = f"CREATE TABLE {table} (id int)", f"CREATE INDEX ON {table} (id)", "SELECT 1"
     insert = f"INSERT INTO {table} VALUES (1)"
     if server.database == "mongodb":
@@ -199,10 +199,13 @@ def test_a_run_warns_if_the_schema_has_changed_since_the_load(server, table):
         index = {"createIndexes": table, "indexes": [{"key": {"n": 1}, "name": "by_n"}]}
     edited = partial(scenario_of, tables=[table], operation=ping, record=insert, after_load=[])
     load(server, edited(create), table=table)
-    scenarios = [edited(create, operation=lambda: None), edited(create, index), edited(create, after_load=[index])]
-    assert ["schema_changed" in kinds_of(run(server, each, table=table)) for each in scenarios] == [False, True, True]
-    load(server, scenarios[-1], table=table, dropdata=True)
-    assert "schema_changed" not in kinds_of(run(server, scenarios[-1], table=table))
+    assert "check_overridden" not in kinds_of(run(server, edited(create, operation=lambda: None), table=table))
+    for changed in (edited(create, index), edited(create, after_load=[index])):
+        with pytest.raises(UsageError, match=r"changed after the load.*dropdata=true.*--force"):
+            run(server, changed, table=table)
+        assert "check_overridden" in kinds_of(run(server, changed, table=table, force=True))
+    load(server, changed, table=table, dropdata=True)
+    assert run(server, changed, table=table).accounting.ok == 1
 
 
 @on(Redis)
