@@ -59,7 +59,7 @@ _UNSUPPORTED_PROPERTIES = {
 }
 _SUPPORTED_PROPERTIES = {
     "workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
-    "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size",
+    "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size", "dropdata",
 }  # fmt: skip
 """The YCSB workload properties that also apply to workloads scripted in Python.
 

@@ -457,13 +457,12 @@ def fill_config_from_dataset_manifest(config: Config, text: str, records: int = 
     if manifest is None or not manifest.matches_workload(config):
         return config
     values = {**manifest.properties, **manifest.size_params_reduced_since_load(config)}
-    advice = _hint_for_conflicting_setting(manifest, config)
     for warning in _changed_parameter_warnings(manifest, config, table):
         config = config.with_warning(warning)
     if is_set_by_user(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
         if wanted > (records := max(records, manifest.total_records)):
-            config = _reject_or_clamp_recordcount(config, records, advice)
+            config = _reject_or_clamp_recordcount(manifest, config, records, _find_conflicts(config, values))
         if wanted < stored and config.rank("recordcount") < Rank.OPTION:
             part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
             config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
@@ -473,6 +472,7 @@ def fill_config_from_dataset_manifest(config: Config, text: str, records: int = 
             if loaded != values[name]:
                 used = f"the run has {name}={values[name]}"
                 config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}; {used}")
+    advice = _advise_on_conflicts(manifest, config, _find_conflicts(config, values))
     return _allow_expired_records(manifest.apply_stored_properties(config, values, advice), manifest)
 
 
@@ -497,18 +497,45 @@ def _allow_expired_records(config: Config, manifest: Manifest) -> Config:
     return config.with_value("allowmisses", "100%", f"the manifest of the table {printable(config.text('table'))}")
 
 
-def _hint_for_conflicting_setting(manifest: Manifest, config: Config) -> str:
-    """Return a hint that lists the command-line flags needed to override the settings that a table was loaded with."""
+def _find_conflicts(config: Config, loaded: Mapping[str, str]) -> dict[str, str]:
+    """Return the load's values of the properties that the user has set otherwise, apart from ``recordcount``."""
+    loaded, wanted = {**_defaults_for_omitted_properties(config), **loaded}, config.everything()
+    return {
+        name: loaded[name]
+        for name in (*_DATASET_PROPERTIES, *_parameters_affecting_load(config))
+        if name != "recordcount" and is_set_by_user(config, name)
+        if loaded.get(name, wanted[name]) != wanted[name] and MASK not in loaded[name]
+    }
+
+
+def _format_flags(values: Mapping[str, str]) -> str:
+    return " ".join(format_command("-p", f"{name}={text}") for name, text in values.items())
+
+
+def _advise_on_conflicts(manifest: Manifest, config: Config, conflicts: Mapping[str, str]) -> str:
+    """Return the flags that resolve all conflicts with the load, whose values ``conflicts`` has.
+
+    ``--ignore-manifest`` is offered only if the run can work with the user's values.
+    """
+    advice = f"write {_format_flags(conflicts)}"
     loaded, wanted = {**_defaults_for_omitted_properties(config), **manifest.properties}, config.everything()
-    names = (
-        name for name in (*_DATASET_PROPERTIES, *_parameters_affecting_load(config)) if not is_set_by_user(config, name)
-    )
-    differing = [name for name in names if loaded.get(name, wanted[name]) != wanted[name]]
-    flags = [format_command("-p", f"{name}={loaded[name]}") for name in differing]
-    advice = "--ignore-manifest keeps your value"
-    if flags:
-        advice += f", and then needs {' '.join(flags)}"
-    return advice
+
+    def is_harmless(name: str) -> bool:
+        if name in ("fieldcount", "fieldlength"):  # an SQL table has no room for more
+            return loaded[name].isdecimal() and config.integer(name) < int(loaded[name])
+        return name in ("fieldlengthdistribution", "recordcount")
+
+    is_checked = loaded["dataintegrity"] != "false"
+    if manifest.is_from_scenario or is_checked or not all(map(is_harmless, conflicts)):
+        return advice
+    needed = {
+        name: loaded[name]
+        for name in _DATASET_PROPERTIES
+        if not is_set_by_user(config, name) and loaded.get(name, wanted[name]) != wanted[name]
+    }
+    if "recordcount" in conflicts:
+        needed["allowmisses"] = "100%"
+    return f"{advice}, or keep your value with --ignore-manifest {_format_flags(needed)}".rstrip()
 
 
 def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) -> Iterator[str]:
@@ -527,7 +554,7 @@ def _changed_parameter_warnings(manifest: Manifest, config: Config, table: str) 
         yield f"{used}, because the table {table} was loaded with it"
 
 
-def _reject_or_clamp_recordcount(config: Config, records: int, advice: str) -> Config:
+def _reject_or_clamp_recordcount(manifest: Manifest, config: Config, records: int, conflicts: dict[str, str]) -> Config:
     """Reject a ``recordcount`` above the table's size (``records``) with ``PropertyError``.
 
     In go-ycsb compatibility mode, a run with only point reads over the whole table is adjusted instead, because go-ycsb
@@ -536,12 +563,13 @@ def _reject_or_clamp_recordcount(config: Config, records: int, advice: str) -> C
     """
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}
-    flags = " ".join(format_command("-p", f"{name}={text}") for name, text in values.items())
+    flags = _format_flags(values)
     is_plain = not any(config.value(name) for name in (*PROPORTION_PROPERTIES[1:], "insertstart", "insertcount"))
     if not (config.as_go_ycsb and is_plain):
-        _raise_conflict_with_loaded_data(
-            config, "recordcount", f"has {records} records; {advice}; for reads that miss, write {flags}"
-        )
+        advice = _advise_on_conflicts(manifest, config, {"recordcount": str(records), **conflicts})
+        if config.text("workload") in CORE_WORKLOAD_NAMES and config.number("readproportion"):
+            advice += f"; for reads that miss, write {_format_flags(values | conflicts)}"
+        _raise_conflict_with_loaded_data(config, "recordcount", f"has {records} records; {advice}")
     for name, text in values.items():
         config = config.with_value(name, text, config.origin("recordcount"))
     return config.with_warning(f"the table has only {records:,} of {wanted:,} records, so reads miss as with {flags}")
