@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import current_connection_log
+from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -30,12 +31,15 @@ from ycsbpy.tables.metadata.manifest import (
     MANIFEST_METADATA_KEY,
     Manifest,
 )
+from ycsbpy.workload.core import span_of_inserts
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
+    from ycsbpy.config import Config
     from ycsbpy.tables.job_view import ProblemCallback
     from ycsbpy.tables.table import BenchmarkTable
+    from ycsbpy.workload.base import Workload
 
 HEARTBEAT_FORMAT = VersionedFormat("user of a table", version_key="format")
 
@@ -76,6 +80,10 @@ class WriterProcessInfo:
     is_through_link: bool = False
     """Whether this process stands in for go-ycsb or YCSB, whose scripts run several clients that insert the same
     records. Heartbeats before 0.15.0 lack this field."""
+    is_forced: bool = False
+    """Whether the user has given ``--force``. Heartbeats before 0.16.0 lack this field and the next."""
+    inserted: list[int] = field(default_factory=list)
+    """The first and the end of the record numbers that this run has reached; empty if it may touch any."""
 
     def __str__(self) -> str:
         return printable(f"ycsbpy {self.command} (process {self.pid} on {self.host})", 200)
@@ -87,8 +95,6 @@ class WriterProcessInfo:
         activity = "is loading it" if other.command == "load" else "is writing to it"
         if self.command == "drop" or self.is_exclusive or other.is_exclusive:
             return activity
-        if self.shares_record_numbers(other) and not self.is_through_link:
-            return "inserts or deletes the same records (--shard or --workers divides one run)"
         if "load" in (self.command, other.command):
             for name in sorted(self.records.keys() & other.records.keys()):
                 if self.records[name] != other.records[name]:
@@ -98,7 +104,14 @@ class WriterProcessInfo:
     def shares_record_numbers(self, other: WriterProcessInfo) -> bool:
         """Return whether this process and ``other`` would insert or delete the same records."""
         are_shards = self.group == other.group and self.shard != other.shard
+        match self.inserted, other.inserted:
+            case [int(start), int(end)], [int(other_start), int(other_end)] if end <= other_start or other_end <= start:
+                return False
         return self.numbers and other.numbers and not are_shards
+
+    @property
+    def may_share_records(self) -> bool:
+        return self.is_through_link or self.is_forced
 
 
 def writers_with_heartbeat(table: BenchmarkTable) -> dict[str, WriterProcessInfo]:
@@ -107,7 +120,7 @@ def writers_with_heartbeat(table: BenchmarkTable) -> dict[str, WriterProcessInfo
     for name in table.metadata:
         stored = table.parse_metadata_entry(name, HEARTBEAT_FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
         if stored is not None:
-            stored = {"is_exclusive": False, "is_through_link": False, **stored}
+            stored = {"is_exclusive": False, "is_through_link": False, "is_forced": False, "inserted": [], **stored}
             values = {each.name: stored.get(each.name) for each in fields(WriterProcessInfo)}
             if all(type(value) is type(getattr(usual, member)) for member, value in values.items()):
                 writers[name] = WriterProcessInfo(**values)  # type: ignore[arg-type]  # the types were just checked
@@ -165,11 +178,26 @@ async def check_not_dropped(table: BenchmarkTable) -> None:
         )
 
 
-async def check_no_conflicting_writer(table: BenchmarkTable, writer: WriterProcessInfo) -> None:
+async def check_no_conflicting_writer(
+    table: BenchmarkTable, writer: WriterProcessInfo, config: Config, report: ProblemCallback
+) -> None:
     """Raise ``UsageError`` if another running ycsbpy process uses the table in a conflicting way, such as dropping it.
-    Call this before writing anything."""
+    Call this before writing anything. ``report`` gets what ``--force`` allows."""
     if (other := await _find_live_writer(table, lambda other: bool(writer.describe_conflict_with(other)))) is not None:
         raise _table_in_use_error(table, other, writer.describe_conflict_with(other))
+    if not writer.is_through_link and (other := await _find_live_writer(table, writer.shares_record_numbers)):
+        report(refuse_unless_forced(config, _describe_shared_records(table, other), _advise_on_sharing(writer)))
+
+
+def _describe_shared_records(table: BenchmarkTable, other: WriterProcessInfo) -> str:
+    return f"{table} is in use: {other} inserts or deletes the same records"
+
+
+def _advise_on_sharing(writer: WriterProcessInfo) -> str:
+    advice = "wait for it, or use another --table"
+    if not writer.inserted:  # a run that deletes cannot be divided
+        return advice
+    return f"{advice}, or start both again as parts of one run, with --seed 1 --shard 0/2 and --seed 1 --shard 1/2"
 
 
 def _table_in_use_error(table: BenchmarkTable, other: WriterProcessInfo, activity: str) -> UsageError:
@@ -183,8 +211,14 @@ class Heartbeat:
     """
 
     def __init__(
-        self, table: BenchmarkTable, writer: WriterProcessInfo, report: ProblemCallback, stop: StopSignal
+        self,
+        table: BenchmarkTable,
+        writer: WriterProcessInfo,
+        report: ProblemCallback,
+        stop: StopSignal,
+        workload: Workload | None = None,
     ) -> None:
+        self._workload = workload
         self.name = _HEARTBEAT_PREFIX + secrets.token_hex(8)
         self._table, self._writer, self._report, self._stop = table, writer, report, stop
         self._seen_writers: dict[str, WriterProcessInfo] = {}
@@ -216,11 +250,16 @@ class Heartbeat:
         other = await _find_live_writer(table, lambda other: bool(writer.describe_conflict_with(other)), self.name)
         if other is not None:
             raise _table_in_use_error(table, other, writer.describe_conflict_with(other))
+        if not writer.may_share_records and (
+            other := await _find_live_writer(table, writer.shares_record_numbers, self.name)
+        ):
+            advice = f"{_advise_on_sharing(writer)} (--force overrides this check)"
+            raise UsageError(f"{_describe_shared_records(table, other)}; {advice}")
         await table.delete_metadata(*_heartbeat_keys_of_dead_writers(table))
         self._writer = replace(self._writer, is_admitted=True)
         self._is_listed, self._had_manifest = self.name in table.metadata, self._table_has_expected_record_format()
         self._seen_writers, self._registered_s = writers_with_heartbeat(table), time.monotonic()
-        self._report_others_with_same_records()
+        self.report_others_with_same_records()
 
     async def check_table_intact_and_renew(self) -> None:
         """Check that the table's metadata is intact, and write a fresh timestamp to show that this process is alive.
@@ -233,7 +272,7 @@ class Heartbeat:
             if self._writer.is_admitted and (is_turn or self._is_overdue()):
                 if not await self.poll_for_dropped_table(_READ_TIMEOUT_S):
                     return  # a new heartbeat would hide the loss of the old one
-                self._report_others_with_same_records()
+                self.report_others_with_same_records()
                 await self._delete_stale_heartbeats()
             await self.write()
 
@@ -400,17 +439,20 @@ class Heartbeat:
             ]
             await self._table.delete_metadata(*old)
 
-    def _report_others_with_same_records(self) -> None:
+    def report_others_with_same_records(self) -> None:
         """Report another run that inserts or deletes the same records.
 
-        Unless it was started through a link, it was admitted only because this one stalled, so this one fails.
+        Unless a link or ``--force`` allows that, this one fails. It has stalled, or one's inserts have reached the
+        other's.
         """
+        if self._writer.inserted:
+            self._writer = replace(self._writer, inserted=span_of_inserts(self._workload))
         for name, other in writers_with_heartbeat(self._table).items():
             is_alive = (
                 self._seen_writers.setdefault(name, other) != other
                 or abs(time.time() - other.written_s) < 1.5 * HEARTBEAT_INTERVAL_S
             )
-            is_allowed = self._writer.is_through_link or other.is_through_link
+            is_allowed = self._writer.may_share_records or other.may_share_records
             is_writing = name != self.name and is_alive and (other.is_admitted or is_allowed)
             if is_writing and self._writer.shares_record_numbers(other):
                 text = (
@@ -431,13 +473,15 @@ async def send_periodic_heartbeats(
     writer: WriterProcessInfo,
     report: ProblemCallback = lambda _: None,
     stop: StopSignal | None = None,
+    workload: Workload | None = None,
 ) -> AsyncIterator[Heartbeat]:
     """Show other commands that this process is writing to the table, by renewing a heartbeat within the context.
 
     Raises ``UsageError`` on entry if a conflicting command is using the table. If the table is later dropped or lost, a
-    problem is passed to ``report``, and the job is ended through ``stop``.
+    problem is passed to ``report``, and the job is ended through ``stop``. The heartbeat follows the inserts of
+    ``workload``.
     """
-    heartbeat = Heartbeat(table, writer, report, stop or StopSignal())
+    heartbeat = Heartbeat(table, writer, report, stop or StopSignal(), workload)
     if not table.uses_metadata:
         yield heartbeat
         return
@@ -455,6 +499,7 @@ async def send_periodic_heartbeats(
             yield heartbeat
         if stop is not None and (table.is_evictable or not stop.reason):
             await heartbeat.poll_for_dropped_table(_READ_TIMEOUT_S)
+            heartbeat.report_others_with_same_records()
     finally:
         progress = [
             name for name in table.written_metadata if table.is_lost and name.startswith(load_parts.CHECKPOINT_PREFIX)

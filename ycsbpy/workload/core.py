@@ -79,8 +79,9 @@ class CoreWorkload(Workload):
         self._follows_settings = all(
             getattr(type(self), name) is getattr(CoreWorkload, name) for name in _PYTHON_ONLY_WORKLOAD_METHODS
         )
+        if self._follows_settings or self._deletes:
+            self.finds_all = self.finds_all and not self._deletes
         if self._follows_settings:
-            self.finds_all = not self._deletes
             self.appends_from = settings.recordcount if settings.proportions[OpKind.INSERT] else 0
         numbering = _make_insert_sequence_settings(settings, seed, 0)
         self.__use_source(_source or OperationSource(seed=seed, **settings.source_arguments()))
@@ -242,6 +243,19 @@ def known_end_of_records(workload: Workload) -> int:
     inserts = get_insert_tracker(workload)
     inserts.update_from_finished_inserts()
     return inserts.end
+
+
+def span_of_inserts(workload: Workload | None) -> list[int]:
+    """Return the record number from which a run inserts, and the one after its next insert.
+
+    The list is empty if that is unknown, or if the run also deletes.
+    """
+    if not isinstance(workload, CoreWorkload) or workload.native_source is None or not workload.appends_from:
+        return []
+    if workload.settings.proportions[OpKind.DELETE]:
+        return []
+    inserts = get_insert_tracker(workload)
+    return [workload.appends_from, inserts.record_number_of_insert(inserts.source.issued_insert_count) + 1]
 
 
 def source_with_load_results(workload: Workload) -> OperationSource | None:

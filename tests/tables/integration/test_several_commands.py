@@ -1,6 +1,7 @@
 """Commands that write to one table notice each other."""
 
 import json
+import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -24,6 +25,7 @@ from ycsbpy.tables import heartbeat
 pytestmark = pytest.mark.real
 
 INSERTS = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1}
+SHARD_FLAGS = r"--seed (\d+) --shard (\d/\d)"
 
 
 @pytest.fixture(autouse=True)
@@ -46,11 +48,14 @@ def stoppable(command, properties, stop):
 
 @contextmanager
 def meanwhile(command, table, **more):
-    stop = StopSignal()
+    def count_admitted():
+        return sum('"is_admitted": true' in text for text in notes(table).values())
+
+    stop, others = StopSignal(), count_admitted()
     with ThreadPoolExecutor(1) as thread:
         result = thread.submit(stoppable, command, table | more, stop)
         try:
-            assert until(lambda: result.done() or any('"is_admitted": true' in text for text in notes(table).values()))
+            assert until(lambda: result.done() or count_admitted() > others)
             assert not result.done(), result.result()
             yield
         finally:
@@ -74,7 +79,7 @@ def test_only_one_run_inserts_unless_the_second_stands_in_for_another_tool(table
     ycsbpy.load(properties=table, recordcount=10)
     words = ["run", "tikv", *flags(table | INSERTS | {"operationcount": 20, "target": 10, "profile": "ycsb"})]
     with meanwhile("run", table, **INSERTS, operationcount=5000):
-        with pytest.raises(UsageError, match=r"in use: ycsbpy run .* the same records .*--shard"):
+        with pytest.raises(UsageError, match=r"in use: ycsbpy run .* the same records.*--shard"):
             ycsbpy.run(properties=table, **INSERTS, operationcount=20)
         assert CliRunner().invoke(app, words).exit_code == 2
         for link in ("go-ycsb", "ycsb"):
@@ -83,6 +88,42 @@ def test_only_one_run_inserts_unless_the_second_stands_in_for_another_tool(table
         updates = ycsbpy.run(properties=table, readproportion=0, updateproportion=1, operationcount=5)
     assert "Shared table" not in str(updates.problems)
     assert ycsbpy.run(properties=table, **INSERTS, operationcount=5).accounting.ok == 5
+
+
+def test_a_second_run_that_inserts_is_forced_or_follows_the_advice(table):
+    ycsbpy.load(properties=table, recordcount=10)
+    with meanwhile("run", table, **INSERTS, operationcount=5000):
+        with pytest.raises(UsageError, match="--force") as refusal:
+            ycsbpy.run("workloadd", properties=table, operationcount=20)
+        forced = ycsbpy.run("workloadd", properties=table, operationcount=20, force=True)
+    assert (forced.accounting.ok, [one for one in forced.problems if one.exit_code]) == (20, [])
+    first, second = ({"seed": seed, "shard": shard} for seed, shard in re.findall(SHARD_FLAGS, str(refusal.value)))
+    with meanwhile("run", table, **INSERTS, operationcount=5000, **first):
+        assert ycsbpy.run(properties=table, **INSERTS, operationcount=20, **second).accounting.ok == 10
+
+
+@pytest.mark.parametrize("program", ["ycsbpy", "ycsb"])
+def test_runs_that_insert_into_separate_ranges_do_not_conflict(table, program):
+    ycsbpy.load(properties=table, recordcount=30)
+    first, second, third = (
+        {"insertstart": 10 * part, "insertcount": 10, "recordcount": (3 - part) * 10**6, "operationcount": 20}
+        for part in range(3)
+    )
+    long = {**INSERTS, "operationcount": 5000}
+    with meanwhile("run", table, **first | long), meanwhile("run", table, **second | long):
+        words = ["run", "tikv", "-P", "workloade", *flags(table | third | {"target": 40, "insertproportion": 0.5})]
+        result = CliRunner().invoke(app, words, prog_name=program)
+        assert (result.exit_code, "same records" in result.output) == (0, False), result.output
+        with pytest.raises(UsageError, match="the same records"):
+            ycsbpy.run("workloade", properties=table | third | {"recordcount": second["recordcount"]})
+
+
+def test_a_run_fails_if_its_inserts_reach_those_of_another(table):
+    ycsbpy.load(properties=table, recordcount=10)
+    part = {**INSERTS, "insertcount": 10, "insertfrom": "recordcount"}
+    with meanwhile("run", table, **part, recordcount=30, operationcount=5000):
+        summary = ycsbpy.run(properties=table, **part, recordcount=10, operationcount=40, target=50)
+    assert ("shared_table", 1) in [(one.kind, one.exit_code) for one in summary.problems]
 
 
 def test_a_killed_command_blocks_nothing(table, monkeypatch):

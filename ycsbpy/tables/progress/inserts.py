@@ -303,12 +303,25 @@ def _has_inserts(workload: CoreWorkload) -> bool:
     return workload.native_source is not None and workload.settings.proportions[OpKind.INSERT] > 0
 
 
+async def _inserts_apart(driver: Driver | SyncDriver, workload: CoreWorkload) -> bool:
+    """Return whether a run on a part of the table inserts far behind its end, as each of several such runs may.
+
+    Those records do not extend the table, and a note about them would lead the other runs' inserts there.
+    """
+    first = workload.settings.recordcount
+    if initial_record_range(workload).stop < first:
+        with suppress(ClusterError):  # the run itself reports what is wrong with the database
+            return await estimate_missing_fraction(driver, workload, range(first - 1, first), include_gaps=True) == 1
+    return False
+
+
 @asynccontextmanager
 async def track_inserts(
     job: ReadOnlyJobView, driver: Driver | SyncDriver, table: BenchmarkTable, workload: CoreWorkload
 ) -> AsyncIterator[None]:
     """Record the run's unacknowledged inserts in the metadata once a second, for the duration of the context."""
-    if job.command != "run" or not _has_inserts(workload) or not table.uses_metadata:
+    is_tracked = job.command == "run" and _has_inserts(workload) and table.uses_metadata
+    if not is_tracked or await _inserts_apart(driver, workload):
         yield
         return
     numbering = get_insert_tracker(workload).numbering
