@@ -13,6 +13,7 @@ class Sessions(ycsbpy.Workload):
 
     table = "sessions"
     fields = ycsbpy.Fields("user", "cart", length=200)
+    finds_all = False  # with several clients, a read can overtake the write of its session
 
     def draw(self, phase: Phase, number: int) -> Operation:
         session, step = divmod(number, 5)

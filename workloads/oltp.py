@@ -210,12 +210,18 @@ async def dialect(db: Db) -> str:
 
 @oltp.before_run
 async def loaded_rows_left(db: Db, names: list[str], recordcount: int, test: str) -> tuple[int, int] | None:
-    """Look up a fixed sample of the ids, for the tests that may not notice deleted rows. Comparisons use the result."""
-    if test not in ("select_random_points", "select_random_ranges", "read_only"):
+    """Look up a fixed sample of the ids, for the tests that may not notice deleted rows, or that insert them again.
+    Comparisons use the result."""
+    if test in ("select_random_points", "select_random_ranges"):
+        names = names[:1]
+    elif test not in ("read_only", "read_write", "write_only"):
         return None
-    ids = random.Random(0).sample(range(1, recordcount + 1), min(recordcount, 900))  # noqa: S311
-    [(found,)] = await db.sql(f"SELECT COUNT(*) FROM {names[0]} AS sampled WHERE id IN ({', '.join(map(str, ids))})")
-    return found, len(ids)
+    per_table, found = min(recordcount, math.ceil(900 / len(names))), 0
+    ids = ", ".join(map(str, random.Random(0).sample(range(1, recordcount + 1), per_table)))  # noqa: S311
+    for table in names:
+        [(count,)] = await db.sql(f"SELECT COUNT(*) FROM {table} AS sampled WHERE id IN ({ids})")
+        found += count
+    return found, per_table * len(names)
 
 
 async def count_tables(db: Db, names: list[str]) -> int:

@@ -83,7 +83,7 @@ def test_a_module_in_a_folder_is_not_taken_for_a_trace(file):
     Path("my_drivers").mkdir()
     file.rename("my_drivers/mystore.py")
     Path("trace.jsonl").write_text('{"kind": "read", "key": "a"}\n')
-    result = CliRunner().invoke(app, f"replay trace.jsonl my_drivers.{NAME}")
+    result = CliRunner().invoke(app, f"replay trace.jsonl my_drivers.{NAME} --preload")
     assert result.exit_code == 0, result.output
 
 

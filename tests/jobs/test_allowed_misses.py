@@ -3,7 +3,7 @@
 import pytest
 
 import ycsbpy
-from ycsbpy import Outcome, Result
+from ycsbpy import Operation, OpKind, Outcome, Phase, Result
 
 EACH_ONCE = {"recordcount": 1000, "operationcount": 1000, "insertorder": "ordered", "requestdistribution": "sequential"}
 
@@ -35,11 +35,52 @@ def failures(summary):
         ({"allowmisses": 8}, False),
         ({"allowmisses": "1%"}, False),
         ({"insertproportion": 0.01}, True),
-        ({"insertproportion": 0.01, "requestdistribution": "latest", "operationcount": 20_000}, False),
+        ({"insertproportion": 0.01, "requestdistribution": "latest", "operationcount": 20_000}, True),
+        (
+            {"insertproportion": 0.01, "requestdistribution": "latest", "operationcount": 20_000, "allowmisses": "1%"},
+            False,
+        ),
     ],
 )
 def test_no_record_of_a_complete_load_may_be_missing(settings, fails):
     summary = ycsbpy.run("workloadc", database=Forgetful, seed=1, **EACH_ONCE | settings)
+    assert summary.accounting.not_found
+    assert failures(summary) == [("records_not_found", 1)] * fails
+
+
+class Carts(ycsbpy.Workload):
+    """Loads 1,000 records, and reads each number once."""
+
+    def draw(self, phase, number):
+        if phase == Phase.LOAD:
+            return Operation(number, OpKind.INSERT, b"user%d" % number, values={"field0": b"x"})
+        return Operation(number, OpKind.READ, b"user%d" % number)
+
+
+class Redrawn(ycsbpy.CoreWorkload):
+    def draw(self, phase, number):
+        return super().draw(phase, number)
+
+
+@pytest.mark.parametrize(
+    ("base", "declared", "settings", "fails"),
+    [
+        (Carts, {}, {}, False),
+        (Carts, {}, {"allowmisses": 0}, True),
+        (Carts, {}, {"recordcount": 990}, True),
+        (Carts, {}, {"recordcount": 500, "allowmisses": "100%"}, False),
+        (Carts, {"finds_all": True}, {}, True),
+        (Carts, {"finds_all": False}, {"recordcount": 1}, False),
+        (Carts, {"finds_all": False}, {"allowmisses": 7}, True),
+        (Carts, {"operation_names": lambda _, phase: ["READ"] * (phase != Phase.LOAD)}, {}, True),  # it has no load
+        (Redrawn, {}, {}, False),
+        (Redrawn, {}, {"insertstart": 90, "insertcount": 20}, True),
+        (ycsbpy.CoreWorkload, {}, {}, True),
+        (ycsbpy.CoreWorkload, {"finds_all": False}, {}, False),
+    ],
+)
+def test_a_class_may_miss_one_percent_unless_it_declares_otherwise(base, declared, settings, fails):
+    summary = ycsbpy.run(type("Own", (base,), declared), database=Forgetful, seed=1, **EACH_ONCE | settings)
     assert summary.accounting.not_found
     assert failures(summary) == [("records_not_found", 1)] * fails
 
@@ -52,7 +93,6 @@ def test_no_record_of_a_complete_load_may_be_missing(settings, fails):
         ("workloade", {}, True),
         ("workloadf", {}, True),
         ("workloadc", {"allowmisses": "100%"}, False),
-        ("workloadc", {"deleteproportion": 0.1}, False),
         ("workloadc", {"absentreadfraction": 1}, False),
         ("workloadc", {"readproportion": 0, "updateproportion": 1}, False),
     ],
@@ -62,29 +102,41 @@ def test_reads_without_a_record_count_as_misses(workload, settings, fails):
     assert failures(summary) == [("empty_reads", 1)] * fails
 
 
+def test_deletes_do_not_explain_that_no_read_has_a_record():
+    summary = ycsbpy.run("workloadc", database=Stub, recordcount=100, operationcount=100, deleteproportion=0.1)
+    assert failures(summary) == [("records_not_found", 1)]
+
+
 @pytest.mark.parametrize(
-    ("is_counted", "deletes", "settings", "fails"),
+    ("features", "settings", "fails"),
     [
-        (True, False, {}, True),
-        (True, False, {"allowmisses": "100%"}, False),
-        (True, True, {}, False),
-        (False, False, {}, False),
+        ("counts loads", {}, True),
+        ("counts", {}, True),
+        ("counts loads", {"allowmisses": "100%"}, False),
+        ("counts loads deletes", {}, True),
+        ("counts loads deletes shrinks", {}, False),
+        ("counts loads deletes shrinks", {"allowmisses": 0}, True),
+        ("loads", {"allowmisses": 0}, False),
     ],
 )
-def test_a_scenario_fails_only_for_rows_that_it_calls_missing(is_counted, deletes, settings, fails):
+def test_a_scenario_fails_only_for_rows_that_it_calls_missing(features, settings, fails):
     scenario = ycsbpy.Scenario("shop", recordcount=5)
 
-    @scenario.load
-    async def fill(db, draw):
-        await db.put(b"item%d" % draw.number, b"x")
+    if "loads" in features:
+
+        @scenario.load
+        async def fill(db, draw):
+            await db.put(b"item%d" % draw.number, b"x")
 
     @scenario.operation
     async def view(db, draw):
-        if await db.get(b"other") is None and is_counted:
+        if await db.get(b"other") is None and "counts" in features:
             db.count("missing rows")
-        if deletes:
+        if "deletes" in features:
             await db.delete(b"item0")
 
+    if "shrinks" in features:
+        scenario.traits(shrinking=["view"])
     summary = ycsbpy.run(scenario, database="memory", operationcount=20, **settings)
     assert failures(summary) == [("rows_not_found", 1)] * fails
 

@@ -16,7 +16,7 @@ def test_only_a_subclass_that_changes_the_operations_leaves_the_engine():
     same, shifted = (kind.from_config(load_config(["workloadd"]), 1).with_seed(2) for kind in (Same, Shifted))
     assert (same.native_source, same.finds_all, same.appends_from) == (same.source, True, 1000)
     assert same.operation_names(Phase.RUN) == ["READ", "INSERT"]
-    assert (type(shifted), shifted.native_source, shifted.finds_all, shifted.appends_from) == (Shifted, None, False, 0)
+    assert (type(shifted), shifted.native_source, shifted.finds_all, shifted.appends_from) == (Shifted, None, True, 0)
 
 
 def test_a_users_workload_has_the_powers_that_it_declares():

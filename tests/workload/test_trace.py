@@ -126,7 +126,7 @@ def test_a_trace_has_the_speed_of_its_run_or_another_one(tmp_path: Path) -> None
         return CliRunner().invoke(app, arguments)
 
     def target(*flags: str) -> float | None:
-        result = ycsbpy("replay", str(file), "memory", "--json", str(report), *flags)
+        result = ycsbpy("replay", str(file), "memory", "--preload", "--json", str(report), *flags)
         assert result.exit_code == 0, result.output
         rate: float | None = json.loads(report.read_text())["phases"][0]["target"]
         return rate

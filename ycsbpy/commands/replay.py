@@ -127,7 +127,7 @@ def prepare_trace_replay(
         if target.needs_isolated_worker:
             store.share_with_worker()
         truncated_at = None if streams or reader.is_at_end else store.operation_count
-        watcher = partial(_watch_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))
+        watcher = partial(_watch_replay, times, stream, truncated_at)
         yield replace(
             job,
             preload_record_count=records,
@@ -261,25 +261,16 @@ def _trace_warnings(
         yield "the operations on a key keep their order only within each shard"
 
 
-def _explain_missing_records(store: DiskBackedTrace, *, preload: bool) -> str:
-    recorded = f"the trace itself records {store.misses:,} in {store.operation_count:,}; " * bool(store.misses)
-    if preload:
-        return f"{recorded}these records were deleted, have expired, or were left out by --keep-misses"
-    return f"{recorded}--preload first writes the records that the trace expects, and --table selects another table"
-
-
 async def _watch_replay(
     schedule: TraceSchedule | None,
     stream: TraceStream,
     truncated_at: int | None,
-    not_found_explanation: str,
     run: PhaseRunner,
     phase_request: RunPhaseArguments,
 ) -> Summary:
     """Replay a trace, and return the run's summary with the facts about the trace.
 
     - ``truncated_at``: the number of operations read, if only the start of the trace was read; else None.
-    - ``not_found_explanation``: the explanation to include in a warning about records that were not found.
     - ``phase_request``: the benchmark phase to run, with its plan and workload.
     """
     plan, key_order = phase_request.plan, phase_request.workload.key_order
@@ -299,12 +290,4 @@ async def _watch_replay(
     if truncated_at is not None and last >= truncated_at:
         text = f"only the first {truncated_at:,} operations were read, and the run used more"
         problems.append(make_problem(ProblemKind.TRACE_REPEATED, f"{text}; set operationcount instead of --duration"))
-    if ended.not_found:
-        problems.append(
-            make_problem(
-                ProblemKind.RECORDS_NOT_FOUND,
-                f"{ended.not_found:,} of {ended.done:,} operations; {not_found_explanation}",
-                is_warning=True,
-            )
-        )
     return with_observed(with_facts(summary, key_waits=key_order.waits), *problems)

@@ -111,7 +111,7 @@ def _missing_rows_problem(summary: Summary) -> Problem | None:
     missing, statements = count_missing_rows(summary.calls)
     text = f"{missing:,} of {statements:,} statements found no row, so the server did less work"
     if summary.phase != "load" and not facts_of(summary).limits.allows_misses(missing, statements):
-        advice = "load the table again, or accept that with -p allowmisses=100%"
+        advice = "load the table again with -p dropdata=true, or accept that with -p allowmisses=100%"
         return make_problem(ProblemKind.ROWS_NOT_FOUND, f"{text}; {advice}")
     if missing > _MISSING_ROWS_TO_WARN_FRACTION * statements:
         return make_problem(

@@ -48,7 +48,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         insert_retries=InsertRetryPolicy(settings.max_retries, settings.retry_interval_s),
         give_up_after_s=settings.give_up_after_s,
         allowed_errors=settings.allowed_errors,
-        missing_records_are_errors=job.expects_all_records_to_exist,
+        missing_records_are_errors=_counts_misses(job),
         allowed_misses=allowed_misses(job.config),
         aborts_if_table_empty=not (
             job.needs_existing_data or job.config.as_go_ycsb or database_may_evict_records(job.config)
@@ -98,6 +98,15 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         plans.append(replace(warmup, slos=(), stages=(), target_rate=target))
     plans.append(measured)
     return plans
+
+
+def _counts_misses(job: Job) -> bool:
+    """Whether a job's misses count: unless its workload declares them, and then too if the user has set a limit.
+
+    YCSB's deletes race with its reads, so ``detect_data_loss`` applies the limit to the misses that this leaves.
+    """
+    has_limit = job.config.value("allowmisses") is not None
+    return job.expects_all_records_to_exist or (has_limit and not job.adapter.deletes_oldest_records)
 
 
 def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:

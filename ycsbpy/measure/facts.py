@@ -68,6 +68,8 @@ class Limits:
     allowed_errors: AllowedErrors = field(default_factory=AllowedErrors)
     allowed_misses: AllowedErrors | None = None
     """``None`` if the records need not exist."""
+    miss_advice: str = ""
+    """What to tell the user about too many misses, if the advice for YCSB's records does not apply."""
     starts_with_empty_table: bool = False
     give_up_after_s: float = 0.0
     max_outage_s: float | None = None

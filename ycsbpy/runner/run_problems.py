@@ -59,6 +59,8 @@ def missing_records_problem(
     counts = f"{misses:,} of {lookups:,} operations"
     if is_running:
         return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?")
+    if limits.miss_advice:
+        return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{counts} found no record: {limits.miss_advice}")
     missed = {kind.removeprefix("BATCH_") for kind, outcomes in by_kind.items() if outcomes.not_found}
     on_purpose = _NOT_FOUND_HINT_BY_OPERATION.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"

@@ -21,6 +21,7 @@ from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRunSimulator
 from ycsbpy.scenario.statement_discovery import find_statements
 from ycsbpy.scenario.step_executor import ScriptedOperationExecutor, bind_parameters, make_table_handle, table_names
+from ycsbpy.scenario.traits import param_selecting_existing_tables
 from ycsbpy.scenario.unread_rows import UNREAD_ROW
 from ycsbpy.workload.base import PhaseHooks, Workload
 
@@ -68,6 +69,9 @@ class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
         weights = list(self.weights.values()) if any(self.weights.values()) else [1]
         super().__init__(seed, weights, _FIRST_CUSTOM_OPERATION_KIND)
         self.needs_load = scenario.load_step is not None
+        shrinks = any(map(self.weights.get, scenario._traits.operations_that_delete_rows))  # noqa: SLF001  ours
+        if shrinks or param_selecting_existing_tables(scenario, config):  # another tool's tables can have gaps
+            self.finds_all = False
         self._before_run_results: dict[str, object] = {}
         """The results of the ``before_run`` hooks, shared with reseeded copies of this workload."""
         self.checks_table = bool(scenario.checks)
@@ -81,10 +85,12 @@ class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
     @property
     def records_left(self) -> tuple[int, ...]:
         """How many of how many rows that lookup has found."""
-        match self._before_run_results.get(_SAMPLING_HOOK):
-            case (int(found), int(sampled)):
-                return found, sampled
-        return ()
+        return _parse_sample(self._before_run_results.get(_SAMPLING_HOOK))
+
+    async def sample_loaded_rows(self, driver: DriverBase) -> tuple[int, ...]:
+        if (step := self.scenario.lookups.get(_SAMPLING_HOOK)) is None:
+            return ()
+        return _parse_sample(await call_hook(step, self.scenario, self.config, driver, only_reads=True))
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
         if phase == Phase.LOAD:
@@ -292,3 +298,10 @@ class ScenarioWorkload(OperationChooser, Workload, PhaseHooks):
             count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records_to_load))))
             sample += dry_run.simulate(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret
         return sample
+
+
+def _parse_sample(result: object) -> tuple[int, ...]:
+    match result:
+        case (int(found), int(sampled)):
+            return found, sampled
+    return ()

@@ -67,9 +67,12 @@ class Workload(ABC):
     kind_names: Sequence[str] = KIND_NAMES
     """The display name of each operation type, such as ``"READ"``, indexed by ``Operation.kind``. If the workload adds
     operation types with ``own_calls``, append their names."""
-    finds_all: bool = False
-    """Whether the workload reads only records that should exist. If so, too many "not found" results fail the run,
-    unless records can expire."""
+    finds_all: bool = True
+    """Whether the workload asks only for records that should exist, so that too many "not found" results fail the run.
+
+    Set it to ``False`` if the workload is meant to miss, for example because it deletes. A class that does not set it
+    may miss 1 %. One that sets it to ``True`` may miss nothing that a complete load has written.
+    """
     needs_load: bool = False
     """Whether to reject a run on a table that was never loaded. Set this if the run's operations would appear to
     succeed on an empty table."""
@@ -250,6 +253,17 @@ class PhaseHooks:
         """Called before a phase is timed, so that the workload can connect its own clients. Return True if it did, or
         False to leave connecting to the driver."""
         return False
+
+    async def sample_loaded_rows(self, driver: DriverBase) -> tuple[int, ...]:
+        """Look up a sample of the loaded rows now. Return how many of how many were found, or nothing if the workload
+        has no such sample."""
+        return ()
+
+
+def declares_finds_all(workload: Workload) -> bool:
+    """Return whether a workload has set ``finds_all`` itself, instead of inheriting the default."""
+    owners = (workload, *type(workload).__mro__)
+    return any("finds_all" in vars(owner) for owner in owners if owner is not Workload)
 
 
 def hooks_of(workload: Workload) -> PhaseHooks:

@@ -80,6 +80,9 @@ class ReplayWorkload(Workload):
     """
 
     key_order: PerKeySequencer
+    finds_all = False  # how many it may miss depends on how far it gets; see ``count_possible_misses``
+    is_preloaded = False
+    _keeps_misses = True
 
     def __init__(
         self,
@@ -116,7 +119,23 @@ class ReplayWorkload(Workload):
         """Set up the load phase to write the records that the trace expects to exist, and return their number."""
         self._preload_keys, size, without_size = self._store.keys_to_preload(keep_misses=keep_misses)
         self._load_bytes = size + without_size * len(self._fields) * self._field_length
+        self.is_preloaded, self._keeps_misses = True, keep_misses
         return len(self._preload_keys)
+
+    def count_possible_misses(self, operations: int, *, is_repeated: bool) -> int:
+        """Count the misses that the trace itself explains among its first ``operations``. ``is_repeated`` says that a
+        warm-up has come before them."""
+        return self._store.count_possible_misses(
+            operations, keep_misses=self._keeps_misses, with_ttls=self._with_ttls, is_repeated=is_repeated
+        )
+
+    def explain_misses(self) -> str:
+        """Tell the user why the replay may have lacked records."""
+        store = self._store
+        recorded = f"the trace itself records {store.misses:,} in {store.operation_count:,}; " * bool(store.misses)
+        if self.is_preloaded:
+            return f"{recorded}these records were deleted, have expired, or were left out by --keep-misses"
+        return f"{recorded}--preload first writes the records that the trace expects, and --table selects another table"
 
     @property
     def is_streamed(self) -> bool:

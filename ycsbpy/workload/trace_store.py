@@ -27,6 +27,35 @@ if TYPE_CHECKING:
 _MAX_ITEMS_PER_SQLITE_BLOB = 256
 _MAX_BYTES_PER_SQLITE_BLOB = 2**17
 
+_POSSIBLE_MISSES_QUERY = """
+WITH given(inserts, deletes, reads, keep_misses, with_ttls, is_repeated, operations, rest)
+    AS (VALUES (?, ?, ?, ?, ?, ?, ?, ?)),
+effects AS (
+    SELECT trace.rowid AS number, key, kind = inserts AS is_insert,
+        kind = deletes OR (with_ttls AND kind = inserts AND ttl > 0) AS removes,
+        keep_misses AND kind = reads AND size IS 0 AS is_kept_miss
+    FROM trace, given),
+histories AS (
+    SELECT number, is_insert,
+        coalesce(max(number * is_insert) OVER earlier, 0) AS inserted_at,
+        coalesce(max(number * removes) OVER earlier, 0) AS removed_at,
+        first_value(is_kept_miss) OVER whole AS is_left_out,
+        max(removes) OVER whole AS is_ever_removed
+    FROM effects
+    WINDOW same_key AS (PARTITION BY key ORDER BY number),
+        earlier AS (same_key ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING),
+        whole AS (same_key ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)),
+lookups AS (
+    SELECT number,
+        iif(inserted_at + removed_at, removed_at >= inserted_at, is_left_out) AS misses_at_first,
+        iif(inserted_at + removed_at, removed_at >= inserted_at, is_left_out OR is_ever_removed) AS misses_later
+    FROM histories WHERE NOT is_insert)
+SELECT total(iif(is_repeated, misses_later, misses_at_first) AND number <= operations),
+    total(misses_later), total(misses_later AND number <= rest)
+FROM lookups, given
+"""
+"""Counts the possible misses in the first round of a replay, in a whole later round, and in the last, partial one."""
+
 
 class DiskBackedTrace:
     """A trace's operations, stored in order in a temporary file. Call ``close`` when done. Raises ``RunError`` if the
@@ -117,6 +146,23 @@ class DiskBackedTrace:
         needed.extend(self._file.stream_query("SELECT key, size FROM needed ORDER BY rowid"))
         self._file.query("DROP TABLE needed")
         return needed, int(size), len(needed) - sized
+
+    def count_possible_misses(self, operations: int, *, keep_misses: bool, with_ttls: bool, is_repeated: bool) -> int:
+        """Count the operations that may find no record after a preload, because the trace itself has deleted it, has
+        let it expire, or has recorded it as missing.
+
+        ``operations`` is how many were replayed, which can be several rounds. ``is_repeated`` says that even the first
+        round has followed a part of the trace.
+        """
+        if OpKind.DELETE not in self.kinds and not with_ttls and not (keep_misses and self.misses):
+            return 0
+        rounds, rest = divmod(operations, self.operation_count)
+        with self._unpack_into_temp_table(with_details=False):
+            [(first, later, in_last)] = self._file.query(
+                _POSSIBLE_MISSES_QUERY,
+                *(OpKind.INSERT, OpKind.DELETE, OpKind.READ, keep_misses, with_ttls, is_repeated, operations, rest),
+            )
+        return int(first + (rounds - 1) * later + in_last if rounds else first)
 
     def share_with_worker(self) -> None:
         """Make the trace picklable as it is now, for one other process on this machine."""

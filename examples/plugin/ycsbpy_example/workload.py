@@ -17,6 +17,8 @@ OPERATIONS_PER_SESSION = 5
 class Sessions(ycsbpy.Workload):
     """A session-store workload. Usage: ``ycsbpy run memory -p workload=example-sessions``."""
 
+    finds_all = False  # with several clients, a read can overtake the write of its session
+
     def __init__(self, table: str, value: bytes) -> None:
         self.table = table
         self._value = value

@@ -113,6 +113,7 @@ async def _detect_vanished_records(
     cannot explain them all, or if a sampled record is missing although it was never deleted.
     """
     not_found, lookups = count_misses(summary.by_kind)
+    not_found += summary.empty_reads
     misses = not_found - _count_ops_on_uninserted_records(workload)
     if are_missing_records_allowed(job, misses, lookups):
         return None

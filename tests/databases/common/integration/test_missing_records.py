@@ -125,8 +125,20 @@ def test_oltp_fails_on_a_table_that_has_lost_its_rows(server, oltp):
         assert failures(oltp(test, operationcount=10, seed=1)) == [("rows_not_found", 1)], test
         assert failures(oltp(test, operationcount=10, allowmisses="100%")) == [], test
     assert failures(oltp("point_select", engine="python")) == [("rows_not_found", 1)]
-    for test in ("delete", "write_only", "read_write", "insert"):
+    for test in ("delete", "insert"):
         assert failures(oltp(test, operationcount=10)) == [], test
+    for test in ("write_only", "read_write"):
+        assert failures(oltp(test, operationcount=10, threadcount=2, skip_trx=True)) == [("rows_not_found", 1)], test
+    assert "does not use" not in said(server, "load -P oltp", recordcount=500, dropdata=True)  # as the result advises
+    assert failures(oltp("read_write", operationcount=10)) == []
+
+
+@on(PostgreSQL)
+def test_the_clients_of_oltp_may_miss_the_rows_that_others_replace(server, oltp):
+    one_row = {"recordcount": 1, "threadcount": 8, "index_updates": 0, "non_index_updates": 0, "skip_trx": True}
+    summary = oltp("write_only", operationcount=200, **one_row)
+    assert summary.calls["write_only"].events["missing rows"] > 0.01 * summary.calls["write_only"].calls
+    assert failures(summary) == []
 
 
 @on(MariaDB)
