@@ -52,7 +52,7 @@ def checksum(folder, old="", new=""):
         ("column", "name", False),
         ("SELECT 2", "SELECT 3", False),
         ("    await add_view(db)", '    print("CREATE it", INDEXED)\n    await add_view(db)', False),
-        ("    await add_view(db)", "    await add_view(db)\n    await asyncio.sleep(2)", False),
+        ("    await add_view(db)", "    await add_view(db)\n    await sleep(2)", False),
         ("    await add_view(db)", '    await add_view(db)\n    note = "done"\n    assert note, "why"', False),
         ("    await add_view(db)", '    await add_view(db)\n    print(await db.sql("ANALYZE"))', True),
         ("    for column in", '    INDEXED.append("id")\n    for column in', True),
