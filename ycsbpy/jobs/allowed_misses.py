@@ -117,7 +117,7 @@ class MissWatcher:
         limits = facts_of(summary).limits
         if limits.has_too_many_misses(summary.by_kind):
             if trace.is_preloaded:
-                advice = f"at most {limits.allowed_misses} may, so the table has lost preloaded records"
+                advice = f"the limit is {limits.allowed_misses}; the table may have lost preloaded records"
             return _with_limits(summary, miss_advice=f"{advice}; -p allowmisses=100% accepts any misses")
         if not summary.accounting.not_found:
             return summary
