@@ -57,7 +57,7 @@ def test_a_subset_has_the_loaded_size(server):
     assert "all 3 rows" in invoke(server, "run -P oltp --check", tables=1, operationcount=5).output
     invoke(server, "sweep -P oltp_insert --repeat 2", tables=1, operationcount=5)
     assert [rows_in(server, "oltp_rows"), rows_in(server, "oltp_rows2")] == [13, 0]
-    assert "-p recordcount=3" in invoke(server, "run -P oltp", 2, tables=3).output
+    assert "write -p tables=2" in invoke(server, "run -P oltp", 2, tables=3).output
     invoke(server, "load -P oltp --resume", 2, tables=1)
 
 
@@ -88,7 +88,8 @@ def test_the_counts_of_queries_without_a_transaction(server):
 def test_deleted_rows_are_noticed_and_written_again(server):
     invoke(server, "run -P oltp_delete --check --seed 1", tables=1, operationcount=30)
     invoke(server, "verify data -P oltp", 3)
-    invoke(server, "run -P oltp_write_only --check --seed 1", tables=1, operationcount=30)
+    written = invoke(server, "run -P oltp_write_only --check --seed 1", 1, tables=1, operationcount=30).output
+    assert ("Rows not found" in written, "all 3 rows are there" in written) == (True, True)
 
 
 @on(MariaDB, PostgreSQL)
