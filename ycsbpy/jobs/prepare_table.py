@@ -53,7 +53,9 @@ async def _prepare_table(
     if table is not None and job.may_write:
         stack.push_async_callback(adapter.save_table_metadata_at_job_end, table)
         heartbeat = await stack.enter_async_context(
-            send_periodic_heartbeats(table, make_heartbeat_info(job), running.report_problem, running.stop)
+            send_periodic_heartbeats(
+                table, make_heartbeat_info(job), running.report_problem, running.stop, job.workload
+            )
         )
         await adapter.create_table(table)
         if running.columns is not None:

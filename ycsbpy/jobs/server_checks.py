@@ -18,7 +18,7 @@ from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.database_names import describe_other_address
-from ycsbpy.drivers.force import refuse_unless_forced
+from ycsbpy.drivers.force import is_forced, refuse_unless_forced
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
 from ycsbpy.jobs.finalize import check_output_paths
@@ -34,7 +34,7 @@ from ycsbpy.tables.lifecycle.factory import adapt, open_table
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.wording import format_truncated_list
-from ycsbpy.workload.core import initial_record_range, with_record_range
+from ycsbpy.workload.core import initial_record_range, span_of_inserts, with_record_range
 from ycsbpy.workload.registry import settings_of
 from ycsbpy.workload.table_override import inherit_table_override
 
@@ -187,9 +187,8 @@ async def validate_job_against_server(
         workload = await _workload_for_existing_records(running, driver, table)
         workload = await _set_next_insert_key(running, driver, workload)
     if table is not None and job.may_write:
-        await check_no_conflicting_writer(
-            table, WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
-        )
+        writer = WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
+        await check_no_conflicting_writer(table, writer, job.config, running.report_problem)
         if job.command == "run":
             schema, dot, _ = table.name.rpartition(".")
             table.why_metadata_may_vanish = await database.why_not_replicated(schema + dot + NOTES)
@@ -319,4 +318,6 @@ def make_heartbeat_info(job: Job) -> WriterProcessInfo:
         group,
         is_exclusive=job.loads_by_key_ranges,
         is_through_link=job.config.is_through_link,
+        is_forced=is_forced(job.config),
+        inserted=span_of_inserts(job.workload) if inserts_or_deletes else [],
     )

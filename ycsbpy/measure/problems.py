@@ -227,7 +227,7 @@ class ProblemKind(StrEnum):
         "shared_table",
         RunError,
         link="tables.md#concurrent-commands-on-one-table",
-        exit_codes="1; 0 if one of the runs was started through a link",
+        exit_codes="1; 0 if one of the runs was started through a link, or with --force",
     )
     """Another run inserts into the table or deletes from it."""
     CHECK_FAILED = _Kind("check_failed", DataIntegrityError, link="scenarios.md#checks")
