@@ -48,7 +48,6 @@ class WorkloadAdapter(DataLifecycle):
     has_value_seed = False
     """Whether ``set_value_seed`` changes the values that are written."""
     deletes_oldest_records = False
-    may_ask_for_own_inserts = True
     asks_only_for_loaded_rows = False
     """Whether this is a scenario whose runs ask only for keys that its load has written."""
 
@@ -193,18 +192,10 @@ class WorkloadAdapter(DataLifecycle):
         """Return the message to show when a table appears never to have been loaded by ycsbpy."""
         return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
 
-    def schema_change_warning(self, table: BenchmarkTable) -> str:
-        """Return a warning if the workload's schema is known to have changed since the load, or an empty string."""
-        return ""
-
     @property
     def records_left(self) -> tuple[int, ...]:
         """How many of how many sampled rows a scenario has found before its run; empty if it has not looked."""
         return ()
-
-    def must_find_rows(self, config: Config, table: BenchmarkTable | None) -> bool:
-        """Return whether this is a scenario whose missing rows count."""
-        return False
 
     async def has_loaded_nothing(self, table: BenchmarkTable | None, summary: Summary) -> bool:
         """Return whether a scenario's load has ended well without a write, and has left its tables empty."""

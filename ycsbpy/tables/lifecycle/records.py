@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.table import BenchmarkTable
 
-_DISTRIBUTIONS_OF_LOADED_RECORDS = ("uniform", "hotspot", "sequential")
-"""These never ask for a record that the run has inserted."""
 _DISTRIBUTIONS_FROM_THE_END = ("latest", "exponential")
 
 
@@ -42,8 +40,6 @@ class RecordsAdapter(WorkloadAdapter):
         self.can_be_ingested = not (self._is_subclass or is_ready_made)
         self.writes_ycsb_rows = is_defined_by_ycsbpy(workload.draw)
         self.deletes_oldest_records = has_deletes(workload)
-        if workload.native_source is not None:
-            self.may_ask_for_own_inserts = workload.settings.requestdistribution not in _DISTRIBUTIONS_OF_LOADED_RECORDS
 
     def workload_for_run(self) -> CoreWorkload:
         """Return the workload with the records that its original would request; see ``workload/originals.py``."""

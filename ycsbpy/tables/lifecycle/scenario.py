@@ -13,7 +13,6 @@ from ycsbpy.drivers.catalog import TableSample
 from ycsbpy.drivers.registry import DATABASE_TIKV, database_of, driver_class
 from ycsbpy.drivers.scenario_tables import DdlHookKind
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
-from ycsbpy.ops import Phase
 from ycsbpy.scenario.after_load import run_post_load_hooks
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.scenario.config import ScenarioConfig
@@ -24,7 +23,6 @@ from ycsbpy.scenario.table_size import with_detected_table_size
 from ycsbpy.scenario.traits import (
     auto_overridden_setting_names,
     hint_on_using_other_tables,
-    param_selecting_existing_tables,
     primary_key_bounds_by_table,
 )
 from ycsbpy.tables.lifecycle.adapter import WorkloadAdapter
@@ -47,7 +45,6 @@ from ycsbpy.tables.scenarios.schema import (
     check_tables_to_recreate_are_empty,
     create_tables,
     guard_schema_changes,
-    hooks_changed_since_load,
     wait_for_tables,
 )
 from ycsbpy.tables.scenarios.step_checkpoints import MultiStepLoadCheckpointer, check_load_steps_unchanged
@@ -431,16 +428,6 @@ class ScenarioAdapter(WorkloadAdapter):
     def records_left(self) -> tuple[int, ...]:
         return self.workload.records_left
 
-    def must_find_rows(self, config: Config, table: BenchmarkTable | None) -> bool:
-        """Return whether the scenario's missing rows count. Another tool's tables can have gaps."""
-        shrinking = self._scenario._traits.operations_that_delete_rows  # noqa: SLF001  ours
-        if any(name in shrinking for name in self.workload.operation_names(Phase.RUN)):
-            return False
-        if config.value("allowmisses") is not None:
-            return True
-        lacks_load = table is not None and table.uses_metadata and table.dataset_manifest is None
-        return self.workload.needs_load and not (lacks_load or param_selecting_existing_tables(self._scenario, config))
-
     async def has_loaded_nothing(self, table: BenchmarkTable | None, summary: Summary) -> bool:
         calls = summary.calls.values()
         if not 0 < summary.accounting.ok == summary.accounting.planned or any(one.bytes_written for one in calls):
@@ -461,15 +448,6 @@ class ScenarioAdapter(WorkloadAdapter):
             catalog.inventory.format_table_names(found.owned_tables)
             if catalog is not None and found is not None and found.owned_tables
             else ""
-        )
-
-    def schema_change_warning(self, table: BenchmarkTable) -> str:
-        created = CreatedObjects.parse(table.metadata.get(CREATED_TABLES_METADATA_KEY, ""), table.name)
-        if created is None or not (changed := hooks_changed_since_load(created, self._config)):
-            return ""
-        return (
-            f"the scenario's {' and '.join(changed)} changed after the load, so the database may lack "
-            "that change; load -p dropdata=true applies it"
         )
 
     async def has_tables_not_listed_in_script(self, table: BenchmarkTable) -> bool:
