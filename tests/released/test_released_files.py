@@ -169,7 +169,7 @@ def test_reports_of_schema_1_are_merged_if_they_ran_together(tmp_path):
 
 def test_a_trace_and_a_history(tmp_path):
     folder, report = RELEASED / "aa55b3b", tmp_path / "replay.json"
-    command("replay", folder / "trace.jsonl", "memory", "--json", report)
+    command("replay", folder / "trace.jsonl", "memory", "--preload", "--json", report)
     assert {kind: one.done for kind, one in read_document(str(report)).phases[0].by_kind.items()} == {
         "READ": 4,
         "UPDATE": 6,
@@ -185,7 +185,7 @@ def test_a_sweep_is_continued_and_its_trace_replayed(tmp_path):
     assert "1 of 2 runs" in command("sweep", "memory", *sizes, "--vary", "threadcount=1,2", "--resume", "--out", folder)
     assert (folder / "threadcount=1.1.json").read_bytes() == first
     assert read_document(str(folder / "threadcount=2.1.json")).phases[0].accounting.ok == 50
-    assert "Operations: 10 " in command("replay", RELEASED / "b6362a7" / "trace.jsonl", "memory")
+    assert "Operations: 10 " in command("replay", RELEASED / "b6362a7" / "trace.jsonl", "memory", "--preload")
 
 
 def test_a_sweep_of_the_last_version_is_continued_and_names_the_versions(tmp_path):
