@@ -25,7 +25,7 @@ from ycsbpy.tables.lifecycle.foreign_rows import examine_table, refuse_foreign_r
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.wording import format_truncated_list
-from ycsbpy.workload.core import initial_record_range, with_record_range
+from ycsbpy.workload.core import initial_record_range, span_of_inserts, with_record_range
 from ycsbpy.workload.registry import settings_of
 from ycsbpy.workload.table_override import inherit_table_override
 
@@ -65,10 +65,10 @@ async def admit_job(
         await database.check_server_can_run_job(intent)
         if table is not None and job.may_write:
             await _check_table_may_be_written(running, table, stack)
-    workload = job.workload
-    if job.command == "run" and not resources.database_starts_empty:
-        workload = await _workload_for_existing_records(running, driver, table)
-        workload = await _set_next_insert_key(running, driver, workload)
+        workload = job.workload
+        if job.command == "run" and not resources.database_starts_empty:
+            workload = await _workload_for_existing_records(running, driver, table)
+            workload = await _set_next_insert_key(running, driver, workload)
     if table is not None and job.may_write and job.command == "run":
         schema, dot, _ = table.name.rpartition(".")
         table.why_metadata_may_vanish = await database.why_not_replicated(schema + dot + NOTES)
@@ -80,7 +80,8 @@ async def admit_job(
 async def _check_table_may_be_written(running: RunningJob, table: BenchmarkTable, stack: AsyncExitStack) -> None:
     """Refuse a job whose writes could harm another command or an application, or would leave a mixed table."""
     job = running.job
-    await check_no_conflicting_writer(table, WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job))
+    writer = WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
+    await check_no_conflicting_writer(table, writer, job.config, running.report_problem)
     sample = await examine_table(job, table)
     if table.foreign_row and not _let_only_reads_pass(running, table, stack):
         running.report_problem(refuse_foreign_row(job.config, table))
@@ -218,4 +219,6 @@ def make_heartbeat_info(job: Job) -> WriterProcessInfo:
         group,
         is_exclusive=job.loads_by_key_ranges,
         is_through_link=job.config.is_through_link,
+        is_forced=is_forced(job.config),
+        inserted=span_of_inserts(job.workload) if inserts_or_deletes else [],
     )

@@ -256,7 +256,8 @@ def test_a_sound_table_passes_and_lost_records_fail_the_run(subject):
     subject.check(subject.run)
     subject.check(f"{subject.run} --preload" if subject.kind == "trace" else "load -p dropdata=true")
     subject.check(subject.run)
-    erase(subject.place, subject.table, KEYS[4:], key_column="k" if subject.kind == "scenario" else "YCSB_KEY")
+    lost = KEYS if subject.kind == "trace" else KEYS[4:]  # without --preload, a replay only has to find something
+    erase(subject.place, subject.table, lost, key_column="k" if subject.kind == "scenario" else "YCSB_KEY")
     result = subject.invoke(subject.run)
     assert result.exit_code == 1, result.output
 
