@@ -36,7 +36,13 @@ from ycsbpy.config.masking import (
     sanitize_for_output,
 )
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.config.origins import ConfigFileLocation, Origin, builtin_workload_name_of, is_setting_source_one_of
+from ycsbpy.config.origins import (
+    ConfigFileLocation,
+    EnvironmentVariable,
+    Origin,
+    builtin_workload_name_of,
+    is_setting_source_one_of,
+)
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
 from ycsbpy.config.property_class import AUTO_CLIENTS, ENDLESS, Property
@@ -134,6 +140,11 @@ class Config:
     """The files from which the configuration was read."""
     unknown_options: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The names in ``unknown`` that come from the command line or the call, and not from a file."""
+    given_names: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
+    """The properties that the command line, the call or their files set, and not the user's defaults or environment.
+
+    Those that only serve as a ``${name}``, or another variant of a sweep, are left out.
+    """
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
     """The names of probably misspelt properties: ycsbpy does not define them, and no value uses them as ``${name}``."""
     _written: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False, repr=False, kw_only=True)
@@ -377,6 +388,7 @@ def read_config(
     lenient: bool = False,
     extra: Sequence[Property] = (),
     as_go_ycsb: bool = False,
+    is_through_link: bool = False,
     tolerates: Callable[[str], bool] | None = None,
     may_be_endless: bool = False,
 ) -> Config:
@@ -403,11 +415,32 @@ def read_config(
     paths = [user_file, *(path for path, _ in _resolve_property_files(files))]
     config = _build_config(raw, warnings, lenient=lenient, extra=extra, tolerates=tolerates)
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
+    given_names = _given_names(config, raw, files, tolerates)
+    config = dataclasses.replace(config, is_through_link=is_through_link, given_names=given_names)
     if is_endless(config) and not may_be_endless:
         raise config.error("maxexecutiontime", "is only for run; write a duration such as 1m")
     for host in hosts.values():
         config = host.apply_client_defaults(config, is_url=bool(in_url))
     return _with_go_ycsb_workload_warning(_with_implied_recordcount(config))
+
+
+def _given_names(
+    config: Config, raw: Sequence[_RawSetting], files: Sequence[str], tolerates: Callable[[str], bool] | None
+) -> tuple[str, ...]:
+    """Return ``Config.given_names``. A known property has its declared spelling."""
+    of_environment = [file for file in files if isinstance(_setting_source_label(file, ""), EnvironmentVariable)]
+    paths_of_environment = {str(path) for path, _ in _resolve_property_files(of_environment)}
+    declared = {name.lower(): name for name in config.properties}
+    names = []
+    for item in raw:
+        is_in_such_file = isinstance(item.origin, ConfigFileLocation) and item.origin.path in paths_of_environment
+        if item.precedence < Rank.FILE or is_in_such_file or isinstance(item.origin, EnvironmentVariable):
+            continue
+        name = declared.get(item.name.lower(), item.name)
+        is_variable = name not in config._unused  # noqa: SLF001  this module
+        if name not in config.unknown or not (is_variable or (tolerates is not None and tolerates(name.lower()))):
+            names.append(name)
+    return tuple(dict.fromkeys(names))
 
 
 def is_endless(config: Config) -> bool:

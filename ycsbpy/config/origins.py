@@ -62,6 +62,12 @@ class ConfigFileLocation(str):
         return origin
 
 
+class EnvironmentVariable(str):
+    """The origin of a setting from the variable of a flag: its name, such as ``YCSBPY_PD``."""
+
+    __slots__ = ()
+
+
 def is_setting_source_one_of(origin: str, *members: Origin) -> bool:
     """Return whether a setting came from one of the given sources, such as ``Origin.URL``.
 

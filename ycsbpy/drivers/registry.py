@@ -27,6 +27,7 @@ from ycsbpy.config.masking import mask_secrets
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_hints import UnsupportedDriverProperty
 from ycsbpy.config.values import Kind
+from ycsbpy.drivers.addresses import check_given_address_is_used
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.database import Database, SelectedDriver
 from ycsbpy.drivers.database_names import unknown_database_hint
@@ -173,10 +174,11 @@ def database_of(driver: DriverBase | type[DriverBase]) -> Database:
 def make_database(name: str, config: Config, driver: DriverBase | None = None) -> Database:
     """Return the database for a job, from its name or an open driver, without connecting.
 
-    Raises the errors of ``choose_driver``.
+    Raises the errors of ``choose_driver`` and ``check_given_address_is_used``.
     """
     if driver is None:
         database = _new_database(choose_driver(name, config))
+        check_given_address_is_used(name, database, config)
     elif isinstance(driver, Driver | SyncDriver):
         database = database_of(driver)
     else:

@@ -653,7 +653,11 @@ def _declared_properties(
     variants = (
         _configure_variant(each, files, configure, options, lambda _: True) for each in _combinations(variables)
     )
-    return {name.lower() for _, config in variants for name in config.properties}
+    declared: set[str] = set()
+    for database, config in variants:
+        needs_pd = declared_database(database).needs_tikv
+        declared |= {name.lower() for name in config.properties if needs_pd or name != "tikv.pd"}
+    return declared
 
 
 def _build_cases(
@@ -709,6 +713,8 @@ def _build_sweep_case(
     the MySQL variant must not warn about ``pg.*`` properties.
     """
     database, config = _configure_variant(values, files, configure, options, lambda name: name in declared_properties)
+    if "tikv.pd" in declared_properties and not declared_database(database).needs_tikv:
+        config = replace(config, given_names=tuple(name for name in config.given_names if name != "tikv.pd"))
     texts = {name: _format_setting_value(value) for name, value in values.items()}
     secret = config.secret_names()
     shown = {name: MASK if name in secret else printable(masked(name, text)) for name, text in texts.items()}

@@ -67,9 +67,9 @@ def test_the_library_agrees(arguments):
 
 @pytest.mark.parametrize(
     ("program", "line", "exit_code"),
-    [("ycsbpy", "-p pg.host=db1", 4), ("ycsbpy", "-P all.properties", 0), ("go-ycsb", "-p pg.host=db1", 0)],
+    [("ycsbpy", "-p pg.host=db1", 4), ("ycsbpy", "-P all.properties", 4), ("go-ycsb", "-p pg.host=db1", 0)],
 )
-def test_a_cluster_that_was_only_found_does_not_replace_a_typed_address(
+def test_a_cluster_that_was_only_found_does_not_replace_a_given_address(
     cluster, monkeypatch, tmp_path, program, line, exit_code
 ):
     found = locate.LocatedCluster(locate.ClusterSource.PLAYGROUND, (cluster.pd_address,), "using the playground")

@@ -39,7 +39,8 @@ def place_of(config):
 @pytest.mark.parametrize(
     ("words", "place", "named"),
     [
-        ("pg", "root@127.0.0.1:5432/test", "PGHOST PGPORT PGDATABASE PGUSER"),
+        ("pg", "bob@other:7/theirs", ""),
+        ("pg pg.host=db", "bob@db:5432/test", "PGPORT PGDATABASE"),
         ("pg pg.host=db pg.port=1 pg.db=x pg.user=ann", "ann@db:1/x", ""),
         ("postgres://db", "bob@db:5432/test", "PGPORT PGDATABASE"),
         ("postgres://?host=/run", "bob@/run/.s.PGSQL.5432/test", "PGPORT PGDATABASE"),
@@ -48,10 +49,25 @@ def place_of(config):
         ("postgres://ann@/x pg.port=1", "ann@other:1/x", ""),
     ],
 )
-def test_variables_choose_the_server_only_for_a_url_without_a_host(configure, words, place, named):
+def test_variables_choose_the_server_unless_a_host_is_named(configure, words, place, named):
     config = configure(words, **ELSEWHERE)
     assert place_of(config) == place
     assert [warning.partition(": has no effect")[0] for warning in config.warnings] == named.split()
+
+
+@pytest.mark.parametrize(
+    ("program", "database", "address"),
+    [
+        ("ycsbpy", "pg", "other:7"),
+        ("go-ycsb", "pg", "127.0.0.1:5432"),
+        ("ycsb", "pg", "127.0.0.1:5432"),
+        ("go-ycsb", "postgres://", "other:7"),
+    ],
+)
+def test_a_link_reads_the_variables_only_for_a_url(program, database, address):
+    done = CliRunner().invoke(app, f"run {database} -P workloada --dry-run", prog_name=program, env=ELSEWHERE)
+    assert done.exit_code == 0, done.output
+    assert address in done.stdout
 
 
 def test_no_address_or_service_of_a_variable_replaces_a_host(configure):

@@ -37,9 +37,10 @@ class RepeatableOption(OptionWithGlobalEnvVar):
 
     def consume_value(self, ctx: click.Context, opts: Mapping[str, Any]) -> tuple[Any, ParameterSource]:
         from ycsbpy.config import Placed
+        from ycsbpy.config.origins import EnvironmentVariable
 
         given = tuple(opts.get(self.name or "") or ())
-        variable = str(self.envvar)
+        variable = EnvironmentVariable(self.envvar)
         try:
             words = shlex.split(os.environ.get(variable, "")) if self.envvar else []
         except ValueError as error:
@@ -91,9 +92,10 @@ def tag_with_source_env_var(name: str, value: str) -> str:
     if ctx.get_parameter_source(name) is not ParameterSource.ENVIRONMENT:
         return value
     from ycsbpy.config import Placed
+    from ycsbpy.config.origins import EnvironmentVariable
 
     variable = next(str(option.envvar) for option in ctx.command.params if option.name == name)
-    return Placed(value, variable)
+    return Placed(value, EnvironmentVariable(variable))
 
 
 def _env_var_suffix(option: click.Option) -> str:

@@ -97,9 +97,9 @@ class BenchArguments:
             tolerates=tolerates,
             lenient=self.allow_unknown_properties,
             as_go_ycsb=self.go_ycsb_compatibility_mode,
+            is_through_link=self._is_through_link,
             may_be_endless=self._may_be_endless,
         )
-        config = replace(config, is_through_link=self._is_through_link)
         return _with_record_range_of_other_tools(config) if self._is_load_through_link else config
 
 

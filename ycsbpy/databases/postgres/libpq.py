@@ -6,8 +6,8 @@ each machine uses its own.
 
 To avoid benchmarking the wrong database by accident, some variables are ignored with a warning:
 
-- ``PGHOST``, ``PGDATABASE`` and the like, unless the user passes a URL without a host.
-- ``PGUSER``, unless the user passes a URL.
+- ``PGHOST``, ``PGDATABASE`` and the like, if the user has named a host.
+- These and ``PGUSER`` through a link without a URL, because go-ycsb and Java YCSB do not read them.
 """
 
 from __future__ import annotations
@@ -81,17 +81,16 @@ def is_socket_folder(host: str) -> bool:
 
 def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
     """Fill in unset properties from libpq's service file and environment variables. Raises ``UsageError``."""
-    has_host = config.was_set("pg.host") or config.was_set("pg.hostaddr")
     values: dict[str, _OptionValue] = {}
     if os.environ.get("PGREQUIRESSL", "").startswith("1"):
         values["sslmode"] = _OptionValue("require", "PGREQUIRESSL")
     for variable, option in _OPTION_BY_ENV_VARIABLE.items():
         if not (text := os.environ.get(variable)) or config.was_set(f"pg.{option}"):
             continue
-        if not (condition := _unmet_env_var_requirement(variable, is_url=is_url, has_host=has_host)):
+        if not (reason := _why_variable_is_ignored(variable, config, is_url=is_url)):
             values[option] = _OptionValue(text, variable)
         elif text != format_value(config.value(f"pg.{option}") or ""):
-            config = config.with_warning(f"{variable}: has no effect: it applies only to {condition}; set pg.{option}")
+            config = config.with_warning(f"{variable}: has no effect: {reason}; set pg.{option}")
     if config.value("pg.service"):
         values |= _read_service_options(config, _OptionValue(config.text("pg.service"), config.origin("pg.service")))
     elif "service" in values:
@@ -102,15 +101,14 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
     return config
 
 
-def _unmet_env_var_requirement(variable: str, *, is_url: bool, has_host: bool) -> str:
-    """Return what the command line lacks for a libpq environment variable to take effect, or an empty string if it
-    lacks nothing.
-
-    For example, ``PGUSER`` takes effect only if the database is given as a URL. Otherwise the result is ``"a URL"``.
-    """
-    if variable in _TARGET_ENV_VARIABLES and (has_host or not is_url):
-        return "a URL without a host"
-    return "a URL" if variable == "PGUSER" and not is_url else ""
+def _why_variable_is_ignored(variable: str, config: Config, *, is_url: bool) -> str:
+    """Return why one of libpq's environment variables does not apply, or an empty string if it does."""
+    is_target = variable in _TARGET_ENV_VARIABLES
+    if is_target and (config.was_set("pg.host") or config.was_set("pg.hostaddr")):
+        return "it applies only if you name no host"
+    if (is_target or variable == "PGUSER") and config.is_through_link and not is_url:
+        return "through a link, it applies only to a URL"
+    return ""
 
 
 def _fill_unset_properties(config: Config, values: Mapping[str, _OptionValue]) -> Config:
