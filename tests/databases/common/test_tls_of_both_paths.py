@@ -111,6 +111,23 @@ def first_connection(listener, database, context):
         return "refused"
 
 
+def password_of_first_connection(listener, context):
+    """Ask a client of MySQL for its password in cleartext, and return its response."""
+    with contextlib.ExitStack() as stack:
+        client = stack.enter_context(listener.accept()[0])
+        client.settimeout(_PATIENCE_S)
+        if has_tls := mysql_wants_tls(client):
+            client = stack.enter_context(context.wrap_socket(client, server_side=True))
+        packets = stack.enter_context(client.makefile("rb"))
+        if has_tls:
+            packets.read(int.from_bytes(packets.read(4)[:3], "little"))
+        else:
+            client.recv(4096)  # the rest of the login
+        switch = b"\xfemysql_clear_password\0"
+        client.sendall(struct.pack("<I", (2 + has_tls) << 24 | len(switch)) + switch)
+        return packets.read(int.from_bytes(packets.read(4)[:3], "little"))
+
+
 async def in_python(driver):
     await driver.open()
 
@@ -162,3 +179,16 @@ def test_both_paths_send_and_refuse_the_same(database, settings, expected, certi
     monkeypatch.setattr(MemberConnections, "fetch_auth_token", without_token)  # it would connect in Python first
     for connect in (in_python, in_the_engine):
         assert tuple(outcome(connect, certificate) for certificate in CERTIFICATES) == expected, connect.__name__
+
+
+@pytest.mark.parametrize("connect", [in_python, in_the_engine])
+@pytest.mark.parametrize(("mode", "expected"), [("verify-full", b"sesame\0"), ("disable", b"")])
+def test_mysql_gets_a_cleartext_password_only_over_tls(connect, mode, expected, certificates):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificates / "server.pem", certificates / "server-key.pem")
+    with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor(1) as thread:
+        listener.settimeout(_PATIENCE_S)
+        properties = {"mysql.port": listener.getsockname()[1], "mysql.password": "sesame", "mysql.sslmode": mode}
+        properties["mysql.sslrootcert"] = certificates / "ca.pem" if expected else None
+        seen = thread.submit(password_of_first_connection, listener, context)
+        assert asyncio.run(seen_of(connect, "mysql", properties, seen)) == expected

@@ -1,6 +1,7 @@
 """When MySQL and PostgreSQL use TLS if the user has not said so, and who gets a password without it."""
 
 import dataclasses
+import shutil
 
 import pytest
 
@@ -8,6 +9,7 @@ from ycsbpy.config import make_config
 from ycsbpy.databases.common.tls import verification_level
 from ycsbpy.databases.sql.tls_policy import crosses_network
 from ycsbpy.drivers.registry import driver_class, driver_properties
+from ycsbpy.errors import PropertyError
 
 pytest.importorskip("asyncmy")
 pytest.importorskip("asyncpg")
@@ -67,9 +69,23 @@ def test_the_addresses_that_are_used_decide(database, settings, expected):
     assert policy(database, settings) == expected
 
 
-def test_a_ca_in_the_environment_is_a_ca(certificates, monkeypatch):
-    monkeypatch.setenv("PGSSLROOTCERT", str(certificates / "ca.pem"))
+@both
+def test_no_public_ca_may_vouch_for_a_certificate_of_any_name(database):
+    with pytest.raises(PropertyError, match=f"set {database}.sslrootcert"):
+        policy(database, "sslmode=verify-ca")
+    assert policy(database, "sslmode=verify-full") == ("checks name", True)
+
+
+@pytest.mark.parametrize("place", ["variable", "home"])
+def test_a_ca_that_libpq_finds_is_a_ca(place, certificates, monkeypatch, tmp_path):
+    if place == "variable":
+        monkeypatch.setenv("PGSSLROOTCERT", str(certificates / "ca.pem"))
+    else:
+        monkeypatch.setenv("HOME", str(tmp_path))
+        (tmp_path / ".postgresql").mkdir()
+        shutil.copy(certificates / "ca.pem", tmp_path / ".postgresql" / "root.crt")
     assert policy("pg", "host=db") == ("checks name", False)
+    assert policy("pg", "host=db sslmode=verify-ca") == ("checks issuer", False)
     assert policy("pg", "host=db", is_link=True) == policy("pg", "host=db sslmode=disable") == ("plain", True)
 
 

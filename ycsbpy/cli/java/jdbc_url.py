@@ -12,7 +12,7 @@ from urllib.parse import unquote_plus
 from ycsbpy.config.database_url import DatabaseUrl, check_ports
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.values import printable
-from ycsbpy.databases.postgres.libpq import merge_ports_into_hosts
+from ycsbpy.databases.postgres.libpq import has_default_ca, merge_ports_into_hosts
 from ycsbpy.databases.sql.urls import url_to_properties
 
 if TYPE_CHECKING:
@@ -84,6 +84,7 @@ def read_jdbc_url(translation: Translation, database: str, text: str) -> dict[st
             settings[name] = options.pop(option)
     if "sslmode" not in settings and not translation.config.was_set(f"{database}.sslmode"):
         has_ca = "sslrootcert" in settings or translation.config.was_set(f"{database}.sslrootcert")
+        has_ca = has_ca or (database == "pg" and has_default_ca())
         if driver == "mariadb":
             if translation.is_link and not has_ca:
                 settings["sslmode"] = "disable"  # the default of MariaDB's driver

@@ -15,6 +15,9 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import NativeTlsContext
     from ycsbpy.config import Config
 
+_NAME_MISMATCH_CODES = (62, 64)
+"""OpenSSL's ``X509_V_ERR_HOSTNAME_MISMATCH`` and ``X509_V_ERR_IP_ADDRESS_MISMATCH``."""
+
 
 class TlsContext(ssl.SSLContext):
     """An ``SSLContext`` that also stores the paths of its certificate and key files.
@@ -88,15 +91,25 @@ def tls_context(
 
 def describe_tls_failure(error: BaseException | None) -> str:
     """Describe the TLS handshake failure that caused an exception. Return an empty string if TLS was not the cause."""
-    while error is not None and not isinstance(error, ssl.SSLError):
-        error = error.__cause__ or error.__context__
-    if error is None:
+    if (error := _find_ssl_error(error)) is None:
         return ""
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"its certificate is not accepted: {error.verify_message}"
     return (
         "it does not use TLS" if error.reason == "WRONG_VERSION_NUMBER" else f"TLS failed: {_format_ssl_error(error)}"
     )
+
+
+def is_name_mismatch(error: BaseException) -> bool:
+    """Whether an exception's cause is a certificate for another host."""
+    cause = _find_ssl_error(error)
+    return isinstance(cause, ssl.SSLCertVerificationError) and cause.verify_code in _NAME_MISMATCH_CODES
+
+
+def _find_ssl_error(error: BaseException | None) -> ssl.SSLError | None:
+    while error is not None and not isinstance(error, ssl.SSLError):
+        error = error.__cause__ or error.__context__
+    return error
 
 
 def _format_ssl_error(error: ssl.SSLError) -> str:

@@ -186,6 +186,7 @@ class _MysqlDialect(Dialect):
             autocommit=None,  # the library would trust the login response
             use_unicode=False,
             client_flag=CLIENT.FOUND_ROWS,  # count matched rows, even if unchanged
+            enable_cleartext_plugin=True,  # the library still demands TLS or a Unix socket
             allow_public_key_retrieval=login.allows_cleartext_password,
         )
         try:

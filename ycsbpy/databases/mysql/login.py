@@ -37,8 +37,12 @@ _FAST_AUTH_SUCCESS, _FULL_AUTH_REQUIRED, _REQUEST_PUBLIC_KEY = b"\x01\x03", b"\x
 _SECURE_TRANSPORT_REQUIRED = 3159
 _PUBLIC_KEY_NOT_ALLOWED = 2061
 """The client's error for a login that would encrypt the password with a key that anybody could have sent."""
+_PLUGIN_NOT_LOADED = 2059
+_CLEARTEXT_NEEDS_TLS = "it asks for the password in cleartext, which needs TLS; set mysql.sslmode=require"
 _TWO_BYTE_LENGTH_PREFIX = b"\xfc"
 _NATIVE_PASSWORD_PLUGIN, _SHA2_PASSWORD_PLUGIN = b"mysql_native_password", b"caching_sha2_password"
+_CLEARTEXT_PLUGIN = b"mysql_clear_password"
+"""The plugin for servers that pass the password on, to PAM, LDAP or a cloud's IAM."""
 
 _SALT_BYTES = 20
 """The length of the salt, excluding the zero byte that a server may append."""
@@ -102,7 +106,7 @@ async def log_in(
         await packets.send(head)
         await login_socket.start_tls(dialect.tls, host)
 
-    password = login.password.encode()
+    password, is_secure = login.password.encode(), dialect.tls is not None or bool(dialect.socket)
     if plugin not in _SCRAMBLER_BY_PLUGIN:  # it is only the server's default, and the user may have another one
         plugin = _NATIVE_PASSWORD_PLUGIN
     proof = _SCRAMBLER_BY_PLUGIN[plugin](password, salt)
@@ -110,16 +114,10 @@ async def log_in(
     reply = await packets.exchange(b"%s%s\0%c%s%s\0%s\0" % (head, user, len(proof), proof, database, plugin))
     if reply.startswith(_AUTH_SWITCH):
         plugin, _, salt = reply[1:].partition(b"\0")
-        if plugin not in _SCRAMBLER_BY_PLUGIN:
-            raise UnsupportedByNativeEngineError(
-                f"the engine does not support the authentication plugin {plugin[:64].decode(errors='replace')!r}",
-                "use a user with caching_sha2_password or mysql_native_password",
-            )
-        reply = await packets.exchange(_SCRAMBLER_BY_PLUGIN[plugin](password, salt))
+        reply = await packets.exchange(_response_for_plugin(plugin, password, salt, is_secure=is_secure))
     if plugin == _SHA2_PASSWORD_PLUGIN and reply == _FAST_AUTH_SUCCESS:
         reply = await packets.receive()
     elif plugin == _SHA2_PASSWORD_PLUGIN and reply == _FULL_AUTH_REQUIRED:
-        is_secure = dialect.tls is not None or bool(dialect.socket)
         if not (is_secure or login.allows_cleartext_password):
             raise LoginRejectedError(explain_cleartext_refusal("mysql"))
         reply = await _send_password(packets, password, salt, is_secure=is_secure)
@@ -131,12 +129,26 @@ async def log_in(
     return parse_session_identity(await packets.fetch_single_string(identity_query), number) if identity_query else None
 
 
+def _response_for_plugin(plugin: bytes, password: bytes, salt: bytes, *, is_secure: bool) -> bytes:
+    """Return the response to the authentication plugin that the server has chosen for the user."""
+    if plugin == _CLEARTEXT_PLUGIN:
+        if not is_secure:
+            raise LoginRejectedError(_CLEARTEXT_NEEDS_TLS)
+        return password + b"\0"
+    if plugin not in _SCRAMBLER_BY_PLUGIN:
+        raise UnsupportedByNativeEngineError(
+            f"the engine does not support the authentication plugin {plugin[:64].decode(errors='replace')!r}",
+            "use a user with caching_sha2_password or mysql_native_password",
+        )
+    return _SCRAMBLER_BY_PLUGIN[plugin](password, salt)
+
+
 def explain_login_error(error: Exception, dialect: Dialect, server_version: str, *, offers_tls: bool) -> str:
     """Return a message with advice for a failed asyncmy login, or an empty string if the original message is enough."""
     if "pynacl" in str(error):
         return f"the login ed25519 needs pynacl; install with: {install_command('pynacl')}"
-    if error.args[:1] == (_PUBLIC_KEY_NOT_ALLOWED,) and not dialect.login.allows_cleartext_password:
-        return explain_cleartext_refusal("mysql")
+    if refusal := _explain_withheld_password(error, dialect):
+        return refusal
     is_denied = error.args[:1] == (ER.ACCESS_DENIED_ERROR,)
     if is_denied and "-TiDB-" in server_version and dialect.login.password and dialect.tls is None:
         # TiDB has no RSA key. It takes the request for one as a wrong password.
@@ -150,6 +162,13 @@ def explain_login_error(error: Exception, dialect: Dialect, server_version: str,
         # An account with REQUIRE SSL gets the same error as a wrong password.
         return f"{dialect.error_message(error)}; if the server requires TLS for this user, set mysql.sslmode=require"
     return ""
+
+
+def _explain_withheld_password(error: Exception, dialect: Dialect) -> str:
+    if error.args[:1] == (_PUBLIC_KEY_NOT_ALLOWED,) and not dialect.login.allows_cleartext_password:
+        return explain_cleartext_refusal("mysql")
+    is_withheld = error.args[:1] == (_PLUGIN_NOT_LOADED,) and "insecure connection" in str(error)
+    return _CLEARTEXT_NEEDS_TLS if is_withheld else ""
 
 
 async def _execute_and_get_status_flags(packets: _PacketStream, dialect: Dialect, sql: str) -> int:

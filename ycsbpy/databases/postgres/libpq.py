@@ -166,6 +166,17 @@ def password_file(config: Config) -> Path:
     return Path(os.path.expanduser(given or "~/.pgpass"))  # noqa: PTH111  this one raises nothing
 
 
+def default_tls_file(name: str) -> Path | None:
+    """Return the file with this name in ``~/.postgresql``, if it exists."""
+    file = Path(os.environ.get("HOME", "/"), ".postgresql", name)
+    return file if os.access(file, os.F_OK) else None
+
+
+def has_default_ca() -> bool:
+    """Whether libpq finds a CA without being given one."""
+    return bool(os.environ.get("PGSSLROOTCERT") or default_tls_file("root.crt"))
+
+
 def _service_files() -> list[Path]:
     """Return the paths of the user's and the system's ``pg_service.conf``."""
     own = os.environ.get("PGSERVICEFILE") or os.path.expanduser("~/.pg_service.conf")  # noqa: PTH111

@@ -15,7 +15,13 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.common.sampler import session_application_name
 from ycsbpy.databases.common.settings import format_address, parse_host_and_port
 from ycsbpy.databases.common.tls import tls_context
-from ycsbpy.databases.postgres.libpq import is_socket_folder, password_file, read_client_file
+from ycsbpy.databases.postgres.libpq import (
+    default_tls_file,
+    has_default_ca,
+    is_socket_folder,
+    password_file,
+    read_client_file,
+)
 from ycsbpy.databases.sql.settings import (
     SqlConnectionSettings,
     database_name,
@@ -230,11 +236,11 @@ def _sslmode(config: Config, *, is_exposed: bool) -> str:
     files = [name for name in _DEFAULT_TLS_FILES if config.value(name)]
     is_direct = config.text("pg.sslnegotiation") == "direct"
     if not config.was_set("pg.sslmode"):
-        variables = {} if config.as_go_ycsb else os.environ  # they do not change go-ycsb's mode
+        follows_libpq = not config.as_go_ycsb  # libpq's variables and files do not change go-ycsb's mode
         mode = default_sslmode(
-            has_ca="pg.sslrootcert" in files or bool(variables.get("PGSSLROOTCERT")) or _trusts_system_cas(config),
+            has_ca="pg.sslrootcert" in files or (follows_libpq and has_default_ca()) or _trusts_system_cas(config),
             needs_tls=bool(files) or is_direct or config.text("pg.channel_binding") == "require",
-            prefers_tls=is_exposed or bool(variables.get("PGSSLCERT")),
+            prefers_tls=is_exposed or (follows_libpq and bool(os.environ.get("PGSSLCERT"))),
         )
         return mode or "allow"
     mode = config.text("pg.sslmode")
@@ -257,7 +263,7 @@ def _build_tls_context(config: Config, mode: str) -> tuple[TlsContext, str]:
         config = config.without("pg.sslrootcert")
     if config.text("pg.sslcertmode") == "disable":
         config = config.without("pg.sslcert", "pg.sslkey")
-    check = sslmode_verification_level(mode, has_ca=bool(config.value("pg.sslrootcert")))
+    check = sslmode_verification_level(config, "pg", mode)
     if check == "nothing":
         config = config.without("pg.sslcrl", "pg.sslcrldir")
     context = tls_context(config, ca="pg.sslrootcert", cert="pg.sslcert", key="pg.sslkey", check=check)
@@ -292,11 +298,11 @@ def _with_default_tls_files(config: Config) -> Config:
     so its users rely on this lookup.
     """
     for name, file in _DEFAULT_TLS_FILES.items():
-        variable, usual = name.replace(".", "").upper(), Path(os.environ.get("HOME", "/"), ".postgresql", file)
+        variable = name.replace(".", "").upper()
         if config.value(name):
             continue
         if os.environ.get(variable):
             config = config.with_value(name, os.environ[variable], variable)
-        elif file and os.access(usual, os.F_OK):
+        elif file and (usual := default_tls_file(file)):
             config = config.with_value(name, str(usual), "~/.postgresql")
     return config

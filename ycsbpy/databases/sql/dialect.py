@@ -16,7 +16,7 @@ from ycsbpy.config.shard import UNSHARDED
 from ycsbpy.databases.common.cancellations import CallCanceller
 from ycsbpy.databases.common.connections import Connector, one_line_message
 from ycsbpy.databases.common.settings import format_address
-from ycsbpy.databases.common.tls import describe_tls_failure
+from ycsbpy.databases.common.tls import describe_tls_failure, is_name_mismatch
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError
@@ -319,7 +319,12 @@ class Dialect(Connector[SqlConnection]):
     def explain_connect_error(self, error: Exception) -> str:
         if isinstance(error, NoUsableHostError):
             return self.error_message(error)
+        ca = self.login.tls.files.get("ca") if self.login.tls is not None else None
+        if isinstance(error, NoTlsError) and ca:  # perhaps the user has forgotten a file in ~/.postgresql
+            return f"{error}, so {ca} cannot verify it; {self._sslmode_property}=prefer allows that"
         if not isinstance(error, NoTlsError) and (problem := describe_tls_failure(error)):
+            if ca and is_name_mismatch(error):  # the certificate that MySQL creates for itself names no host
+                return f"{problem.rstrip('.')}; {self._sslmode_property}=verify-ca checks only who signed it"
             return problem if self.login.needs_tls else f"{problem}; {self._sslmode_property}=disable turns TLS off"
         if isinstance(error.__cause__ or error, ConnectionRefusedError | FileNotFoundError):
             return "nothing listens there"

@@ -47,7 +47,7 @@ def login_properties(prefix: str, port: int, *, go_ycsb_has_tls: bool, host_help
             f"{prefix}.sslmode",
             Kind.CHOICE,
             "disable",
-            "Whether to use TLS. verify-ca checks who signed the server's certificate, and verify-full also its name. "
+            "Whether to use TLS. verify-ca checks that your CA signed the certificate, and verify-full also its name. "
             f"require checks nothing, unless {prefix}.sslrootcert is set; then it is verify-ca. prefer is require if "
             "the server has TLS. If this is not set, a CA means verify-full, a client certificate require, and a host "
             "other than loopback prefer. Such a host gets a cleartext password only with TLS, or if you set disable.",
@@ -102,7 +102,7 @@ class SqlConnectionSettings:
             raise config.error(name, "a Unix socket has no TLS; leave this out, or use TCP")
         if mode == "disable" and files:
             raise config.error(names[next(iter(files))], f"needs TLS; add -p {prefix}.sslmode=verify-full")
-        check = sslmode_verification_level(mode, has_ca="ca" in files)
+        check = sslmode_verification_level(config, prefix, mode)
         return cls(
             host=host,
             port=port,
@@ -151,11 +151,19 @@ def parse_single_address(config: Config, prefix: str, name: str) -> tuple[str, i
     return host, port
 
 
-def sslmode_verification_level(mode: str, *, has_ca: bool) -> TlsVerificationLevel:
-    """Return the level of certificate verification for an ``sslmode``."""
+def sslmode_verification_level(config: Config, prefix: str, mode: str) -> TlsVerificationLevel:
+    """Return the level of certificate verification for an ``sslmode``. Raises ``PropertyError``."""
     if mode == "verify-full":
         return "name"
-    return "issuer" if mode == "verify-ca" or has_ca else "nothing"
+    if config.value(f"{prefix}.sslrootcert"):
+        return "issuer"
+    if mode == "verify-ca":
+        raise config.error(
+            f"{prefix}.sslmode",
+            f"needs your CA, since anybody can get a certificate that the system trusts; set {prefix}.sslrootcert, "
+            f"or {prefix}.sslmode=verify-full",
+        )
+    return "nothing"
 
 
 class QualifiedTableName(NamedTuple):

@@ -1,12 +1,15 @@
 """Real SQL servers that count as another machine get TLS if they have it, and no password without it."""
 
+import shutil
+from itertools import product
+
 import pytest
 from mysql_family import MySQL
-from servers import PASSWORD, MariaDB, PostgreSQL, eventually
+from servers import PASSWORD, MariaDB, PostgreSQL, ProgramError, eventually, output_of
 from shared_servers import on
 
 import ycsbpy
-from ycsbpy.errors import ClusterError
+from ycsbpy.errors import ClusterError, PropertyError
 
 pytestmark = pytest.mark.long
 both_paths = pytest.mark.parametrize("engine", ["native", "python"])
@@ -95,3 +98,50 @@ def test_mysql_without_tls_gets_the_password_for_its_key_only_with_disable(serve
     with pytest.raises(ClusterError, match=r"mysql\.sslmode=disable"):
         load(server, table, engine, **login)
     assert load(server, table, engine, **login, sslmode="disable") == "off"
+
+
+@on(MySQL)
+@both_paths
+def test_the_certificate_of_a_new_mysql_needs_verify_ca(server, table, engine):
+    login = {"user": "bench", "password": PASSWORD, "sslrootcert": server.folder / "data" / "ca.pem"}
+    for host in ("127.0.0.1", "localhost"):
+        with pytest.raises(ClusterError, match=r"mismatch.*mysql\.sslmode=verify-ca"):
+            load(server, table, engine, **login, host=host)
+    assert load(server, table, engine, **login, sslmode="verify-ca") == "on"
+
+
+@pytest.fixture
+def root_certificate(tmp_path, monkeypatch):
+    """The path at which libpq looks for a CA."""
+    monkeypatch.setenv("HOME", str(tmp_path))
+    (tmp_path / ".postgresql").mkdir()
+    return tmp_path / ".postgresql" / "root.crt"
+
+
+@on(PostgreSQL, fixture="secured")
+@pytest.mark.parametrize("ca", [None, "ca", "other-ca"])
+def test_postgresql_accepts_the_certificates_that_psql_accepts(secured, table, root_certificate, ca):
+    """The server's certificate is for 127.0.0.1, and not for localhost."""
+
+    def succeeds(connect, *arguments, **settings):
+        try:
+            connect(*arguments, **settings)
+        except ProgramError, ClusterError, PropertyError:
+            return False
+        return True
+
+    if ca:
+        shutil.copy(secured.pem(ca), root_certificate)
+    for host, mode in product(("127.0.0.1", "localhost"), ("require", "verify-ca", "verify-full", None)):
+        meant = mode or ("verify-full" if ca else "prefer")
+        place = f"host={host} hostaddr=127.0.0.1 port={secured.port} user=root dbname=postgres sslmode={meant}"
+        ours = succeeds(load, secured, table, "native", host=host, hostaddr="127.0.0.1", sslmode=mode)
+        assert ours == succeeds(output_of, "psql", place, "--no-psqlrc", "-c", "SELECT 1"), place
+
+
+@on(PostgreSQL)
+def test_a_server_without_tls_names_the_ca_that_demands_it(server, table, root_certificate, certificates):
+    shutil.copy(certificates / "ca.pem", root_certificate)
+    with pytest.raises(ClusterError, match=r"root\.crt.*pg\.sslmode=prefer"):
+        load(server, table, "native")
+    assert load(server, table, "native", sslmode="prefer") == "off"
