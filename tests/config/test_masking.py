@@ -379,3 +379,68 @@ def test_a_secret_without_a_name_is_not_repeated(written):
     assert done.exit_code == 2
     assert "write name=value" in done.output
     assert "S3" not in done.output
+
+
+@pytest.mark.parametrize("name", ["PGPASS", "KEY", "DB_KEY_2", "dbpw", "REDISCLI_AUTH", "JWT", "PIN", "salt"])
+def test_the_secrets_of_a_varied_variable(name):
+    assert mask_command_line(["--vary", f"env.{name}=1234,hunter2"]) == ["--vary", f"env.{name}=***"]
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "env.build=old",
+        "env.bypass=on",
+        "env.keys=1000",
+        "env.key_size=16",
+        "env.key_file=a",
+        "env.spin=on",
+        "hot_key=k",
+    ],
+)
+def test_other_variables_stay_readable(setting):
+    assert mask_command_line([setting]) == [setting]
+
+
+@pytest.mark.parametrize("custom", ["app.jwt", "request.jwt.claims", "app.key", "app.encryption_key"])
+@pytest.mark.parametrize(
+    "form",
+    [
+        "pg.options=-c {}={} -c app.tenant=42",
+        "pg.options=--{}={} -cjit=off",
+        "env.PGOPTIONS=-c {}={}",
+        "postgres://db/x?options=-c%20{}%3D{}%20-c%20jit%3Doff&sslkey=key.pem",
+        "db.url=jdbc:postgresql://db/x?ssl=true&options=-c+{}={}",
+    ],
+)
+def test_the_secrets_in_the_options_of_postgresql(form, custom):
+    assert mask_command_line([form.format(custom, "hunter2")]) == [form.format(custom, "***")]
+
+
+@pytest.mark.parametrize("form", ["{}", "label={}", "pg.options=-c app.user={} -c jit=off"])
+def test_a_json_web_token_needs_no_name(form):
+    token = "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiJhbm4ifQ.c2lnbmF0dXJl"
+    assert sanitize_for_output(form.format(token)) == form.format("***")
+
+
+def test_a_sweep_stores_no_secret_of_a_variable(scenario):
+    got = []
+    vary = {"env.PGPASS": ["hunter3"], "env.KEY": ["hunter4", "hunter5"]}
+    settings = {"database": "memory", "recordcount": 2, "operationcount": 2, "out": "out", "quiet": True}
+    result = ycsbpy.sweep("workloada", vary=vary, before=got.append, **settings)
+    assert got[0] == {"env.pgpass": "hunter3", "env.key": "hunter4"}
+    assert [variant.values["env.key"] for variant in result.variants] == ["*** (1)", "*** (2)"]
+    assert "hunt" not in "".join(file.name + file.read_text() for file in (scenario / "out").iterdir())
+
+
+@pytest.mark.parametrize(("password", "shown"), [("", ""), ("bench", "***")])
+def test_the_echo_of_the_link_masks_only_the_password(scenario, password, shown):
+    (scenario / "store.py").write_text(
+        "import ycsbpy\n"
+        "from ycsbpy.config import Kind, Property\n"
+        "class Store(ycsbpy.MemoryDriver):\n"
+        "    properties = (Property('db.passwd', Kind.TEXT, None, 'The password.'),)\n"
+    )
+    line = "load store:Store -p db.passwd={} -p recordcount=3 -p table=bench"
+    done = CliRunner().invoke(app, line.format(password), prog_name="ycsb")
+    assert done.stderr.splitlines()[0] == f"Command line: {line.format(shown)}"

@@ -40,6 +40,19 @@ _SECRET_NAME_PATTERN = re.compile(
     r"|(api|access|account|primary|private)[._-]?key|\.(pw|requirepass|masterauth)$",
     re.IGNORECASE,
 )
+_NEWER_SECRET_NAME_PATTERN = re.compile(
+    r"jwt|bearer|(pg|db|sql|redis|mongo|etcd|root|user|admin|ssh|key|store)(pass|pw|auth)$|(^|[._-])(pw|creds?|pepper)$"
+    r"|(crypt(o|ion)?|sign(ing)?|hmac|master|licen[cs]e|ssh|aes|auth)[._-]?key$",
+    re.IGNORECASE,
+)
+"""Matches further names of secrets. ``mask_secrets_by_legacy_rules`` must not know them."""
+_CUSTOM_SECRET_NAME_PATTERN = re.compile(
+    r"(key|(?<!by)pass|pw|salt|cookie|(?<![a-z])(pin|auth|creds?))[0-9]*($|[._-](?!prefix|format|order))", re.IGNORECASE
+)
+"""Matches the names that mean a secret in a sweep's ``env.NAME`` and in an application's setting for PostgreSQL.
+
+Elsewhere, a ``key`` is that of a record.
+"""
 _NON_SECRET_NAME_PATTERN = re.compile(
     r"([._-](file|path|dir|type|kind|mode|method)|distribution)$|^(.*[._-])?(tokeni[sz]er?|secretary|require_auth)$",
     re.IGNORECASE,
@@ -80,6 +93,12 @@ _OPTIONS_WITHOUT_VALUES_PATTERN = re.compile(r"(?:&[^&=\s]*+(?!=))+")
 _SEMICOLON_DELIMITED_VALUE_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|([^;\n]+)")
 _SPACE_DELIMITED_VALUE_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|((?:\\ |\S)+)")
 _AUTH_TOKEN_PATTERN = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
+_JSON_WEB_TOKEN_PATTERN = re.compile(r"(?<![\w-])(?:20|3D)?(eyJ[\w-]{8,}+\.[\w-]{8,}+\.[\w-]*+)")
+_CUSTOM_SETTING_PATTERN = re.compile(r"(?<![\w.-])(?P<name>[\w-]++\.[\w.-]++)(?:=|%3D)", re.IGNORECASE)
+_CUSTOM_VALUE_PATTERN, _CUSTOM_VALUE_IN_URL_PATTERN = (
+    re.compile(r"(?:\\.|\S)++"),
+    re.compile(r"(?:%5C%20|\\ |(?!%20)[^&\s])++", re.IGNORECASE),
+)
 _AUTH_MECHANISM_PATTERN = re.compile(r"authMechanismProperties=([^&;\s]+)", re.IGNORECASE)
 _AUTH_PROPERTY_PATTERN = re.compile(r"(\w+)(?::|%3A)([^,]+)", re.IGNORECASE)
 _ADDRESS_IN_VALUE_PATTERN, _ADDRESS_IN_TEXT_PATTERN = (
@@ -109,14 +128,22 @@ They come from harmless properties, such as a run's label or a key prefix.
 
 def is_secret(name: str, text: str = "") -> bool:
     """Return whether a property or flag appears to be a secret, judging by its name and, if given, its value."""
-    if not _is_name_of_secret(name) or _BOOLEAN_VALUE_PATTERN.fullmatch(text.strip()):
+    return _is_name_of_secret(name, is_custom=name.lower().startswith("env.")) and _may_be_secret_value(name, text)
+
+
+def _may_be_secret_value(name: str, text: str) -> bool:
+    if _BOOLEAN_VALUE_PATTERN.fullmatch(text.strip()):
         return False
     return not (_NON_SECRET_QUANTITY_PATTERN.search(name) and _NUMERIC_VALUE_PATTERN.fullmatch(text.strip()))
 
 
 @lru_cache(maxsize=1024)
-def _is_name_of_secret(name: str) -> bool:
-    return bool(_SECRET_NAME_PATTERN.search(name)) and not _NON_SECRET_NAME_PATTERN.search(name)
+def _is_name_of_secret(name: str, *, is_custom: bool) -> bool:
+    if _NON_SECRET_NAME_PATTERN.search(name):
+        return False
+    if is_custom and _CUSTOM_SECRET_NAME_PATTERN.search(name):
+        return True
+    return bool(_SECRET_NAME_PATTERN.search(name) or _NEWER_SECRET_NAME_PATTERN.search(name))
 
 
 def resembles_secret_name(name: str) -> bool:
@@ -280,7 +307,7 @@ def _mask_truncated_secrets(text: str) -> str:
 
 
 def _mask_detected_secrets(text: str, name: str = "") -> str:
-    if "=" not in text and ":" not in text and "Bearer" not in text:  # ``_secret_spans`` would find nothing
+    if not any(mark in text for mark in ("=", ":", "Bearer", "eyJ")):  # ``_secret_spans`` would find nothing
         return text
     return _mask_spans(text, _secret_spans(text, name))
 
@@ -304,6 +331,9 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
         rest = _OPTIONS_WITHOUT_VALUES_PATTERN.match(text, end) if "://" in text else None
         yield begin, end if rest is None or not rest[0].strip("&") else rest.end()
     yield from (token.span(1) for token in _AUTH_TOKEN_PATTERN.finditer(text))
+    yield from (token.span(1) for token in _JSON_WEB_TOKEN_PATTERN.finditer(text))
+    if "options=" in f"{name}={text}".lower():
+        yield from _secret_spans_in_session_options(text)
     for option in _AUTH_MECHANISM_PATTERN.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
         yield from (one.span(2) for one in _AUTH_PROPERTY_PATTERN.finditer(text, *option.span(1)) if is_secret(one[1]))
     is_address = (
@@ -356,6 +386,18 @@ def _secret_spans_in_assignments(text: str, is_hidden: Callable[[str, str], obje
                 yield begin, end
                 if (first := text.find(";", begin, end)) > begin:  # perhaps it begins a list
                     yield begin, first
+
+
+def _secret_spans_in_session_options(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the offsets of the secrets in PostgreSQL's ``options``, such as ``-c app.key=SECRET``, also in a URL."""
+    value_pattern, end = _CUSTOM_VALUE_IN_URL_PATTERN if "://" in text else _CUSTOM_VALUE_PATTERN, 0
+    for setting in _CUSTOM_SETTING_PATTERN.finditer(text):
+        name = setting["name"]
+        if setting.start() >= end and _is_name_of_secret(name, is_custom=True):
+            value = value_pattern.match(text, setting.end())
+            if value and _may_be_secret_value(name, value[0]):
+                end = value.end()
+                yield value.span()
 
 
 def _password_spans(text: str, address_pattern: re.Pattern[str]) -> Iterator[tuple[int, int]]:

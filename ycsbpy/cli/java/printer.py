@@ -24,7 +24,7 @@ from ycsbpy.cli.java.results import (
 from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.printers import ResultPrinter
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.masking import mask_command_line, sanitize_for_output
+from ycsbpy.config.masking import mask_command_line, replace_control_chars, sanitize_for_output
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.document import job_facts_of
@@ -76,7 +76,7 @@ class JavaPrinter(ResultPrinter):
         secrets = job.config.secret_names() - arguments.java_property_names(job.config)
         words = mask_command_line(click.get_current_context().meta[WRITTEN_WORDS_KEY], secrets)
         opening = f"Command line: {' '.join(words)}\nYCSB Client ycsbpy {__version__}\n\nLoading workload..."
-        click.echo(sanitize_for_output(opening), err=True)
+        click.echo(replace_control_chars(opening), err=True)
 
     def set_job(self, job: Job) -> None:
         super().set_job(job)
