@@ -52,6 +52,7 @@ _ACTIVITY_BY_WAIT_EVENT = {
     "lwlock:walwrite": SessionActivity.LOG_WRITE_WAIT,
     "lwlock:walwritelock": SessionActivity.LOG_WRITE_WAIT,
     "io:xactsync": SessionActivity.LOG_WRITE_WAIT,  # Aurora
+    "timeout:commitdelay": SessionActivity.LOG_WRITE_WAIT,  # it waits for other commits to share its flush
     "ipc:syncrep": SessionActivity.REPLICATION_WAIT,
     "io:datafileread": SessionActivity.DISK_READ,
     "io:aioiocompletion": SessionActivity.DISK_READ,
@@ -76,6 +77,7 @@ _ACTIVITY_BY_WAIT_TYPE = {
     "": SessionActivity.RUNNING,
     "lwlock": SessionActivity.LATCH,
     "bufferpin": SessionActivity.LATCH,
+    "buffer": SessionActivity.LATCH,  # since PostgreSQL 19, for pins and for the locks on a page's content
     "lock": SessionActivity.LATCH,
 }
 
