@@ -170,6 +170,8 @@ class RedisConnector(Connector[Connection]):
         reason = describe_tls_failure(error) or one_line_message(error)
         if reason.startswith("NOAUTH"):
             return "it needs a password (redis.password)"
+        if "SELECT is not allowed in cluster mode" in reason:
+            return "this cluster has only the database 0; leave out redis.db"
         if "max number of clients" in reason:
             return "it has too many connections; raise its maxclients, or set redis.pool_size"
         is_refused = isinstance(error, ConnectionRefusedError | LoginRejectedError)

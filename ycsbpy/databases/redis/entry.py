@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 def _properties_from_url(url: DatabaseUrl) -> dict[str, str]:
     values = drop_empty_values(addr=url.address, username=url.user, password=url.password, db=url.db)
-    if url.scheme == "rediss":
+    if url.scheme in ("rediss", "valkeys"):
         values["tls"] = "true"
     return values | url.options
 
@@ -25,7 +25,9 @@ REDIS = DatabaseRegistryEntry(
     database="ycsbpy.databases.redis.database:RedisDatabase",
     required_client_libraries=("hiredis",),
     pip_requirements=("hiredis>=3.5",),
-    url_syntax=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", parse_url=_properties_from_url),
+    url_syntax=UrlSyntax(
+        schemes=("redis", "rediss", "valkey", "valkeys"), example="redis://HOST:PORT", parse_url=_properties_from_url
+    ),
     names_in_other_tools=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
     connection_settings=("pool_size", r"\w*timeout"),
     table_storage_settings=("datatype",),

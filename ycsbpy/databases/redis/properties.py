@@ -50,7 +50,13 @@ _GO_YCSB_PROPERTIES = mark_as_supported_by_go_ycsb(
         minimum=1,
     ),
     Property("redis.network", Kind.CHOICE, "tcp", "With unix, redis.addr is a socket's path.", choices=("tcp", "unix")),
-    Property("redis.db", Kind.INT, "0", "The number of the database. A cluster has only 0.", minimum=0),
+    Property(
+        "redis.db",
+        Kind.INT,
+        "0",
+        "The number of the database. Of clusters, only Valkey 9 has others than 0.",
+        minimum=0,
+    ),
     Property("redis.username", Kind.TEXT, "", "The user, if it is not the default one."),
     Property("redis.password", Kind.TEXT, "", "The password."),
     Property(
@@ -142,8 +148,6 @@ class RedisSettings:
     def from_config(cls, config: Config) -> Self:
         """Parse and validate the ``redis.*`` properties. Raises ``PropertyError``."""
         is_cluster, tls = config.text("redis.mode") == "cluster", _make_tls_context(config)
-        if is_cluster and config.integer("redis.db"):
-            raise config.error("redis.db", "a cluster has only the database 0")
         if config.text("redis.username") and not config.text("redis.password"):
             raise config.error("redis.username", "needs redis.password too")
         if config.text("redis.network") == "unix":

@@ -80,6 +80,11 @@ def test_nodes_may_have_commas_between_them(redis_cluster, table):
     assert "40 of 40 records are there" in invoke(redis_cluster, "verify data", table=table).stdout
 
 
+def test_the_server_decides_whether_a_cluster_has_numbered_databases(redis_cluster, table):
+    refusal = invoke(redis_cluster, "load", 4, table=table, recordcount=5, **{"redis.db": 2}).stderr
+    assert "leave out redis.db" in refusal
+
+
 def test_calls_follow_a_slot_while_it_moves(redis_cluster):
     cli, slot = redis_cluster.cli, slot_of(b"{t}")
     ids = {port: cli("cluster", "myid", port=port) for port in redis_cluster.ports}
