@@ -53,7 +53,10 @@ class SqlPoller:
     """Reads the responses of an event loop's SQL connections, and then sends their next statements. Internal."""
 
 class Rows(list[tuple[Any, ...]]):
-    """The rows that an SQL statement returned. ``changed`` is the number of rows inserted, updated or deleted."""
+    """The rows that an SQL statement returned. ``changed`` is the number of rows inserted, updated or deleted.
+
+    MySQL counts a row twice if an upsert changes it.
+    """
 
     changed: int
     _bytes_written: int
