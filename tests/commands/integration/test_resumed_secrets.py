@@ -6,7 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
-from ycsbpy.config import load_config
+from ycsbpy.config import load_config, masking
 from ycsbpy.errors import PropertyError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.scenario.config import load_config_with_scenario
@@ -76,6 +76,18 @@ def test_a_default_is_taken_again_unless_it_has_changed(command, tmp_path):
 def test_a_secret_that_has_expired_can_be_replaced(command):
     command(f"{UNFINISHED} -p api_token=hunter2", 1)
     command("load --resume -p api_token=hunter3 --force")
+
+
+@pytest.mark.parametrize("given", ["", "-p signing_key=oldpass"])
+def test_a_value_that_an_earlier_release_has_stored_as_no_secret_is_still_used(command, tmp_path, given):
+    (tmp_path / "s.py").write_text(SCENARIO.replace("api_token", "signing_key"))
+    with pytest.MonkeyPatch.context() as release:
+        release.setattr(masking, "_is_name_of_secret", lambda *_, **__: False)
+        command(f"{UNFINISHED} -p signing_key=oldpass", 1)
+    assert "oldpass" not in command("load --resume -p signing_key=hunter2", 2)
+    assert "oldpass" not in command(f"load --resume {given}")
+    assert "lengths {7}" in command(f"verify data {given}")
+    assert "warning" not in command(f"run -p operationcount=1 {given}")
 
 
 def test_an_earlier_release_has_not_stored_whether_it_took_the_default(command):

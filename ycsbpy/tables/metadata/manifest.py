@@ -15,7 +15,7 @@ from ycsbpy.config.masking import MASK, mask_secrets_by_legacy_rules, secret_fin
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import Role
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
-from ycsbpy.config.values import printable
+from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import PropertyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.version import __version__
@@ -307,11 +307,16 @@ class Manifest:
         usual = _defaults_for_omitted_properties(config)
         if stored is None or not self.is_from_scenario or stored.workload != self.workload:
             return self
-        values = usual | dict(self.properties)
+        values = usual | dict(self.properties) | stored.secrets_stored_as_text(config)
         names = [*stored.properties, *(name for name in self.properties if values[name] != usual.get(name))]
         if {*names} != stored.properties.keys() or {*names} - values.keys():
             return self
         return replace(self, properties={name: values[name] for name in names})
+
+    def secrets_stored_as_text(self, config: Config) -> dict[str, str]:
+        """Return the values in ``config`` of the parameters that were not taken for secrets when this was stored."""
+        names = _secret_fingerprints(config).keys() & self.properties.keys() - {*_DATASET_PROPERTIES}
+        return {name: format_value(config.value(name)) for name in names}
 
     def matches_workload(self, config: Config) -> bool:
         """Return whether the configured workload can use the records that this manifest describes."""
@@ -323,7 +328,7 @@ class Manifest:
         loaded. Return an empty string if there are none."""
         then, now = (
             self.properties.keys() - _DATASET_PROPERTIES,
-            set(_parameters_affecting_load(config)),
+            {*_parameters_affecting_load(config), *self.secrets_stored_as_text(config)},
         )
         implied = {*self.ddl_params_with_unknown_values(config), *_defaults_for_omitted_properties(config)}
         gained = (now - then - implied) & with_legacy_secret_masking(properties_that_define_dataset(config)).keys()
@@ -356,7 +361,8 @@ class Manifest:
 
     def secret_params_changed_since_load(self, config: Config) -> list[str]:
         """Return the names of the secret properties that are known to differ from their values during the load."""
-        names = [name for name in self.secret_fingerprints if name in config.properties]
+        known = config.properties.keys() - self.secrets_stored_as_text(config).keys()
+        names = [name for name in self.secret_fingerprints if name in known]
         omitted = [
             name for name in self.explicit_properties or () if name in names and not is_set_by_user(config, name)
         ]
@@ -389,9 +395,10 @@ class Manifest:
 
         Raises ``PropertyError`` if the user has set a conflicting value. ``advice`` is appended to the error message.
         """
-        table, wanted = printable(config.text("table")), config.everything()
+        secrets = self.secrets_stored_as_text(config)
+        table, wanted = printable(config.text("table")), config.everything() | secrets
         # A cluster must not set other ones.
-        known = {*_DATASET_PROPERTIES, *_LOAD_ONLY_PROPERTIES, *_parameters_affecting_load(config)}
+        known = {*_DATASET_PROPERTIES, *_LOAD_ONLY_PROPERTIES, *_parameters_affecting_load(config), *secrets}
         usual = {
             name: value
             for name, value in _defaults_for_omitted_properties(config).items()
@@ -406,7 +413,8 @@ class Manifest:
                 where = f"the manifest of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
             elif stored not in (wanted[name], mask_secrets_by_legacy_rules(name, wanted[name])):
-                _raise_conflict_with_loaded_data(config, name, f"was loaded with {printable(stored)}; {advice}")
+                detail = "another value; leave it out" if name in secrets else f"{printable(stored)}; {advice}"
+                _raise_conflict_with_loaded_data(config, name, f"was loaded with {detail}")
         return config
 
 
