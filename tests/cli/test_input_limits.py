@@ -49,6 +49,8 @@ def folder(tmp_path_factory):
         ("load memory -P workloada -p fieldlength=10000 -p batch.size=65536", "the limit is 268435456"),
         ("load memory -P workloada -p fieldlength=500000 --threads 500", "the records in flight would need"),
         ("run memory -P workloada -P slos", "the maximum is 1000"),
+        ("run memory -P workloada --duration 100000001", "the maximum is 100000000 s"),
+        ("run memory -P workloada --warmup 100000001", "the maximum is 100000000 s"),
         ("replay repeats.csv memory", "repeats.csv:3: op_count adds up to more than the limit"),
         ("replay burst.csv memory --duration 1s", "burst.csv:3: op_count adds up to more than the limit"),
         ("replay repeats.csv memory --duration 1s --preload", "op_count adds up to more than the limit"),

@@ -6,6 +6,7 @@ import gzip
 import re
 from typing import TYPE_CHECKING
 
+import javaproperties
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -116,12 +117,18 @@ def test_a_property_in_another_encoding_is_refused(tmp_path, line):
     assert str(caught.value) == f"file:2: {NOT_UTF8}"
 
 
-def test_continued_lines_are_limited(tmp_path):
-    (tmp_path / "workload").write_text("a=" + "1\\\n" * 1000)
-    assert read_properties(tmp_path / "workload") == [PropertyEntry("a", "1" * 1000, 1)]
-    (tmp_path / "workload").write_text("a=" + "1\\\r\n" * 1001)
-    with pytest.raises(UsageError, match="the limit is 1,000"):
-        read_properties(tmp_path / "workload")
+@pytest.mark.parametrize(("lines", "length"), [(1000, 1000), (100_000, 1)])
+def test_only_the_size_of_the_file_limits_continued_lines(tmp_path, lines, length):
+    """Joining them in quadratic time would take minutes."""
+    (tmp_path / "workload").write_text("a=" + ("1" * length + "\\\r\n") * lines + "\nb=2")
+    expected = [PropertyEntry("a", "1" * length * lines, 1), PropertyEntry("b", "2", lines + 2)]
+    assert read_properties(tmp_path / "workload") == expected
+
+
+@given(st.lists(st.sampled_from(["a", "=", " ", "\\", "\\\n", "\n", "\r", "\r\n", "\n#", "\nb#"])).map("".join))
+def test_lines_are_joined_as_the_library_joins_them(text):
+    ours = [(entry.name, entry.value) for entry in parse_properties(text)]
+    assert ours == javaproperties.loads(text, object_pairs_hook=list)
 
 
 def test_a_file_that_cannot_be_read(tmp_path: Path) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
-from ycsbpy.config.values import Kind
+from ycsbpy.config.values import MAX_DURATION_S, Kind
 from ycsbpy.flag import Flag
 
 _TOOLS_GO_YCSB, _TOOLS_JAVA_YCSB, _TOOLS_BOTH_YCSBS = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
@@ -34,7 +34,7 @@ MEASUREMENT_PROPERTIES = (
         _MEASUREMENT_DOC_SECTION,
         _TOOLS_BOTH_YCSBS,
         minimum=0,
-        maximum=1e9,
+        maximum=MAX_DURATION_S,
         differs="with a target rate both are always recorded, and op alone suffers from coordinated omission",
         affects_result=False,
     ),
@@ -47,7 +47,7 @@ MEASUREMENT_PROPERTIES = (
         _MEASUREMENT_DOC_SECTION,
         _TOOLS_JAVA_YCSB,
         minimum=0,
-        maximum=1e9,
+        maximum=MAX_DURATION_S,
         _flag=Flag("--interval", "TIME", "How often to print the current metrics. [default: 10s]"),
         affects_result=False,
     ),

@@ -22,7 +22,7 @@ from ycsbpy.config.measurement_properties import MEASUREMENT_PROPERTIES
 from ycsbpy.config.property_class import MAX_CLIENTS, Property, Refusal, Role, Section, Tool
 from ycsbpy.config.rate_properties import RATE_PROPERTIES
 from ycsbpy.config.tikv_properties import TIKV_PROPERTIES
-from ycsbpy.config.values import Kind
+from ycsbpy.config.values import MAX_DURATION_S, Kind
 from ycsbpy.flag import Flag
 
 if TYPE_CHECKING:
@@ -620,7 +620,7 @@ _RUN_PROPERTIES = (
             "Duration, such as 30s, 5m, or inf for a run until Ctrl-C. Overrides a workload file's operationcount.",
         ),
         minimum=0,
-        maximum=1e9,
+        maximum=MAX_DURATION_S,
         affects_result=False,
     ),
     Property(
@@ -631,7 +631,7 @@ _RUN_PROPERTIES = (
         _RUN_DOC_SECTION,
         _TOOLS_GO_YCSB,
         minimum=0,
-        maximum=1e9,
+        maximum=MAX_DURATION_S,
         _flag=Flag("--warmup", "TIME", "Warm up for this long before measuring. [default: 0]"),
         _role=Role.CLIENT,
     ),
@@ -738,7 +738,7 @@ _RUN_PROPERTIES = (
         "10 minutes unless you set it or --duration.",
         _RUN_DOC_SECTION,
         minimum=0,
-        maximum=1e9,
+        maximum=MAX_DURATION_S,
         _flag=Flag(
             "--give-up-after",
             "TIME",

@@ -25,9 +25,11 @@ _SQL_SCRIPT_PATTERN = r"""(?isx)
 """Matches the start of an SQL or pgbench script, but not a property such as ``update 0.5``."""
 _MAX_FILE_SIZE = MIB
 _MAX_PROPERTIES = 10_000
-_MAX_CONTINUED_LINES = 1_000
-"""javaproperties needs quadratic time to join lines: seconds for 4,000, and half an hour for a full file."""
 _LINE_END_PATTERN = re.compile(r"\r\n|\r|\n")
+_LOGICAL_LINE_PATTERN = re.compile(r"(?s)(?:[ \t\f]*+[#!][^\r\n]*+|(?:\\(?:\r\n|.)|[^\r\n])*+)(?:\r\n|\r|\n)?")
+"""Matches a comment, or a line with the lines that continue it."""
+_ESCAPE_OR_CONTINUATION_PATTERN = re.compile(r"(\\\\|\A[ \t\f]*\\[\r\n])|\\(?:\r\n|\r|\n)[ \t\f]*")
+"""Its group is what must stay: an escaped backslash, and an empty first line, after which ``#`` begins no comment."""
 
 
 class PropertyEntry(NamedTuple):
@@ -49,8 +51,6 @@ def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
         text = read_text(path, _MAX_FILE_SIZE, display_name, decompress=not builtin_workload_name_of(display_name))
     else:
         text = _read_pipe_cached(path, display_name, pipe)
-    if text.count("\\\n") > _MAX_CONTINUED_LINES:
-        raise UsageError(f"{display_name}: too many lines end with a backslash; the limit is {_MAX_CONTINUED_LINES:,}")
     if re.match(_SQL_SCRIPT_PATTERN, text):
         raise UsageError(
             f"{display_name}: is an SQL script, not a property file; {PGBENCH_SCRIPT_ADVICE}, and for plain SQL "
@@ -89,15 +89,17 @@ def parse_properties(text: str, display_name: str = "") -> list[PropertyEntry]:
     entries: list[PropertyEntry] = []
     line = 1
     try:
-        for element in javaproperties.parse(text):
+        for source in _LOGICAL_LINE_PATTERN.findall(text):
+            joined = _ESCAPE_OR_CONTINUATION_PATTERN.sub(r"\1", source)  # javaproperties would need quadratic time
+            element = next(javaproperties.parse(joined), None)
             if isinstance(element, javaproperties.KeyValue):
-                require_utf8(element.source)
+                require_utf8(source)
                 if not is_utf8(element.key + element.value):
                     raise ValueError("a \\uXXXX escape is only one half of a surrogate pair; write both halves")
                 if len(entries) == _MAX_PROPERTIES:
                     raise ValueError(f"too many properties; the limit is {_MAX_PROPERTIES:,} in a file")
                 entries.append(PropertyEntry(element.key, element.value, line))
-            line += len(_LINE_END_PATTERN.findall(element.source))
+            line += len(_LINE_END_PATTERN.findall(source))
     except javaproperties.InvalidUEscapeError:  # its message would quote a part of the value, perhaps of a password
         raise UsageError(f"{display_name}:{line}: malformed \\uXXXX escape; it takes four hexadecimal digits") from None
     except ValueError as error:

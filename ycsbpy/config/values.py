@@ -118,7 +118,7 @@ _SECONDS_PER_UNIT = {
 }
 _DURATION_TERM_PATTERN = re.compile(rf"([0-9]+(?:\.[0-9]+)?|\.[0-9]+) ?({'|'.join(_SECONDS_PER_UNIT)}) ?")
 _DURATION_PATTERN = re.compile(f"(?:{_DURATION_TERM_PATTERN.pattern})+")
-_MAX_DURATION_S = 1e8
+MAX_DURATION_S = 1e8
 _MAX_NUMBER_CHARS = 64  # int() has a limit as well
 
 
@@ -146,14 +146,16 @@ def parse_value(kind: Kind, text: str, bounds: Bounds = Bounds()) -> Value:
 def parse_duration(text: str) -> float:
     """Parse a time such as ``30s``, ``1m30s``, ``500ms`` or ``30`` into seconds. Raises ``ValueError``."""
     text = text.strip().lower()
-    if _NUMBER_PATTERN.fullmatch(text) and 0 <= float(text) <= _MAX_DURATION_S:
-        return float(text)
-    if len(text) > _MAX_NUMBER_CHARS or not _DURATION_PATTERN.fullmatch(text):
+    if _NUMBER_PATTERN.fullmatch(text) and float(text) >= 0:
+        seconds = float(text)
+    elif len(text) <= _MAX_NUMBER_CHARS and _DURATION_PATTERN.fullmatch(text):
+        terms = _DURATION_TERM_PATTERN.findall(text)
+        seconds = round(sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in terms), 9)
+    else:
         raise ValueError(f"{_quote_for_message(text)} is not a duration; write for example 30s, 5m or 1h")
-    seconds = sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in _DURATION_TERM_PATTERN.findall(text))
-    if seconds > _MAX_DURATION_S:
-        raise ValueError(f"{_quote_for_message(text)} is too long; the maximum is {format_value(_MAX_DURATION_S)} s")
-    return round(seconds, 9)
+    if seconds > MAX_DURATION_S:
+        raise ValueError(f"{_quote_for_message(text)} is too long; the maximum is {format_value(MAX_DURATION_S)} s")
+    return seconds
 
 
 def format_value(value: Value) -> str:
@@ -264,7 +266,7 @@ def _parse_choice(text: str, bounds: Bounds) -> str:
 
 def _parse_seconds(text: str, bounds: Bounds) -> float:
     seconds = float(text) if _NUMBER_PATTERN.fullmatch(text) else parse_duration(text)
-    _check_range(seconds, Bounds(minimum=bounds.minimum or 0, maximum=bounds.maximum or _MAX_DURATION_S), " s")
+    _check_range(seconds, Bounds(minimum=bounds.minimum or 0, maximum=bounds.maximum or MAX_DURATION_S), " s")
     return seconds
 
 

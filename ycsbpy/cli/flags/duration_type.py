@@ -22,13 +22,13 @@ class DurationRange(click.FloatRange):
         self._unit = unit
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        from ycsbpy.config.values import parse_duration
+        from ycsbpy.config.values import MAX_DURATION_S, parse_duration
 
         try:
             number = float(value)
         except ValueError:
             number = math.nan
-        if math.isnan(number):
+        if math.isnan(number) or MAX_DURATION_S < number < math.inf:
             try:
                 number = parse_duration(str(value)) / self._unit
             except ValueError as error:
