@@ -52,6 +52,7 @@ from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_fil
 from ycsbpy.jobs.program_control import Progress, with_progress_callback, with_stop_signal
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.script_errors import ScriptError, describe_script_errors
 from ycsbpy.measure.summary import Summary, problems_with_those_of_job
 from ycsbpy.report.document import Document, deduplicated_warnings, write_document
 from ycsbpy.report.storage.file_messages import wrong_extension_warning
@@ -109,7 +110,8 @@ def load(
       has no operations.
     - ``go_ycsb``: the folder of a checkout of go-ycsb or of a fork. ``database`` may then name any of its bindings.
 
-    Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load cannot start.
+    Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load cannot start. Raises ``RunError``, with the
+    file and the line, if the load fails because of a bug in a scenario.
 
     On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the load instead of your program. The summary then has the
     results so far, and its ``stopped_by`` is ``interrupt``.
@@ -119,7 +121,8 @@ def load(
     )
     try:
         with call.using_workload():
-            return _last_phase_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
+            job = call.build_resume_job() if resume else call.build_job("load")
+            return _load_summary(job, call.run(job))
     except LoadAlreadyComplete:
         return _empty_load_summary()
 
@@ -202,7 +205,7 @@ async def load_async(
     try:
         with call.using_workload():
             job = await asyncio.to_thread(call.build_resume_job) if resume else call.build_job("load")
-            return _last_phase_summary(await call.run_async(job))
+            return _load_summary(job, await call.run_async(job))
     except LoadAlreadyComplete:
         return _empty_load_summary()
 
@@ -556,6 +559,14 @@ def _finalize_report(job: Job, document: Document) -> Document:
     if warning := wrong_extension_warning(job.json_file, "JSON"):
         document = with_later_warnings(document, f"save={warning}")
     return finalize_report(job, replace(document, environment=own))[0]
+
+
+def _load_summary(job: Job, document: Document) -> Summary:
+    """Return the summary of a load, or raise the bugs that have failed it, because resuming would only repeat them."""
+    summary = _last_phase_summary(document)
+    if document.exit_code and (script_errors := describe_script_errors(summary, summary.by_kind)):
+        raise ScriptError(script_errors, job.config.files)
+    return summary
 
 
 def _last_phase_summary(document: Document) -> Summary:
