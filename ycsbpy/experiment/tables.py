@@ -166,7 +166,8 @@ class SweepTableManager:
             return
         table = make_workload(config, 0).table  # a class may add a suffix to the name
         config = with_default_table(config_with_writes_enabled(config), table, _SWEEP_NAME_IN_MESSAGES)
-        self._notify(f"dropping the {_describe_tables(case, table)}")
+        if not (_may_never_create_table(case) and await asyncio.to_thread(is_table_empty, case.database, config)):
+            self._notify(f"dropping the {_describe_tables(case, table)}")
         has_any_keys = case.job.adapter.core is None
         notify = (lambda _: None) if isinstance(case.database, IsolatedPlugin) else self._notify
         dropping = partial(drop, case.database, config, all_keys=has_any_keys, notify=notify)
@@ -229,7 +230,8 @@ class SweepTableManager:
 
     async def _populate_table(self, case: SweepCase, job: Job) -> None:
         records = phase_plans(job, load_first=False)[-1].max_operations or 0
-        self._notify(f"loading {records:,} records into the {_describe_tables(case, job.workload.table)}")
+        place = "" if _may_never_create_table(case) else f" into the {_describe_tables(case, job.workload.table)}"
+        self._notify(f"loading {records:,} records{place}")
         document = await self._run_job(job)
         if script_errors := select_user_script_errors(document.headlines):
             raise ScriptError(script_errors, job.config.files)
@@ -247,6 +249,12 @@ class SweepTableManager:
 
     def _config_with_table(self, config: Config, table: SweepOwnedTable) -> Config:
         return with_default_table(config, self._state.table_name(table), _SWEEP_NAME_IN_MESSAGES)
+
+
+def _may_never_create_table(case: SweepCase) -> bool:
+    """Whether this is a scenario without tables of its own. Only its key-value calls would use the sweep's table."""
+    has_own_tables = case.hardcoded_table_names or case.may_create_undeclared_tables
+    return make_data_lifecycle(case.config).are_record_keys_unknown and not has_own_tables
 
 
 def _describe_tables(case: SweepCase, table: str) -> str:

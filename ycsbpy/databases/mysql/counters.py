@@ -72,6 +72,7 @@ async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> S
             {address: CounterSample(counters, identity)},
             missing_data_reason=f"{SERVER_STATS_DISPLAY_NAME} (only those of InnoDB are known)",
         )
+    storage_engine = storage_engine or await _fetch_common_storage_engine(query)
     writes = mysql_writes.DurabilitySettings(storage_engine, variables, status)
     sizes = {name: format_byte_size(variables.get(name)) for name in _BYTE_SIZE_VARIABLES}
     setup = replace(
@@ -97,6 +98,12 @@ async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> S
 async def fetch_variables(query: Query, show_target: str, names: Iterable[str]) -> dict[str, str]:
     listed = ", ".join(f"'{name}'" for name in names)
     return {name: value for name, value, *_ in await query(f"SHOW {show_target} WHERE Variable_name IN ({listed})")}
+
+
+async def _fetch_common_storage_engine(query: Query) -> str:
+    """Return the engine of the database's tables; empty if they differ. A scenario that names none may write to any."""
+    rows = await query("SELECT DISTINCT engine FROM information_schema.tables WHERE table_schema = DATABASE()")
+    return (rows[0][0] or "") if len(rows) == 1 else ""
 
 
 async def _fetch_file_io_counters(query: Query) -> dict[str, str]:

@@ -70,6 +70,9 @@ UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.
 """A CTE that lists a table and its partitions without waiting for locks."""
 _PERSISTENCE_QUERY = f"""{_PARTITIONS_CTE} SELECT array_agg(DISTINCT concat(relkind, relpersistence)) AS storage
 FROM pg_catalog.pg_class JOIN tree USING (oid) WHERE relkind <> 'p'"""  # noqa: S608  constants
+_PERSISTENCE_OF_ALL_TABLES_QUERY = """SELECT array_agg(DISTINCT concat(relkind, relpersistence)) AS storage
+FROM pg_catalog.pg_class WHERE relkind IN ('r', 'f') AND oid >= 16384"""
+"""The same for all tables of the database. A scenario that names none of them may write to any."""
 _LOGGED_TABLE_CODE, _UNLOGGED_TABLE_CODE = "rp", "ru"
 """The ``relkind`` and ``relpersistence`` codes of logged and unlogged ordinary tables. Other relations, such as views
 and foreign tables, store their rows elsewhere, so their durability is unknown."""
@@ -104,8 +107,9 @@ async def read_postgres_stats(
     version = int(settings["server_version_num"]) // 10_000
     values = await _fetch_row(query, _DATABASE_STATS_QUERY)
     gap = "" if values else "the server's counters (the user may not read pg_stat_database)"
-    storage = (await _fetch_row(query, _PERSISTENCE_QUERY, table)).get("storage") or ()
-    setup = _summarize_server_setup(settings, set(storage))
+    storage = (await _fetch_row(query, _PERSISTENCE_QUERY, table)).get("storage")
+    storage = storage or (await _fetch_row(query, _PERSISTENCE_OF_ALL_TABLES_QUERY)).get("storage")
+    setup = _summarize_server_setup(settings, set(storage or ()))
     if "track_wal_io_timing" in settings:  # since 14
         values |= await _fetch_row(query, _WAL_STATS_QUERY if version < 18 else _WAL_STATS_QUERY_SINCE_18)
     counters = normalize_server_counters(_COUNTER_BY_STATS_COLUMN, values | await _fetch_row(query, _INDEX_STATS_QUERY))

@@ -48,9 +48,8 @@ def partitions(*kinds):
         (partitions("UNLOGGED", "UNLOGGED"), "", "before a sync, on one server"),
         (partitions("UNLOGGED", ""), "", UNKNOWN),
         ("CREATE VIEW T AS SELECT '' AS ycsb_key", "", UNKNOWN),
-        ("SELECT 1", "", UNKNOWN),
     ],
-    ids=["partitions", "options", "unlogged", "mixed", "view", "missing"],
+    ids=["partitions", "options", "unlogged", "mixed", "view"],
 )
 def test_the_line_describes_this_table_and_this_session(server, table, definition, options, line):
     server.sql(definition.replace(" T ", f" {table} ").replace(" T0", f" {table}0").replace(" T1", f" {table}1"))
