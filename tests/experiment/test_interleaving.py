@@ -133,9 +133,10 @@ def test_the_throughput_keeps_a_third_of_the_error_budget(planted):
 
 
 @pytest.mark.parametrize(("operations", "unknown"), [(199, ["p99"]), (20, ["p99"]), (19, ["p50", "p99"])])
-def test_a_percentile_needs_enough_operations_in_each_pair(planted, operations, unknown):
+def test_few_operations_in_one_pair_widen_the_interval_of_a_percentile(planted, operations, unknown):
     planted.operations_by_repetition = {3: operations}
-    result = planted.sweep(repeat=6, fail_on="p99 +50%")
+    result = planted.sweep(repeat=6, fail_on="p99 +10%")
+    assert all(result.comparisons[0].row(f"READ.{rank}").change.high < 3 for rank in unknown)
     assert (result.exit_code, verdicts(result)) == (6, ALL_SAME | {f"READ.{rank}": "UNKNOWN" for rank in unknown})
     assert sum("raise --duration" in note for note in result.notes) == len(unknown)
 

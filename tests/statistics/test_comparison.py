@@ -99,9 +99,9 @@ def test_a_run_with_a_stall_hides_nothing_and_is_not_hidden() -> None:
     assert compare(steady, [*steady, stalled], LEVEL).speed is PerformanceVerdict.UNKNOWN
 
 
-def test_a_handful_of_operations_proves_nothing() -> None:
+def test_a_handful_of_operations_does_not_prove_twice_the_p99() -> None:
     rng = random.Random(1)
-    old, new = (runs(rng, 1, seconds=5, rate=2 * (1 + by), slower=by) for by in (0, 4))
+    old, new = (runs(rng, 1, seconds=5, rate=2 * (1 + by), slower=by) for by in (0, 1))
     assert compare(old, new, LEVEL).speed is PerformanceVerdict.UNKNOWN
 
 

@@ -121,16 +121,17 @@ class Pairs:
         whole_rates = []
         if metric.is_throughput and any(a.client_size.clients != b.client_size.clients for a, b in pairs):
             whole_rates = [(math.log(a.whole_rate), math.log(b.whole_rate)) for a, b in pairs]
+        min_spread = max(run.error for run in (*before, *after))  # only runs with few operations have an error
         change = compare_pairs(
             values,
             level,
             more_is_faster=metric.is_throughput,
             margin=margin,
-            resolution=0.0 if metric.rank is None else _HISTOGRAM_RESOLUTION,
+            resolution=0.0 if metric.rank is None else max(min_spread, _HISTOGRAM_RESOLUTION),
             second_measure=whole_rates,
         )
-        # Leaving out the pairs with too few operations would hide the slowest.
-        is_measured = sum(math.isfinite(run.error) for run in (*before, *after)) == 2 * len(pairs)
+        # Leaving out the pairs without such an operation would hide the slowest.
+        is_measured = len(before) == len(after) == len(pairs)
         if metric.name == WRITTEN_METRIC_NAME:
             is_measured = has_written_bytes([*old, *new])
             if change.speed is not PerformanceVerdict.SAME:  # they say nothing of speed

@@ -20,6 +20,7 @@ from ycsbpy.statistics.comparison import (
     MetricWithUncertainty,
     estimate_mean,
     estimate_run_metrics,
+    widen_for_few_operations,
 )
 
 if TYPE_CHECKING:
@@ -75,8 +76,8 @@ class RunEstimates:
             figures |= {f"{kind}.p{rank:g}": found[rank] for rank in ranks}
         mean_ns = max(1, self._phase.glance(service=service).mean_ns)
         mean = estimate_mean([segment.glance(service=service).mean_ns for segment in self.segments] or [mean_ns])
-        error = math.inf if math.isinf(overall[95.0].error) else mean.error  # the run has too few operations
-        return figures | {"mean": mean._replace(value=math.log(mean_ns), error=error), "p95": overall[95.0]}
+        mean = widen_for_few_operations(mean._replace(value=math.log(mean_ns)), self._phase.series[TOTAL].count)
+        return figures | {"mean": mean, "p95": overall[95.0]}
 
     def _rate(self) -> MetricWithUncertainty:
         """Estimate the responses per second, or for a capacity search the highest rate that met the SLOs."""

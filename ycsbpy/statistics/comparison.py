@@ -33,6 +33,9 @@ EQUIVALENCE_MARGIN = 0.1
 """Two benchmark results are reported as equal only if they are known to differ by less than this fraction."""
 TIME_SEGMENTS_PER_RUN, MIN_TIME_SEGMENTS = 20, 5
 _MIN_OPS_FOR_STANDARD_ERROR = 20
+"""Fewer operations can agree by chance, so they do not show their own noise."""
+_ASSUMED_STDDEV_OF_OPERATIONS = 1.5
+"""By how much the latencies of such operations are assumed to vary, relative to their mean."""
 _DEFAULT_SLOW_OPS_PER_STALL = 10
 """The assumed number of operations that one server stall delays. Used if a run is too short to provide an estimate.
 
@@ -82,7 +85,7 @@ class MetricWithUncertainty(NamedTuple):
     """A metric measured in one run, with its uncertainty.
 
     - ``value``: the natural logarithm of the metric.
-    - ``error``: the standard error of ``value`` (0.02 is about 2 %); infinite if the run has too few operations.
+    - ``error``: the standard error of ``value`` (0.02 is about 2 %); infinite if it is unknown.
     - ``spread``: the expected standard deviation of ``value`` between repeated runs.
     - ``at_least``: whether ``value`` is only a lower bound, as when the client limited the throughput.
     """
@@ -187,9 +190,19 @@ def estimate_run_metrics(
         THROUGHPUT_METRIC_KEY: estimate_mean([fmean(run.rates[part]) for part in parts])
     }
     metrics.update({percentile: segments.estimate_percentile(percentile, level) for percentile in percentiles})
-    if segments.total < _MIN_OPS_FOR_STANDARD_ERROR:
-        return {metric: estimate._replace(error=math.inf) for metric, estimate in metrics.items()}
-    return metrics
+    # Without enough segments, no number of operations shows the noise.
+    enough = _MIN_OPS_FOR_STANDARD_ERROR if count >= MIN_TIME_SEGMENTS else math.inf
+    return {metric: widen_for_few_operations(estimate, segments.total, enough) for metric, estimate in metrics.items()}
+
+
+def widen_for_few_operations(
+    estimate: MetricWithUncertainty, operations: int, enough: float = _MIN_OPS_FOR_STANDARD_ERROR
+) -> MetricWithUncertainty:
+    """Raise the error of an estimate from fewer than ``enough`` operations, so that it proves only a large change."""
+    if operations >= enough:
+        return estimate
+    assumed = _ASSUMED_STDDEV_OF_OPERATIONS / math.sqrt(max(operations, 1))
+    return estimate._replace(error=max(estimate.error, assumed))
 
 
 def estimate_mean(values: Sequence[float]) -> MetricWithUncertainty:
@@ -330,11 +343,12 @@ def compare(
         )
     cases, weights = _posterior_of_metric_means((old, new), shared)
     before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
+    limit = math.inf if more_is_faster else MAX_RUN_TO_RUN_STDDEV  # the error of a rate holds in both directions
     below = _interval_half_width(
-        [new_fit.standard_error_of_difference(old_fit) for old_fit, new_fit in cases], weights, level
+        [new_fit.standard_error_of_difference(old_fit, limit) for old_fit, new_fit in cases], weights, level
     )
     above = _interval_half_width(
-        [old_fit.standard_error_of_difference(new_fit) for old_fit, new_fit in cases], weights, level
+        [old_fit.standard_error_of_difference(new_fit, limit) for old_fit, new_fit in cases], weights, level
     )
     low = -math.inf if any(run.at_least for run in old) else after - before - below
     high = math.inf if any(run.at_least for run in new) else after - before + above
@@ -381,15 +395,15 @@ class _MetricMeanAcrossRuns(NamedTuple):
         fit = sum(math.log(weight) - weight * (value - mean) ** 2 for weight, value in weighted) - math.log(total)
         return cls(mean, 1 / total, fit / 2, len(runs))
 
-    def standard_error_of_difference(self, other: _MetricMeanAcrossRuns) -> float:
+    def standard_error_of_difference(self, other: _MetricMeanAcrossRuns, limit: float) -> float:
         """Return the standard error of ``self.mean - other.mean``, for testing whether ``self.mean`` is higher.
 
         The runs of ``other`` are treated as at least as noisy as those of ``self``, as they would be if nothing had
         changed. ``other.variance`` alone could cause false positives, because a percentile's error is estimated only
-        from the latencies below that percentile.
+        from the latencies below that percentile. Their own noise counts only up to ``limit`` for each run.
         """
         alike = self.variance * self.run_count / other.run_count
-        return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_TO_RUN_STDDEV**2 / other.run_count)))
+        return math.sqrt(self.variance + max(alike, min(other.variance, limit**2 / other.run_count)))
 
 
 def _runs_with_finite_standard_error(runs: Sequence[MetricWithUncertainty]) -> list[MetricWithUncertainty]:

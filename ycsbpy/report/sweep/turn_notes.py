@@ -112,7 +112,8 @@ def _describe_rare_kinds(rows: Sequence[InterleavedRow]) -> Iterator[str]:
             if one.rank == rank and not all(side.has_enough(one.kind, rank) for pair in row.pairs for side in pair)
         )
         if names:
-            yield f"a verdict on {format_truncated_list(names)} needs {needed} operations in each run; raise --duration"
+            listed = format_truncated_list(names)
+            yield f"a precise verdict on {listed} needs {needed} operations in each run; raise --duration"
 
 
 def _describe_precision(rows: Sequence[InterleavedRow], pairs: int) -> Iterator[str]:

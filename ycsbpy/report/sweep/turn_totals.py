@@ -13,13 +13,13 @@ from ycsbpy.errors import UsageError
 from ycsbpy.measure.dataclass_json import from_json_value
 from ycsbpy.report.run_extract import TURNS_ENTRY, extract_run
 from ycsbpy.report.sweep.function_samples import FunctionSamples  # noqa: TC001  the annotations are read
-from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, MetricWithUncertainty
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, MetricWithUncertainty, widen_for_few_operations
 
 if TYPE_CHECKING:
     from ycsbpy.report.document import Document
 
 MIN_OPERATIONS_BY_RANK = {50.0: 20, 99.0: 200}
-"""The percentiles that are compared, and how many operations of a kind each needs in a run."""
+"""The percentiles that are compared, and how many operations of a kind each needs in a run for a narrow interval."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,15 +126,15 @@ def read_side(name: str, document: Document) -> Run:
     run = extract_run(name, document)
     if document.exit_code or not totals.metrics:
         return run
-    too_few = {f"{kind}.p{rank:g}" for kind, rank in totals.percentiles if not totals.has_enough(kind, rank)}
+    figures = {metric: MetricWithUncertainty(math.log(value), 0.0) for metric, value in totals.metrics.items()}
+    for kind, rank in totals.percentiles:
+        metric, count = f"{kind}.p{rank:g}", totals.latencies[kind].count
+        figures[metric] = widen_for_few_operations(figures[metric], count, MIN_OPERATIONS_BY_RANK[rank])
     run = replace(
         run,
         failure=None,
         failure_beside_outages=None,
-        figures={
-            metric: MetricWithUncertainty(math.log(value), math.inf if metric in too_few else 0.0)
-            for metric, value in totals.metrics.items()
-        },
+        figures=figures,
         kinds=tuple(totals.latencies),
         started_s=totals.started_wall_ns / 1e9,
         errors=totals.errors,
