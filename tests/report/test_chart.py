@@ -37,7 +37,7 @@ def test_latencies_have_three_digits_and_counts_all() -> None:
         ChartPanel("Q", [ChartLine("a", points, legend_value=9.87654)], unit="us"),
     ]
     counts, latencies = data_of(render_chart("f", "F", panels, begin=0, end=10))["panels"]
-    assert counts["lines"][0]["y"] == [123_456.7]
+    assert counts["lines"][0]["y"] == [123_457]
     assert latencies["lines"][0]["y"] == [123_000]
     assert latencies["lines"][0]["whole"] == 9.877
 

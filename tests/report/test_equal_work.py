@@ -87,7 +87,7 @@ def test_only_properties_of_the_client_are_ranked(role):
 @pytest.mark.parametrize(("server", "titles"), [("TiDB 9.0", ["old", "new"]), ("MySQL 8.4", ["TiDB", "MySQL"])])
 def test_labels_and_direction(server, titles):
     result = sweep_of([report()], [report(0.5, server=server)])
-    head, rate, _ = server_comparison_table(server_changes(result.variants))
+    head, rate, *_ = server_comparison_table(server_changes(result.variants))
     assert (head[1:3], rate[3]) == (titles, "-50%")
     assert "-50%" in result.verdicts[0]
     assert ("(old)" in str(result)) == ("old" in titles)

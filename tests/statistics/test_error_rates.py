@@ -50,9 +50,9 @@ def run(rng, spread, level=0.0):
     return estimate._replace(value=estimate.value + rng.gauss(level, spread))
 
 
-def report(rng, rows, noise=STEADY, drop=0.0, repeat=3, *, is_paired=True):
+def report(rng, rows, noise=STEADY, drop=0.0, repeat=3, *, is_paired=True, kinds=()):
     """The changes of a sweep in whose first row the new server's throughput drops. The p95 varies independently of the
-    throughput, which is the worst case for false verdicts."""
+    throughput, which is the worst case for false verdicts. So do the percentiles of the ``kinds`` of operation."""
     spreads = [noise.spread(row, rng) for row in range(rows)]
     points = {variant: [] for variant in product(range(rows), ("old", "new"))}
     blocks = product(range(repeat), range(rows))
@@ -65,14 +65,12 @@ def report(rng, rows, noise=STEADY, drop=0.0, repeat=3, *, is_paired=True):
         block = str(index // 2 if is_paired else index)
         planted = math.log1p(-drop) if (row, server) == (0, "new") else 0
         p95 = run(rng, 3 * spreads[row], -level)._replace(spread=0.11)
-        points[row, server].append(
-            Run(
-                "",
-                figures={THROUGHPUT_METRIC_KEY: run(rng, spreads[row], level + planted), "p95": p95},
-                block=block,
-                table=server,
-            )
-        )
+        figures = {THROUGHPUT_METRIC_KEY: run(rng, spreads[row], level + planted), "p95": p95}
+        for kind in kinds:
+            figures[f"{kind}.p50"] = run(rng, spreads[row], -level)
+            for tail in ("p99", "p99.9"):
+                figures[f"{kind}.{tail}"] = run(rng, 3 * spreads[row], -level)._replace(spread=0.11)
+        points[row, server].append(Run("", figures=figures, kinds=kinds, block=block, table=server))
     return server_changes(
         [SweepVariant({"database": db, "test": str(row)}, tuple(points[row, db])) for row, db in points]
     )
@@ -83,9 +81,9 @@ def share_found(reports, rows, **settings):
     return sum(report(rng, rows, **settings)[0].verdict == "slower" for _ in range(reports)) / reports
 
 
-def share_false(reports, rows, noise):
+def share_false(reports, rows, noise, kinds=()):
     rng = random.Random(1)
-    verdicts = ({each.verdict for each in report(rng, rows, noise)} for _ in range(reports))
+    verdicts = ({each.verdict for each in report(rng, rows, noise, kinds=kinds)} for _ in range(reports))
     return sum(bool(each & {"slower", "faster"}) for each in verdicts) / reports
 
 
@@ -110,12 +108,13 @@ def test_a_drop_of_five_percent_is_found(rows, drift):
 
 
 @pytest.mark.release
-@pytest.mark.parametrize("noise", NOISES)
-def test_equal_servers_rarely_differ(noise):
+@pytest.mark.parametrize(("noise", "kinds"), [*((name, ()) for name in NOISES), ("common, a quarter 10 %", ("READ",))])
+def test_equal_servers_rarely_differ(noise, kinds):
+    """The worst noise also runs with an operation. More kinds of operation would share the error budget of this one."""
     reports = {4: 400, 12: 150, 30: 50}
-    shares = [share_false(count, rows, NOISES[noise]) for rows, count in reports.items()]
+    shares = [share_false(count, rows, NOISES[noise], kinds) for rows, count in reports.items()]
     share = fmean(shares, list(reports.values()))
-    print(f"{noise}: false in {share:.1%}; by rows:", *(f"{each:.1%}" for each in shares))
+    print(f"{noise} {kinds}: false in {share:.1%}; by rows:", *(f"{each:.1%}" for each in shares))
     assert share <= 0.05
 
 

@@ -15,6 +15,9 @@ LEVEL_OF_PERIODS = 0.01
 _SHARE_OF_THROUGHPUT = _SHARE_OF_LATENCIES = 0.02
 """Together they stay below the budget, because the noise of independent runs can be underestimated."""
 _MIN_LATENCY_SHARES = 4
+_STRICTNESS_FOR_LATENCIES_OF_ROWS = 20
+"""Among the many latencies of several rows, some are far noisier than they seem, which a share of the budget does not
+cover. This factor was chosen with the simulations in ``test_error_rates.py``."""
 _CANDIDATES_PER_COMPARISON = 5
 
 
@@ -29,6 +32,8 @@ def levels_of_independent_runs(
     percentiles = [metric for metric in metrics if metric.rank is not None]
     of_gate = ERROR_BUDGET / max(len({metric.kind for metric in percentiles}), len(gated) / 2, 1)
     of_latency = _SHARE_OF_LATENCIES / max(len(percentiles) + 1, _MIN_LATENCY_SHARES)
+    if comparisons > 1:
+        of_latency /= _STRICTNESS_FOR_LATENCIES_OF_ROWS
     is_one_sample = runs == 1 and comparisons == 1  # then stricter levels would only magnify the assumed noise
 
     def level(metric: Metric) -> float:

@@ -210,12 +210,12 @@ def _line_to_json(line: ChartLine, panel: ChartPanel, axes: _XAxisDeduplicator) 
 def _rounded_value(value: float | None, *, exact: bool = False) -> float | None:
     """Round a chart value to three significant digits, to keep the HTML small.
 
-    With ``exact``, which is meant for counts, round to one decimal place instead.
+    With ``exact``, which is meant for counts, keep the digits that tables show. The page must not round them again.
     """
     if value is None:
         return None
     if exact:
-        return _round_for_compact_json(value, 1)
+        return _round_for_compact_json(value, 0 if abs(value) >= 100 else 1)
     return _round_for_compact_json(float(f"{value:.{_SIGNIFICANT_DIGITS}g}"), _SIGNIFICANT_DIGITS)
 
 

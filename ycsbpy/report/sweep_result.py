@@ -29,12 +29,14 @@ from ycsbpy.report.sweep.comparability import (
     has_one_load_each,
     side_setting_of,
 )
+from ycsbpy.report.sweep.conclusions import LOAD_MARK, list_conclusions, list_proven_conclusions
 from ycsbpy.report.sweep.curves import build_latency_figure, describe_means
 from ycsbpy.report.sweep.curves_plot import plot_latency_figure
 from ycsbpy.report.sweep.problems import list_caveats_of_sweep, list_problems_of_runs
-from ycsbpy.report.sweep.records import Record, append_columns, build_records, range_columns
+from ycsbpy.report.sweep.records import Record, append_columns, build_records, operation_columns, range_columns
 from ycsbpy.report.sweep.server_comparison import (
     ServerComparison,
+    list_changes_in_table,
     list_server_changes,
     server_comparison_table,
     server_comparison_title,
@@ -71,6 +73,7 @@ if TYPE_CHECKING:
     from ycsbpy.comparison.estimators import Pairs
     from ycsbpy.comparison.result import Comparison
     from ycsbpy.report.document import Document
+    from ycsbpy.report.export.comparison_formats import ComparisonConclusion
     from ycsbpy.report.sweep.function_changes import FunctionChange
     from ycsbpy.report.sweep.state import SweepState
     from ycsbpy.report.sweep.variant_pairs import VariantPair
@@ -157,7 +160,8 @@ class SweepResult:
 
     def _format_as_markdown(self) -> str:
         above = [*self._list_marked_problems(), *self.verdicts, *(text for text, _ in self._describe_gates())]
-        below = [describe_means(self.rows, "value"), *self._describe_relevant_builds(), *self.notes]
+        below = [each.text for each in self._conclusions_of_rows]
+        below += [describe_means(self.rows, "value"), *self._describe_relevant_builds(), *self.notes]
         return "\n\n".join(
             filter(None, [markdown_list(above), markdown_table(self.rows, self._server_changes), markdown_list(below)])
         )
@@ -224,16 +228,33 @@ class SweepResult:
 
     @cached_property
     def verdicts(self) -> list[str]:
-        """The sweep's conclusions as sentences: how the servers compare, and which variants are best."""
+        """The sweep's conclusions as sentences: what is slower or faster, and which variants are best."""
         counts = list(summarize_server_comparisons(self._server_changes))
-        # The table already shows tests without a winner.
-        is_in_table = bool(counts) and len(self._winners_per_workload) > 1
-        return [*counts, *(each.text for each in self._winners_per_workload if each.best or not is_in_table)]
+        decisions = self._winners_per_workload
+        if counts and len(decisions) > 1:  # the table already shows tests without a winner
+            decisions = [each for each in decisions if each.best]
+        if self._conclusions and len(self.variants) == 2:  # their verdict replaces "too close to call"
+            decisions = [each for each in decisions if not each.inconclusive_comparisons]
+        return [*(each.text for each in self._conclusions), *counts, *(each.text for each in decisions)]
+
+    @cached_property
+    def _conclusions(self) -> list[ComparisonConclusion]:
+        """The verdict on the only pair of servers, or else what is proven about the leaders of the rankings."""
+        if len(self._pairs) == 1:
+            return list(list_conclusions(self._pairs[0]))
+        return list_proven_conclusions(pair for each in self._winners_per_workload for pair in each.pairs)
+
+    @cached_property
+    def _conclusions_of_rows(self) -> list[ComparisonConclusion]:
+        """What is proven about each of several pairs of servers. The verdicts only count these."""
+        return list_proven_conclusions(self._pairs) if len(self._pairs) > 1 else []
 
     @cached_property
     def notes(self) -> list[str]:
         """Caveats and advice for reading the result, such as the smallest change that the runs could detect."""
-        notes = [SINGLE_LOAD_NOTE for each in self._server_changes if each.may_come_from_load]
+        notes = [SINGLE_LOAD_NOTE for each in list_changes_in_table(self._server_changes) if each.may_come_from_load]
+        conclusions = [*self._conclusions, *self._conclusions_of_rows]
+        notes += [SINGLE_LOAD_NOTE for each in conclusions if each.summary.endswith(LOAD_MARK)]
         notes = list(dict.fromkeys(notes + [note for each in self._winners_per_workload for note in each.notes]))
         workloads = group_by_workload_and_size([row for row in self.rows if row.figures])
         if len(workloads) == 1 and not find_equivalent_variants(self.rows):
@@ -246,7 +267,7 @@ class SweepResult:
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
         if batches := describe_batches(point.work.batch_size for point in self.points):
             notes.append(batches)
-        if any(one.is_service and any(run.target for run in new.points) for _, new, one in self._pairs):
+        if any(each.is_from_sending for each in self._server_changes):
             notes.append("where a run missed its target rate, the servers' latencies are compared from sending")
         return notes
 
@@ -291,6 +312,7 @@ class SweepResult:
         if changes := self._server_changes:
             table = format_text_table(server_comparison_table(changes), numeric_columns=(1, 2, 3))
             parts.append([*wrap_text(server_comparison_title(changes)), *table])
+            parts.append([line for each in self._conclusions_of_rows for line in wrap_text(each.text)])
         compared = {side.name for pair in self._pairs for side in (pair.old, pair.new)}
         if others := [row for row in self.rows if row.name not in compared]:
             tables = [[[*cells[:-1], printable(cells[-1], 30)] for cells in narrow_variant_table(others)]]
@@ -341,7 +363,8 @@ class SweepResult:
             return append_columns(records, [{}] * len(records))
         has_choice = len(self.variants[0].values) > 1 and any("baseline" in record for record in records)
         sides: Record = {"side_setting": self._side_setting} if has_choice else {}
-        return append_columns(records, [sides | range_columns(variant) for variant in self.variants])
+        records = append_columns(records, [sides | range_columns(variant) for variant in self.variants])
+        return append_columns(records, [operation_columns(each, self._server_changes) for each in self.variants])
 
     def _build_rows_for_export(self, *, runs: bool) -> list[Record]:
         return build_records(self.variants, self._server_changes, runs=runs)

@@ -46,12 +46,13 @@ from ycsbpy.report.sweep.variants import (
 )
 from ycsbpy.report.sweep.winner import ranking_metric
 from ycsbpy.report.sweep_result import with_names_for_people
-from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ycsbpy.report.export.comparison_formats import ComparisonConclusion
     from ycsbpy.report.sweep_result import SweepResult
 
     _ChartPointsByLine = Mapping[str, Sequence["_SweepChartPoint"]]
@@ -59,6 +60,9 @@ if TYPE_CHECKING:
 
 _CONFIDENCE_INTERVALS_CAPTION = (
     "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
+)
+_JOINT_WEIGHTS_CAPTION = (
+    "A comparison weights the runs by the noise of both sides, so its means can differ from those of each variant."
 )
 _KINDS_OF_GATES = (ProblemKind.GOT_SLOWER, ProblemKind.INCONCLUSIVE)
 _MAX_OPEN_PARAGRAPHS = 6
@@ -85,14 +89,17 @@ def sweep_report(result: SweepResult) -> str:
     subject = _describe_sweep(result) or size
     kind = _choose_heading_class(result)
     headline, verdicts = subject, result.verdicts
+    conclusion = _find_conclusion_for_headline(result)
     if failed := sum(bool(point.failure) for point in result.points):
         headline = f"{failed} of {format_count(len(result.points), 'run')} failed"
     elif result.exit_code:
         headline = (
             "Unfinished sweep" if any(variant.missing for variant in result.variants) else _name_gate_result(result)
         )
-    elif len(verdicts) == 1 and len(verdicts[0]) <= _MAX_TITLE_CHARS:
-        headline, verdicts = verdicts[0], []
+    elif verdicts and len(verdicts[0]) <= _MAX_TITLE_CHARS and (len(verdicts) == 1 or conclusion):
+        headline, *verdicts = verdicts
+    elif conclusion and len(conclusion.summary) <= _MAX_TITLE_CHARS:  # the metrics follow in small print
+        headline = conclusion.summary
     elif len(verdicts) == 1:  # the whole verdict follows in small print
         decisions = result._winners_per_workload  # noqa: SLF001  not part of the public API
         summaries = (decision.summary for decision in decisions if decision.text in verdicts)
@@ -108,6 +115,11 @@ def sweep_report(result: SweepResult) -> str:
     return render_standalone_page(format_browser_tab_title(subject, headline, kind), "\n".join(filter(None, parts)))
 
 
+def _find_conclusion_for_headline(result: SweepResult) -> ComparisonConclusion | None:
+    """Return the worst conclusion of a sweep with two variants. With more, no single one stands for the sweep."""
+    return next(iter(result._conclusions), None) if len(result.variants) == 2 else None  # noqa: SLF001  ours
+
+
 def _render_results(result: SweepResult, verdicts: Sequence[str]) -> list[str]:
     """Render the problems, verdicts, tables and charts. With varied clients or rates, only failures and gates precede
     the figure of latency against throughput."""
@@ -116,20 +128,17 @@ def _render_results(result: SweepResult, verdicts: Sequence[str]) -> list[str]:
         *(f"<p>{escape(text)}</p>" for text in (*verdicts, *result._describe_choice_of_sides())),  # noqa: SLF001  ours
         *(f'<p class="soft">Note: {escape(note)}.</p>' for note in result.notes),
     ]
-    comparison = ""
-    if changes := result._server_changes:  # noqa: SLF001  ours
-        table = _render_text_table(server_comparison_table(changes), "comparison")
-        comparison = f"<h2>{escape(server_comparison_title(changes))}</h2>\n{table}"
+    comparison = _render_server_comparison(result)
     if not (find_load_setting(variants) and any(variant.figures for variant in variants)):
         first, *charts = _render_metric_vs_setting_charts(variants) or [""]
-        return [_render_lines(lines), *sentences, comparison, first, _render_variant_table(variants), *charts]
+        return [_render_lines(lines), *sentences, comparison, first, _render_variant_table(result), *charts]
     p99 = render_latency_figure(build_latency_figure(variants, "p99"))
     p50 = render_latency_figure(build_latency_figure(variants, "p50")._replace(caption="It reads like that of p99."))
     warnings = [("warn", str(one)) for one in result.problems if not (one.exit_code or one.kind in _KINDS_OF_GATES)]
     above = [line for line in lines if line not in warnings]
     if warnings:
         above.append(("warn", f"Read the {format_count(len(warnings), 'warning')} below the figure."))
-    tables = [_render_variant_table(variants), comparison]
+    tables = [_render_variant_table(result), comparison]
     return [_render_lines(above), p99, _render_lines(warnings), *sentences, *tables, p50]
 
 
@@ -137,8 +146,23 @@ def _render_lines(lines: Sequence[tuple[str, str]]) -> str:
     return render_verdict_list(lines) if lines else ""
 
 
-def _render_variant_table(variants: Sequence[SweepVariant]) -> str:
+def _render_server_comparison(result: SweepResult) -> str:
+    if not (changes := result._server_changes):  # noqa: SLF001  ours
+        return ""
+    parts = [
+        f"<h2>{escape(server_comparison_title(changes))}</h2>",
+        f'<p class="soft">{_JOINT_WEIGHTS_CAPTION}</p>' if any(len(one.points) > 1 for one in result.variants) else "",
+        _render_text_table(server_comparison_table(changes), "comparison"),
+        *(f"<p>{escape(each.text)}</p>" for each in result._conclusions_of_rows),  # noqa: SLF001  ours
+    ]
+    return "\n".join(filter(None, parts))
+
+
+def _render_variant_table(result: SweepResult) -> str:
+    variants = result.variants
     metrics = measured_metrics(variants, (*THROUGHPUT_TITLES, "mean", "p50", "p95", "p99"))
+    if "p95" in metrics and result.comparisons:  # the table of servers has it, with other weights or from sending
+        metrics.remove("p95")
     head, *rows = ([escape(cell) for cell in row] for row in variant_table(variants, metrics))
     count = count_setting_columns(variants)
     optional = [count, *range(count + 3, len(head) - 2)]  # a phone shows the throughput, the p99 and the limit
@@ -164,7 +188,9 @@ def _name_gate_result(result: SweepResult) -> str:
 def _choose_heading_class(result: SweepResult) -> str:
     if result.exit_code:
         return "bad"
-    return "warn" if has_problem(result.problems, ProblemKind.INCONCLUSIVE) else "good"
+    conclusion = _find_conclusion_for_headline(result)
+    is_slower = conclusion is not None and conclusion.verdict is PerformanceVerdict.SLOWER
+    return "warn" if is_slower or has_problem(result.problems, ProblemKind.INCONCLUSIVE) else "good"
 
 
 def list_problems_and_gates(result: SweepResult) -> list[tuple[str, str]]:

@@ -48,7 +48,7 @@ def append_columns(records: Sequence[Record], added: Sequence[Record]) -> list[R
 def build_records(variants: Sequence[SweepVariant], changes: Sequence[ServerComparison], *, runs: bool) -> list[Record]:
     """Return a record for each variant, or for each run."""
     rows = split_into_runs(variants) if runs else variants
-    changes = [] if runs else [each for each in changes if each.metric != "tpmc"]
+    changes = [] if runs else [each for each in changes if each.metric != "tpmc" and not each.operation]
     reasons = find_equivalent_variants(variants) | {
         each.new_server_results.name: "the change may come from the load; use --reload always"
         for each in changes
@@ -74,6 +74,11 @@ def range_columns(variant: SweepVariant) -> Record:
         if values := [math.exp(run.value) for run in variant.estimates(name)]:
             record |= _value_columns(name, {"_min": min(values), "_max": max(values)})
     return record
+
+
+def operation_columns(variant: SweepVariant, changes: Sequence[ServerComparison]) -> Record:
+    """Return how each operation differs from the first server's, as in ``READ.p99_change`` and ``READ.p99_verdict``."""
+    return _change_columns([each for each in changes if each.operation and each.new_server_results is variant])
 
 
 def _parse_number(text: str) -> float:

@@ -20,7 +20,8 @@ from ycsbpy.report.sweep.comparability import (
     pair_with_baseline_server,
     throughput_metric_name,
 )
-from ycsbpy.report.sweep.variants import SweepVariant, named_runs, variant_name
+from ycsbpy.report.sweep.variant_pairs import VariantPair
+from ycsbpy.report.sweep.variants import LOAD_SETTINGS, SweepVariant, named_runs, variant_name
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, MetricChange, PerformanceVerdict
 from ycsbpy.wording import format_truncated_list
 
@@ -53,6 +54,10 @@ class WinnerDecision(NamedTuple):
     notes: tuple[str, ...] = ()
     inconclusive_comparisons: Sequence[MetricChange] = ()
     """The differences between the fastest configuration and the others. Set only if its lead is not significant."""
+    leaders: Sequence[SweepVariant] = ()
+    """The variants that are tied, or the winner and the next one. Empty if the variants cannot be ranked."""
+    pairs: Sequence[VariantPair] = ()
+    """The leaders, compared in every metric, unless the table of servers does that."""
 
     @property
     def text(self) -> str:
@@ -87,8 +92,25 @@ def pick_winners(variants: Sequence[SweepVariant], gate: Gate, estimator: Indepe
             decision = _pick_fastest_variant(sound, workload_settings, metric, judge)
         else:
             decision = _judge_only_sound_variant(sound[0], candidates, workload_settings, metric)
+        if not pair_with_baseline_server(candidates):
+            shares = max(shares, (len(candidates) - 1) * len(contests))
+            pairs = _compare_leaders(decision, sound, replace(estimator, comparisons=shares))
+            decision = decision._replace(pairs=pairs)
         left_out = (f"{name} is left out of the ranking: {reason}" for name, reason in reasons.items())
         yield decision._replace(notes=(*left_out, *decision.notes))
+
+
+def _compare_leaders(
+    decision: WinnerDecision, candidates: Sequence[SweepVariant], estimator: IndependentRuns
+) -> list[VariantPair]:
+    """Compare each leader with the first of them, because the ranking's one metric can hide a slower operation.
+
+    Other clients or another rate are expected to give other latencies, so such variants are compared only in a tie.
+    """
+    old, *others = (each for each in candidates if each in (decision.leaders or candidates))
+    if not decision.inconclusive_comparisons:
+        others = [each for each in others if all(each.values.get(one) == old.values.get(one) for one in LOAD_SETTINGS)]
+    return [VariantPair(old, new, compare(named_runs(old), named_runs(new), estimator=estimator)) for new in others]
 
 
 def _explain_excess_failures(candidates: Sequence[SweepVariant]) -> dict[str, str]:
@@ -165,7 +187,8 @@ def _pick_fastest_variant(
     undecided = [each for each, one in zip(others, changes, strict=True) if one.speed is not PerformanceVerdict.FASTER]
     if close := [each for each in undecided if each not in behind]:
         names = format_truncated_list(map(name, [first, *close]))
-        return WinnerDecision(None, f"Best {subject}: too close to call", names, inconclusive_comparisons=changes)
+        summary = f"Best {subject}: too close to call"
+        return WinnerDecision(None, summary, names, inconclusive_comparisons=changes, leaders=[first, *close])
     lead = f"{format_percent_change(changes[0].change)} against {name(others[0])}"
     if (first, others[0]) in pair_with_baseline_server(candidates):  # in the direction of the table of servers
         lead = f"{name(others[0])}: {format_percent_change(changes[0].old / changes[0].new - 1)}"
@@ -174,7 +197,7 @@ def _pick_fastest_variant(
     notes = tuple(_suggest_wider_sweep_ranges(first, candidates))
     if may_come_from_load(others[0], first, changes[0]):
         lead, notes = f"{lead}*", (SINGLE_LOAD_NOTE, *notes)
-    return WinnerDecision(first, f"Best {subject}: {best}", lead, notes)
+    return WinnerDecision(first, f"Best {subject}: {best}", lead, notes, leaders=[first, others[0]])
 
 
 def _has_missed_target(variant: SweepVariant) -> bool:
