@@ -52,8 +52,9 @@ from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_fil
 from ycsbpy.jobs.program_control import Progress, with_progress_callback, with_stop_signal
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.measure.script_errors import ScriptError, describe_script_errors
+from ycsbpy.measure.script_errors import ScriptError, describe_script_errors, select_user_script_errors
 from ycsbpy.measure.summary import Summary, problems_with_those_of_job
+from ycsbpy.ops import is_error_from_python_exception
 from ycsbpy.report.document import Document, deduplicated_warnings, write_document
 from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
@@ -562,9 +563,14 @@ def _finalize_report(job: Job, document: Document) -> Document:
 
 
 def _load_summary(job: Job, document: Document) -> Summary:
-    """Return the summary of a load, or raise the bugs that have failed it, because resuming would only repeat them."""
+    """Return the summary of a load, or raise the bugs that have failed it, because resuming would only repeat them.
+
+    Those are the scenario's exceptions, and statements that always fail. A single rejected one may be due to the data.
+    """
     summary = _last_phase_summary(document)
-    if document.exit_code and (script_errors := describe_script_errors(summary, summary.by_kind)):
+    raising = [one.kind for one in summary.errors if one.is_mistake and is_error_from_python_exception(one.error)]
+    script_errors = select_user_script_errors(document.headlines) or describe_script_errors(summary, raising)
+    if document.exit_code and script_errors:
         raise ScriptError(script_errors, job.config.files)
     return summary
 

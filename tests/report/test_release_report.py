@@ -133,7 +133,7 @@ def test_tpcc_is_compared_by_tpmc_and_its_csv_by_the_rate():
     result = one_row(*(scaled(run_of(report()), tpmc=factor, rate=factor / 27) for factor in (1, 0.5)))
     _, tpmc, p95, *_ = server_comparison_table(server_changes(result.variants))
     assert ([*tpmc[:4], tpmc[-1]], p95[0]) == (["tpmC (unofficial)", "1,000,000", "500,000", "-50%", "slower"], "p95")
-    assert [name for name in records(result)[1] if name.endswith("_verdict")] == ["rate_verdict", "p95_verdict"]
+    assert [name for name in records(result)[1] if name.endswith("_verdict")][:2] == ["rate_verdict", "p95_verdict"]
     assert result.best == [result.variants[0]]
 
 

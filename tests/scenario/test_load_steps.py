@@ -1,6 +1,7 @@
 """Several load steps and ``after_load``: their declaration, their order, and how their records are counted."""
 
 import asyncio
+from contextlib import nullcontext
 
 import pytest
 from click.testing import CliRunner
@@ -82,12 +83,14 @@ def test_a_run_on_a_new_database_loads_all_steps_first():
 @pytest.mark.parametrize(
     ("fails_at", "last"), [(("shelf", 1), "shelf"), (("clerk", 1), "clerk"), ("after_load", "clerk")]
 )
-def test_nothing_follows_a_failure_even_if_errors_are_allowed(fails_at, last):
-    seen = []
-    summary = ycsbpy.load(shop(seen, fails_at=fails_at), database="memory", threadcount=8, allowerrors="100%")
+def test_nothing_follows_a_failure_even_if_errors_are_allowed(tmp_path, fails_at, last):
+    seen, report = [], tmp_path / "load.json"
+    with nullcontext() if fails_at == "after_load" else pytest.raises(RunError):
+        ycsbpy.load(shop(seen, fails_at=fails_at), database="memory", threadcount=8, allowerrors="100%", save=report)
+    document = ycsbpy.read_document(report)
     assert seen[-1][0] == last
-    assert [problem.kind for problem in summary.problems if problem.exit_code] == ["load_incomplete"]
-    assert summary.accounting.adds_up
+    assert [problem.kind for problem in document.headlines if problem.exit_code] == ["load_incomplete"]
+    assert document.phases[-1].accounting.adds_up
 
 
 def test_a_time_limit_ends_the_clients_that_wait_for_a_step():

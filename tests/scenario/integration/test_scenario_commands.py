@@ -149,7 +149,8 @@ def test_a_load_resumes_at_the_record_that_failed(cluster):
         assert len(seen) != 4
         await db.put(b"%d" % draw.number, b"v")
 
-    ycsbpy.load(scenario, recordcount=5, properties=where)
+    with pytest.raises(ycsbpy.errors.RunError):
+        ycsbpy.load(scenario, recordcount=5, properties=where)
     ycsbpy.load(scenario, resume=True, properties=where)
     assert seen == [0, 1, 2, 3, 4, 3, 4]
 

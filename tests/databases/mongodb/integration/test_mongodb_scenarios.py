@@ -11,7 +11,7 @@ from serverkit import invoke
 from servers import MongoDB
 
 import ycsbpy
-from ycsbpy.errors import NotSupportedError, UsageError
+from ycsbpy.errors import NotSupportedError, RunError, UsageError
 
 pymongo = pytest.importorskip("pymongo")
 
@@ -157,7 +157,9 @@ def resume(server, scenario):
 
 @pytest.mark.parametrize("transaction", [False, True])
 def test_a_continued_load_meets_its_own_documents(server, database, table, transaction):
-    assert load(server, items(table, {3}, transaction=transaction)).accounting.ok == 8
+    with pytest.raises(RunError):
+        load(server, items(table, {3}, transaction=transaction))
+    assert len([number for number in ids_in(database[table]) if number >= 100]) == 8
     assert resume(server, items(table, (), transaction=transaction)).accounting.ok == 6
     assert ids_in(database[table]) == [*range(9), *range(100, 109)]
     with pytest.raises(UsageError, match="an earlier load has filled the collection"):
@@ -189,7 +191,8 @@ def test_the_inserts_of_a_block_are_merged_and_a_mistake_names_its_line(server, 
 
 
 def test_a_continued_load_writes_no_document_without_an_id(server, database, table):
-    load(server, items(table, {3}, document=lambda number: {"n": number}))
+    with pytest.raises(RunError):
+        load(server, items(table, {3}, document=lambda number: {"n": number}))
     with pytest.raises(UsageError, match="dropdata=true"):
         resume(server, items(table, (), document=lambda number: {"n": number}))
     assert database[table].count_documents({}) == 17
