@@ -29,7 +29,6 @@ from ycsbpy.report.sweep.comparability import (
     has_one_load_each,
     side_setting_of,
 )
-from ycsbpy.report.sweep.conclusions import LOAD_MARK, list_conclusions, list_proven_conclusions
 from ycsbpy.report.sweep.curves import build_latency_figure, describe_means
 from ycsbpy.report.sweep.curves_plot import plot_latency_figure
 from ycsbpy.report.sweep.problems import list_caveats_of_sweep, list_problems_of_runs
@@ -63,6 +62,7 @@ from ycsbpy.report.sweep.winner import (
     pick_winners,
     ranking_metric,
 )
+from ycsbpy.report.sweep_conclusions import LOAD_MARK, list_conclusions, list_proven_conclusions
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 from ycsbpy.wording import format_count
 

@@ -15,7 +15,6 @@ from ycsbpy.comparison.rows import (
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.sweep.comparability import find_equivalent_variants, may_come_from_load, throughput_metric_name
-from ycsbpy.report.sweep.conclusions import PROVEN_VERDICTS
 from ycsbpy.report.sweep.variants import format_metric, variant_name
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
 from ycsbpy.wording import format_count, format_truncated_list
@@ -27,6 +26,8 @@ if TYPE_CHECKING:
     from ycsbpy.report.sweep.variant_pairs import VariantPair
     from ycsbpy.report.sweep.variants import SweepVariant
     from ycsbpy.statistics.comparison import MetricChange
+
+PROVEN_VERDICTS = (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER)
 
 
 class ServerComparison(NamedTuple):

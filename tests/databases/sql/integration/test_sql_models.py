@@ -18,6 +18,7 @@ from shared_servers import on
 
 from ycsbpy import Scenario
 from ycsbpy.cli.app import app
+from ycsbpy.errors import RunError
 
 MANUAL = Path(__file__).parents[4] / "docs/guide/scenarios.md"
 DAMAGE = {
@@ -211,9 +212,10 @@ def test_a_load_that_inserts_zero_into_an_auto_increment_key_says_what_works(ser
     async def add(db, draw, first):
         await db.sql(f"INSERT INTO {table} VALUES ($1)", draw.number + first)
 
-    for batch_size in (5, 1):  # all batches fail, or only one
-        summary = load(server, scenario, dropdata=True, **{"batch.size": batch_size})
-        assert "draw.number + 1" in summary.problems[0].text
+    with pytest.raises(RunError, match=r"draw.number \+ 1"):  # all batches fail
+        load(server, scenario, dropdata=True, **{"batch.size": 5})
+    summary = load(server, scenario, dropdata=True, **{"batch.size": 1})  # only one fails
+    assert "draw.number + 1" in summary.problems[0].text
     assert load(server, scenario, first=1, dropdata=True).records == 5
 
 

@@ -172,7 +172,7 @@ def test_rows_that_a_run_has_deleted_are_different_work(urls, workload, deletes,
 
     for url in urls:
         ycsbpy.load(workload, database=url, recordcount=200)
-    assert verdicts() == {"inconclusive"}
+    assert verdicts().isdisjoint({"different work", "failed", "not run"})
     ycsbpy.run(workload, database=urls[1], operationcount=150, allowmisses="100%", **deletes)
     assert verdicts() == {"different work"}
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.report.export.comparison_formats import comparison_conclusions
 from ycsbpy.report.sweep.comparability import find_equivalent_variants, may_come_from_load
+from ycsbpy.report.sweep.server_comparison import PROVEN_VERDICTS
 from ycsbpy.report.sweep.variants import variant_name
-from ycsbpy.statistics.comparison import PerformanceVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from ycsbpy.report.export.comparison_formats import ComparisonConclusion
     from ycsbpy.report.sweep.variant_pairs import VariantPair
 
-PROVEN_VERDICTS = (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER)
 LOAD_MARK = "*"
 
 
