@@ -52,7 +52,9 @@ from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_report_fil
 from ycsbpy.jobs.program_control import Progress, with_progress_callback, with_stop_signal
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.script_errors import ScriptError, describe_script_errors, select_user_script_errors
 from ycsbpy.measure.summary import Summary, problems_with_those_of_job
+from ycsbpy.ops import is_error_from_python_exception
 from ycsbpy.report.document import Document, deduplicated_warnings, write_document
 from ycsbpy.report.storage.file_messages import wrong_extension_warning
 from ycsbpy.runner.stop import StopSignal
@@ -109,7 +111,8 @@ def load(
       has no operations.
     - ``go_ycsb``: the folder of a checkout of go-ycsb or of a fork. ``database`` may then name any of its bindings.
 
-    Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load cannot start.
+    Raises ``UsageError``, ``DriverError`` or ``ClusterError`` if the load cannot start. Raises ``RunError``, with the
+    file and the line, if the load fails because of a bug in a scenario.
 
     On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the load instead of your program. The summary then has the
     results so far, and its ``stopped_by`` is ``interrupt``.
@@ -119,7 +122,8 @@ def load(
     )
     try:
         with call.using_workload():
-            return _last_phase_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
+            job = call.build_resume_job() if resume else call.build_job("load")
+            return _load_summary(job, call.run(job))
     except LoadAlreadyComplete:
         return _empty_load_summary()
 
@@ -202,7 +206,7 @@ async def load_async(
     try:
         with call.using_workload():
             job = await asyncio.to_thread(call.build_resume_job) if resume else call.build_job("load")
-            return _last_phase_summary(await call.run_async(job))
+            return _load_summary(job, await call.run_async(job))
     except LoadAlreadyComplete:
         return _empty_load_summary()
 
@@ -556,6 +560,19 @@ def _finalize_report(job: Job, document: Document) -> Document:
     if warning := wrong_extension_warning(job.json_file, "JSON"):
         document = with_later_warnings(document, f"save={warning}")
     return finalize_report(job, replace(document, environment=own))[0]
+
+
+def _load_summary(job: Job, document: Document) -> Summary:
+    """Return the summary of a load, or raise the bugs that have failed it, because resuming would only repeat them.
+
+    Those are the scenario's exceptions, and statements that always fail. A single rejected one may be due to the data.
+    """
+    summary = _last_phase_summary(document)
+    raising = [one.kind for one in summary.errors if one.is_mistake and is_error_from_python_exception(one.error)]
+    script_errors = select_user_script_errors(document.headlines) or describe_script_errors(summary, raising)
+    if document.exit_code and script_errors:
+        raise ScriptError(script_errors, job.config.files)
+    return summary
 
 
 def _last_phase_summary(document: Document) -> Summary:
