@@ -203,6 +203,24 @@ def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> Non
     assert [problem.title for problem in found.problems] == ["This client is the limit"]
 
 
+@pytest.mark.parametrize(("slo", "has_rate"), [("p99 < 100ms", True), ("p99 < 1ms", False)])
+def test_a_client_that_lacks_a_core_gives_only_a_lower_bound(slo: str, *, has_rate: bool) -> None:
+    clock = VirtualClock()
+
+    async def run(order):
+        return replace(await run_in_process(order), client_load=ClientLoad(1, 0.05, 0.9))
+
+    found = RateSearch([Objective.parse(slo)], 60, lambda _: None)
+    plan, driver = PhasePlan(Phase.RUN, None), Scripted(one_at_a_time(clock, lambda: HIGHEST))
+    clock.run(found(run, RunPhaseArguments(plan, Numbered(), driver, clock)))
+    assert [(one.kind, one.exit_code) for one in found.problems] == [("this_client_is_the_limit", not has_rate)]
+    if has_rate:
+        assert (found.capacity.limit, found.capacity.high) == (CapacityLimitReason.CLIENT, None)
+        assert HIGHEST / 2 <= found.capacity.rate <= 1.05 * HIGHEST
+    else:
+        assert found.capacity is None
+
+
 def test_an_objective_for_operations_that_do_not_occur() -> None:
     with pytest.raises(UsageError, match="because no SCAN succeeded"):
         search("SCAN.p99 < 5ms")

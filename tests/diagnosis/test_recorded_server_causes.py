@@ -5,7 +5,9 @@ from dataclasses import replace
 import pytest
 from planted_causes import PLANTED, recorded
 
+from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
+from ycsbpy.measure.count_types import ClientLoad
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call, get_server_counters
 
 OF_THE_CLIENT = {"few_clients", "client_cpu", "other_programs"}
@@ -63,6 +65,30 @@ def test_own_code_is_blamed_for_locks_only_if_it_runs_in_the_transaction(share_i
     findings = diagnose_from_recorded_metrics(replace(summary, calls={"reserve": reserve}), summary.diagnosis).findings
     [locks] = [finding for finding in findings if finding.rule == "conflicts"]
     assert ("own code" in locks.evidence) == is_blamed
+
+
+@pytest.mark.parametrize(
+    ("is_local", "waiting", "titles"),
+    [(False, 0, ["Slow network"]), (True, 0, ["Slow round trips"]), (True, 0.9, ["Client lacks a core"])],
+)
+def test_a_server_on_this_machine_is_not_called_far(is_local, waiting, titles):
+    summary = replace(recorded("far_server-redis"), client_load=ClientLoad(1, 0.05, waiting), client_bottleneck=None)
+    counters = get_server_counters(summary.diagnosis)
+    growth = {name: value for name, value in counters.growth.items() if is_local or not name.startswith("machine_")}
+    stored = replace(summary.diagnosis, _counters=replace(counters, growth=growth))
+    findings = diagnose_from_recorded_metrics(summary, stored).findings[:1]
+    assert [finding.title for finding in findings] == titles
+    assert ("nearer" in findings[0].advice) != is_local
+
+
+def test_the_round_trips_of_a_batch_are_not_computed_from_its_time():
+    summary = recorded("load_larger_than_the_cache-mariadb-small-cache")
+    round_trip_ns = SLOW_ROUND_TRIP_NS
+    assert summary.series["TOTAL"].service.min_ns > 2 * round_trip_ns
+    counters = replace(get_server_counters(summary.diagnosis), round_trip_s=round_trip_ns / 1e9)
+    diagnosis = diagnose_from_recorded_metrics(summary, replace(summary.diagnosis, _counters=counters))
+    assert 0 < diagnosis.breakdowns[0].of("network") <= round_trip_ns
+    assert not any("round trips of" in finding.evidence for finding in diagnosis.findings)
 
 
 def test_spreading_the_writes_is_advised_only_if_our_clients_hold_the_locks():

@@ -23,8 +23,7 @@ from ycsbpy.fleet.merge import validate_and_merge_reports
 from ycsbpy.fleet.merge_concurrent import merge_concurrent_reports
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.client_cpu import is_client_bound
-from ycsbpy.measure.count_types import Accounting, Series
+from ycsbpy.measure.count_types import Accounting, ClientLoad, Series
 from ycsbpy.measure.impacts import Impact
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.server_info import RegionCounts
@@ -192,10 +191,10 @@ def test_a_shard_that_ended_early_is_a_problem_of_the_whole(reason: str, code: i
 @pytest.mark.parametrize(("busy", "is_limit"), [(0.4, False), (0.95, True)])
 def test_the_busiest_load_generator_decides_whether_cpu_time_was_the_limit(busy: float, *, is_limit: bool) -> None:
     parts = {
-        name: changed(document, elapsed_ns=SECOND, cpu_ns=round((busy if name == "1.json" else 0.4) * SECOND))
+        name: changed(document, elapsed_ns=SECOND, client_load=ClientLoad(1, busy if name == "1.json" else 0.4, 0))
         for name, document in documents().items()
     }
-    assert is_client_bound(validate_and_merge_reports(parts).phases[0]) == is_limit
+    assert validate_and_merge_reports(parts).phases[0].client_bottleneck == "cpu" * is_limit
 
 
 def test_objectives_are_those_of_the_whole() -> None:

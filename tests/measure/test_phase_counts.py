@@ -99,6 +99,7 @@ def test_a_summary_has_only_the_counts_and_what_is_found_in_them():
     """So a new figure cannot be left out when summaries are merged."""
     beside = {field.name for field in fields(Summary)} - {field.name for field in fields(PhaseCounts)}
     assert beside == {
+        "client_bottleneck",
         "_facts",
         "_job_problems",
         "_report",

@@ -38,9 +38,7 @@ def test_attempts_are_added_by_name(one: Attempts, other: Attempts) -> None:
 def test_the_busiest_thread_decides() -> None:
     load = ClientLoad.of([(100, 20, 10), (200, 120, 70), (0, 0, 0)])
     assert load == ClientLoad(2, 0.6, 0.35)
-    assert load.is_limit
     idle = ClientLoad(3, 0.8, 0.0999)
-    assert not idle.is_limit
     assert idle.merged(load) == load.merged(idle) == ClientLoad(5, 0.6, 0.35)
     assert ClientLoad.of([(0, 0, 0)]) is None
 

@@ -160,7 +160,13 @@ def test_details_tell_how_operations_ended() -> None:
         ("Errors", "1 x UPDATE with an unknown outcome: reset"),
         ("Wrong data", "1 read returned wrong data; the first: user1: field field0 is b'x', should be b'y'"),
         ("Latency", "from sending an operation to its response"),
-        ("Requests", "14 including any retries; failed: 2 x not_leader, 1 x epoch_not_match, 1 x server_is_busy"),
+        (
+            "Requests",
+            (
+                "14 sent, with retries; failed attempts, sent or not: "
+                "2 x not_leader, 1 x epoch_not_match, 1 x server_is_busy"
+            ),
+        ),
         (
             "Client",
             (

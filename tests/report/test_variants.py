@@ -80,7 +80,7 @@ def test_the_frame_has_numbers() -> None:
 
 @pytest.mark.parametrize(
     ("seconds", "is_short", "limit"),
-    [(3, False, "This client"), (0.002, False, "too short to tell"), (3, True, "too short to tell")],
+    [(3, False, "This client"), (0.002, True, "too short to tell"), (0.002, False, "too short to tell")],
 )
 def test_a_busy_client_is_no_limit_of_a_short_run(seconds, is_short, limit) -> None:
     busy = ClientLoad(1, 0.6, 0.4)

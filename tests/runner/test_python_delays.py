@@ -14,7 +14,9 @@ from ycsbpy.runner.python_delays import detect_thread_saturation
     ("cpu", "waiting", "answers_waited", "is_problem"),
     [
         pytest.param(0.9, 0.0, 0.0, True, id="no time left"),
-        pytest.param(0.5, 0.0, 0.3, True, id="answers come in bursts"),
+        pytest.param(0.6, 0.0, 0.55, True, id="answers mostly wait in bursts"),
+        pytest.param(0.41, 0.0, 0.3, False, id="bursts of a busy cluster"),
+        pytest.param(0.41, 0.25, 0.6, False, id="bursts of a busy cluster on the same machine"),
         pytest.param(0.8, 0.0, 0.02, False, id="the cluster takes far longer"),
         pytest.param(0.1, 0.0, 0.3, False, id="waking up for a very fast cluster"),
         pytest.param(0.15, 0.7, 0.6, False, id="other programs have the CPUs"),

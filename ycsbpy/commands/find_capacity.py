@@ -27,7 +27,12 @@ from ycsbpy.jobs.build import build_job_for_run_command
 from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS, CapacityLimitReason, CapacityPoint, CapacitySearchResult
-from ycsbpy.measure.client_cpu import advice_for_cpu_bound_client, is_client_bound
+from ycsbpy.measure.client_cpu import (
+    BUSY_MACHINE_ADVICE,
+    ClientBottleneck,
+    advice_for_cpu_bound_client,
+    with_client_verdict,
+)
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.facts import facts_of, with_facts
 from ycsbpy.measure.histogram import percentiles
@@ -74,6 +79,8 @@ grows with load, and spare clients are cheap.
 """
 _MAX_CLIENTS, _MAX_THREADS = 4096, 256
 _SATURATED_CLIENT_BUSY_FRACTION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
+_FIXED_CLIENT_LIMITS = (ClientBottleneck.CPU, ClientBottleneck.PYTHON)
+"""These end a search at once. A client that only lacked a core may still meet the SLOs at a lower rate."""
 _SAME_RATE_TOLERANCE_FACTOR = 1.005
 _WIDE_CONFIDENCE_INTERVAL_RATIO = 1.12
 """A capacity estimate gets a warning if its upper confidence bound exceeds the lower one by more than this factor."""
@@ -497,24 +504,26 @@ class RateSearch:
         fractions = [slo.allowed_violation_fraction or 0.0 for slo in self._slos]
         first_rate = float(f"{summary.throughput / 10:.2g}")
         search = CapacitySearch(fractions, first_rate, seconds=self._seconds, max_rate=self._max_rate or math.inf)
-        limit, client_rate = CapacityLimitReason.CLUSTER, 0.0
+        limit = CapacityLimitReason.CLUSTER
         while limit is CapacityLimitReason.CLUSTER and (step := search.next_step()) is not None:
             counter = _SloViolationCounter(step, search, self._slos)
-            summary = await steps.run(step, counter)
+            trial = await steps.run(step, counter)
+            summary = self._judge(trial)
             if stop.reason not in ("", BINDING_FAILED):
                 limit = CapacityLimitReason.INTERRUPT
-            elif stop.reason or has_failed(summary):
-                return summary
+            elif stop.reason or has_failed(trial):
+                return trial
             elif not self._meets_slos(counter.measurements) and (
-                is_client_bound(summary) or steps.is_limited_by_client_count(summary)
+                summary.client_bottleneck in _FIXED_CLIENT_LIMITS or steps.is_limited_by_client_count(summary)
             ):
-                limit, client_rate = CapacityLimitReason.CLIENT, summary.throughput
+                limit = CapacityLimitReason.CLIENT
             else:
                 self._completed_steps.append((counter.measurements, summary))
                 self._notify(self._format_trial_line(counter.measurements))
         if limit is not CapacityLimitReason.CLUSTER:
             search.restart_current_step()  # discard the last step's counts, which did not measure the cluster
         if limit is CapacityLimitReason.CLIENT:  # also discard earlier steps that were too fast for the client
+            client_rate = summary.throughput
             search.discard_failed_steps_above(client_rate)
             self._completed_steps = [
                 done for done in self._completed_steps if done[0].rate <= client_rate or self._meets_slos(done[0])
@@ -522,28 +531,46 @@ class RateSearch:
         if not self._completed_steps:
             self.problems = (_no_capacity_estimate_problem(limit, summary),)
             return summary
-        estimate = search.result()
-        nearest, whole_step = min(
-            reversed(self._completed_steps), key=lambda done: abs(done[0].rate - estimate.max_rate_meeting_slos)
-        )
-        self.capacity = self._build_result(estimate, limit, client_rate, steps.clients, nearest)
-        self.problems = tuple(_search_result_problems(self.capacity, estimate, self._seconds / 60, summary))
-        limiting = (
-            summary
-            if limit is CapacityLimitReason.CLIENT
-            else self._nearest_failed_trial_above(estimate.max_rate_meeting_slos)
-        )
-        limiting = limiting and replace(limiting, objectives=tuple(slo.judge(limiting) for slo in self._slos))
+        return self._conclude(search.result(), limit, summary, steps.clients, plan)
+
+    def _conclude(
+        self, estimate: SearchResult, limit: CapacityLimitReason, last: Summary, clients: int, plan: PhasePlan
+    ) -> Summary:
+        """Store the capacity and its problems, and return the trial to show. ``last`` has ended the search."""
+        limiting: Summary | None = last
+        if limit is not CapacityLimitReason.CLIENT:
+            limiting = self._find_limiting_trial(estimate.max_rate_meeting_slos)
+        if limit is CapacityLimitReason.CLUSTER and limiting is not None and limiting.client_bottleneck:
+            limit = CapacityLimitReason.CLIENT
+            met = (step.rate for step, _ in self._completed_steps if self._meets_slos(step))
+            if not (rate := min(estimate.rate_lower_bound, max(met, default=0))):
+                self.problems = (_no_capacity_estimate_problem(limit, limiting),)
+                return limiting
+            estimate = replace(estimate, max_rate_meeting_slos=rate, rate_lower_bound=rate, rate_upper_bound=math.inf)
+        nearest, whole_step = self._nearest_trial(estimate.max_rate_meeting_slos)
+        client_rate = limiting.throughput if limiting and limit is CapacityLimitReason.CLIENT else 0.0
+        self.capacity = self._build_result(estimate, limit, client_rate, clients, nearest)
+        self.problems = tuple(_search_result_problems(self.capacity, estimate, self._seconds / 60, limiting or last))
         return with_facts(self._summarize_rate_trial(nearest, whole_step, plan), limiting_step=limiting)
 
-    def _nearest_failed_trial_above(self, rate: float) -> Summary | None:
-        """Return the summary of the trial run that best shows which bottleneck limits the capacity, or None.
+    def _judge(self, trial: Summary) -> Summary:
+        """Return a trial with the verdicts on its SLOs and on its client."""
+        return with_client_verdict(replace(trial, objectives=tuple(slo.judge(trial) for slo in self._slos)))
 
-        ``rate`` is the estimated capacity. Of the trials at or above that rate that missed an SLO, the one with the
-        lowest rate is chosen.
+    def _nearest_trial(self, rate: float) -> tuple[_RateTrialMeasurements, Summary]:
+        return min(reversed(self._completed_steps), key=lambda done: abs(done[0].rate - rate))
+
+    def _find_limiting_trial(self, rate: float) -> Summary | None:
+        """Return the trial that best shows what limits the capacity ``rate``; ``None`` if no higher rate was missed.
+
+        That is the slowest one that missed an SLO, unless the client has already limited the trial at the capacity.
         """
         missed = [done for done in self._completed_steps if done[0].rate >= rate and not self._meets_slos(done[0])]
-        return min(missed, key=lambda done: done[0].rate)[1] if missed else None
+        if not missed:
+            return None
+        _, above = min(missed, key=lambda done: done[0].rate)
+        _, nearest = self._nearest_trial(rate)
+        return nearest if nearest.client_bottleneck and not above.client_bottleneck else above
 
     def _meets_slos(self, step: _RateTrialMeasurements) -> bool:
         return not step.missed_slos(self._slos)
@@ -666,17 +693,20 @@ def _client_bottleneck_problem(step: Summary) -> Problem:
     rate = format_rate(step.throughput)
     text = f"it can generate at most {rate} operations per second, and the cluster may be able to do more"
     advice = f"give it {advice_for_cpu_bound_client(step)}"
-    if not is_client_bound(step):
+    if step.client_bottleneck == ClientBottleneck.CORE:
+        text = f"it lacked a core at {rate} operations per second, so the latencies are not the database's"
+        advice = BUSY_MACHINE_ADVICE
+    elif not step.client_bottleneck:
         advice = f"all {step.clients:,} clients were busy and no slower than at low load: use more (--threads)"
     return make_problem(ProblemKind.THIS_CLIENT_IS_THE_LIMIT, f"{text}; {advice}")
 
 
 def _search_result_problems(
-    capacity: CapacitySearchResult, estimate: SearchResult, minutes: float, last: Summary
+    capacity: CapacitySearchResult, estimate: SearchResult, minutes: float, limiting: Summary
 ) -> Iterator[Problem]:
     """Yield warnings and errors about a capacity estimate, such as a wide confidence interval.
 
-    ``last`` is the summary of the last trial run.
+    ``limiting`` is the trial run that shows the bottleneck.
     """
     longer = f"--minutes {3 * minutes:g}"
     if capacity.limit is CapacityLimitReason.INTERRUPT:
@@ -691,7 +721,7 @@ def _search_result_problems(
             f"{text}: {lowest.late:.0%} of them are late or failed, and p99 is {p99}",
         )
     elif capacity.limit is CapacityLimitReason.CLIENT:
-        yield _client_bottleneck_problem(last)
+        yield _client_bottleneck_problem(limiting)
     elif capacity.limit is CapacityLimitReason.CLUSTER:
         if estimate.end_reason is SearchEndReason.FINAL_RATE_NOT_SUSTAINED:
             text = "the last target rate that was tested at length missed the SLOs"

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.client_cpu import advice_for_cpu_bound_client, is_client_bound, is_delayed_by_python
+from ycsbpy.measure.client_cpu import ClientBottleneck, client_bottleneck_of, describe_client_bottleneck
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, SINGLE_STATEMENT_BOTTLENECKS
 from ycsbpy.measure.facts import facts_of, has_observed
 from ycsbpy.measure.outages.stalls import find_stalls, stall_warning, total_stall_ns
@@ -76,7 +76,7 @@ def _explain_unsent_operations(summary: Summary) -> tuple[ProblemCause, str] | N
     for kind, reason in _MISSED_TARGET_REASON_BY_PROBLEM.items():
         if has_observed(summary, kind):
             return ProblemCause.LOAD_GENERATOR, reason
-    if (waits := _describe_key_waits(summary)) and not (is_client_bound(summary) or total_stall_ns(summary)):
+    if (waits := _describe_key_waits(summary)) and not (client_bottleneck_of(summary) or total_stall_ns(summary)):
         return ProblemCause.POPULAR_KEYS, waits
     return None
 
@@ -98,26 +98,22 @@ def popular_keys_warning(summary: Summary) -> Problem | None:
 
 def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
+    client = describe_client_bottleneck(summary)
     if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := stall_warning(summary)):
         what = _refer_to_outages(summary) or stall.text
-        return ProblemCause.NO_SERVER_RESPONSES, f"the cluster was the bottleneck: {what}"
-    has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (
-        *SINGLE_STATEMENT_BOTTLENECKS,
-        "conflicts",
-    )
-    if is_delayed_by_python(summary) and not has_measured_cause:
-        return ProblemCause.PYTHON_TOO_SLOW, "Python was the bottleneck"
-    latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
-    if is_client_bound(summary) and not has_measured_cause:
-        return (
-            ProblemCause.CLIENT_CPU,
-            f"this client's CPU was the bottleneck: give it {advice_for_cpu_bound_client(summary)}",
-        )
+        reason = f"{what}; also, {client}" if client else f"the cluster was the bottleneck: {what}"
+        return ProblemCause.NO_SERVER_RESPONSES, reason
+    if client:
+        if summary.findings and summary.findings[0].rule in (*SINGLE_STATEMENT_BOTTLENECKS, "conflicts"):
+            client += f'; see also "{summary.findings[0].title}" under "Why"'
+        is_python = client_bottleneck_of(summary) == ClientBottleneck.PYTHON
+        return ProblemCause.PYTHON_TOO_SLOW if is_python else ProblemCause.CLIENT_CPU, client
     if _has_sent_late_with_free_clients(summary, late_ns):
         why = "it began late, was paused, or lacked a free core"
         return ProblemCause.SENT_LATE, f"this client sent late, not because of the cluster: {why}"
     if evidence := describe_contention(summary):
         return ProblemCause.CONTENTION, f"contention: {evidence}, and more clients would compete more"
+    latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     return _diagnose_low_throughput(summary, latencies)
 
 
@@ -161,7 +157,8 @@ def _diagnose_low_throughput(summary: Summary, latencies: Sequence[LatencyCounts
         return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
     mean = format_latency(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
     rules = {finding.rule for finding in summary.findings}
-    if rules - {"other_programs"} or has_stall_or_slowdown(summary):
+    # The client's own waits for a core look just like short stalls of the cluster.
+    if rules - {"other_programs"} or (has_stall_or_slowdown(summary) and not is_machine_busy(summary)):
         slowest = format_latency(max(counts.max_ns for counts in latencies))
         return (
             ProblemCause.CLUSTER,

@@ -1,4 +1,4 @@
-"""Derives the verdict of one phase: its SLOs, outages, diagnosis and problems, in this order."""
+"""Derives the verdict of one phase: its SLOs, client, diagnosis, outages and problems, in this order."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.conclusion.lost_writes import probe_problems
 from ycsbpy.conclusion.phase_problems import find_problems, find_script_errors
 from ycsbpy.drivers.access import CONFLICT_ERRORS
+from ycsbpy.measure.client_cpu import client_bottleneck_of, with_client_verdict
 from ycsbpy.measure.diagnosis import FEW_CLIENTS
 from ycsbpy.measure.facts import facts_of
 from ycsbpy.measure.impacts import MIN_DELAY_NS
@@ -38,6 +39,7 @@ def conclude_phase(summary: Summary, document: Document) -> Summary:
         from ycsbpy.conclusion.slos import with_slo_verdicts
 
         summary = with_slo_verdicts(summary)
+    summary = with_client_verdict(summary)
     summary = replace(summary, diagnosis=None if has_bug else _diagnose(summary))
     if facts.commands is not None and (facts.commands.started or not has_bug):
         from ycsbpy.conclusion.commands import with_command_costs
@@ -58,7 +60,23 @@ def conclude_phase(summary: Summary, document: Document) -> Summary:
     diagnosis = summary.diagnosis if facts.limiting_step is None else _diagnose(facts.limiting_step)
     if diagnosis is not None and (are_clients_enough or summary.ingest_method):  # an ingest chooses its clients
         diagnosis = replace(diagnosis, findings=tuple(one for one in diagnosis.findings if one.rule != FEW_CLIENTS))
-    return replace(summary, problems=worst_first(problems), diagnosis=diagnosis)
+    explained = facts.limiting_step or summary
+    return replace(
+        summary,
+        problems=worst_first(problems),
+        diagnosis=diagnosis and _with_client_finding(diagnosis, explained),
+        client_bottleneck=str(client_bottleneck_of(explained)),
+    )
+
+
+def _with_client_finding(diagnosis: Diagnosis, summary: Summary) -> Diagnosis:
+    """Make "Why" name a client that was the bottleneck, also where the rules have stopped at larger causes."""
+    if diagnosis.is_short or any(one.rule == "client_cpu" for one in diagnosis.findings):
+        return diagnosis
+    from ycsbpy.diagnosis.call_rules import explain_client_bottleneck
+
+    finding = explain_client_bottleneck(summary, diagnosis.breakdowns)
+    return diagnosis if finding is None else replace(diagnosis, findings=(*diagnosis.findings[:2], finding))
 
 
 def _diagnose(summary: Summary) -> Diagnosis | None:

@@ -14,9 +14,10 @@ from ycsbpy.diagnosis.client_waits import (
 from ycsbpy.diagnosis.common_findings import (
     MIN_BOTTLENECK_TIME_FRACTION,
     SLOW_ROUND_TRIP_NS,
+    format_possible_causes,
 )
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.client_cpu import advice_for_cpu_bound_client, is_client_bound
+from ycsbpy.measure.client_cpu import BUSY_MACHINE_ADVICE, advice_for_cpu_bound_client, client_bottleneck_of
 from ycsbpy.measure.diagnosis import CLIENT_LATENCY_COMPONENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.problems import ProblemKind
@@ -31,11 +32,11 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
+    from ycsbpy.measure.summary import Summary
 
 _YCSB_DEFAULT_RECORD_COUNT = 1000
 """The record count of YCSB's sample workloads. The diagnosis does not suggest more clients for loading so few
 records."""
-_CPU_WAIT_FRACTION_THRESHOLD = 0.6
 _MIN_OP_TIME_FRACTION_TO_REPORT = 0.5
 _MIN_STATEMENT_REPEATS_TO_REPORT = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""
@@ -53,17 +54,26 @@ whether a result's size can explain a call's latency."""
 _BATCH_EQUIVALENTS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
 
 
-def detect_slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: float) -> BottleneckCause | None:
-    """Detect a long network round trip to the server."""
-    if round_trip_ns < SLOW_ROUND_TRIP_NS:
+def detect_slow_network(
+    run: PhaseMetrics, operation: Breakdown, round_trip_ns: float, *, is_local: bool, counted_trips: float = 0.0
+) -> BottleneckCause | None:
+    """Detect a long round trip to the server. ``is_local`` says that the server's address is on this machine.
+
+    ``counted_trips`` are the operation's requests. They are named only if they were sent one after the other.
+    """
+    if round_trip_ns < SLOW_ROUND_TRIP_NS or (is_local and client_bottleneck_of(run.summary)):  # it delays pings too
         return None
-    trips = max(1, round(operation.of("network") / round_trip_ns))
     name = "an operation" if operation.operation == TOTAL else operation.operation
-    evidence = f"{name} waits for {format_count(trips, 'round trip')} of {format_latency(round_trip_ns)}"
-    advice = "Run ycsbpy nearer to the server" + ", or make fewer calls" * (trips > 1 and bool(run.summary.calls))
-    return BottleneckCause(
-        Finding(SLOW_NETWORK_RULE_ID, "Slow network", evidence, advice, run.time_spent_on("network").mean_ns)
-    )
+    trips = round(counted_trips)
+    evidence = f"a round trip takes {format_latency(round_trip_ns)}"
+    if trips and trips == round(operation.of("network") / round_trip_ns):
+        evidence = f"{name} waits for {format_count(trips, 'round trip')} of {format_latency(round_trip_ns)}"
+    title, advice = "Slow network", "Run ycsbpy nearer to the server"
+    if is_local:
+        title, evidence = "Slow round trips", f"{evidence}, although the server's address is on this machine"
+        advice = format_possible_causes("a tunnel", "a proxy", "a lack of free cores", test="Remove that delay")
+    advice += ", or make fewer calls" * (trips > 1)
+    return BottleneckCause(Finding(SLOW_NETWORK_RULE_ID, title, evidence, advice, run.time_spent_on("network").mean_ns))
 
 
 def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[StatementProfile]) -> BottleneckCause | None:
@@ -185,16 +195,15 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
     return finding and replace(finding, explains_ns=waited.mean_ns)
 
 
-def detect_client_cpu_bottleneck(run: PhaseMetrics) -> Finding | None:
-    """Detect a client thread that is saturated or starved of CPU, and so delays responses."""
-    summary = run.summary
-    load, scenario_fraction = busiest_thread_load(summary), thread_time_fraction_in_scenario_code(summary)
-    is_starved = (
-        load.waiting >= _CPU_WAIT_FRACTION_THRESHOLD
-        and run.time_spent_on("core").mean_ns >= MIN_BOTTLENECK_TIME_FRACTION * run.mean_service_ns
-    )
-    if not (is_client_bound(summary) or (is_starved and not run.has_store_metrics)):
+def client_finding(run: PhaseMetrics) -> Finding | None:
+    return explain_client_bottleneck(run.summary, run.latency_breakdowns)
+
+
+def explain_client_bottleneck(summary: Summary, breakdowns: Sequence[Breakdown]) -> Finding | None:
+    """Return the finding that shows the verdict on the client, if it was the bottleneck."""
+    if not client_bottleneck_of(summary):
         return None
+    load, scenario_fraction = busiest_thread_load(summary), thread_time_fraction_in_scenario_code(summary)
     title, advice = "Client's CPU", f"Give it {advice_for_cpu_bound_client(summary)}"
     evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
     if scenario_fraction >= max(MIN_BOTTLENECK_TIME_FRACTION, load.cpu + load.waiting) / 2 and not is_builtin_scenario(
@@ -204,7 +213,8 @@ def detect_client_cpu_bottleneck(run: PhaseMetrics) -> Finding | None:
         advice = "Await instead of blocking, compute less, or use more processes"
         advice += "" if summary.load_generators else " (--workers)"
     elif load.waiting >= load.cpu:
-        title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
+        title, advice = "Client lacks a core", BUSY_MACHINE_ADVICE.capitalize()
     elif has_observed(summary, ProblemKind.DELAYED_BY_PYTHON):
         evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
-    return Finding("client_cpu", title, evidence, advice, run.time_spent_on(*CLIENT_LATENCY_COMPONENTS).mean_ns)
+    waited_ns = sum(each.of(*CLIENT_LATENCY_COMPONENTS) * each.count for each in breakdowns)
+    return Finding("client_cpu", title, evidence, advice, waited_ns / max(1, sum(each.count for each in breakdowns)))

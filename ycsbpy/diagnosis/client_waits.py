@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
-from ycsbpy.measure.client_cpu import is_client_bound
+from ycsbpy.measure.client_cpu import MAX_TURN_NS, client_bottleneck_of
 from ycsbpy.measure.count_types import ClientLoad
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
 from ycsbpy.measure.facts import has_observed
@@ -24,8 +24,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
-_MAX_TURN_NS = 100_000_000
-"""A thread gets its next turn on a core within this time, which is also the default period of a container's quota."""
 
 
 def with_latency_components(breakdown: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
@@ -85,7 +83,7 @@ def add_client_side_delays(
     if not busy or not rest_ns:
         return tuple(breakdowns)
     calls_ns = sum((each.service_ns - each.of("scenario")) * each.count for each in breakdowns)
-    if is_client_bound(summary) and (not summary.target or has_missed_target(summary)):
+    if client_bottleneck_of(summary) and (not summary.target or has_missed_target(summary)):
         # The client has set the pace, so responses come in bursts, and wait whenever the thread is busy.
         waited_ns = busy * calls_ns
     else:  # a single-server queue with at most one response per client (Schweitzer's formula)
@@ -94,7 +92,7 @@ def add_client_side_delays(
         busy_ns = busy * summary.elapsed_ns * load.threads
         waited_ns = busy_ns / (1 - busy * (clients - 1) / clients or 1) - min(scenario_ns, busy_ns)
         # All responses may arrive during a wait for a core, but that wait does not grow with their latency.
-        each_ns = (each.count * min(each.service_ns - each.of("scenario"), _MAX_TURN_NS) for each in breakdowns)
+        each_ns = (each.count * min(each.service_ns - each.of("scenario"), MAX_TURN_NS) for each in breakdowns)
         waited_ns = max(waited_ns, load.waiting * sum(each_ns))
     # An operation can wait only while the thread is busy. At low rates, the busy time coincides with the operations.
     max_fraction = min(1.0, busy * max(1.0, summary.elapsed_ns * load.threads / calls_ns))

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import StatementProfile
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
+    from ycsbpy.measure.summary import Summary
 
 
 def compute_server_latency_breakdowns(server: ServerMetrics) -> tuple[Breakdown, ...]:
@@ -54,23 +55,31 @@ def _break_down_call_latency(breakdown: Breakdown, server: ServerMetrics, unexpl
     return with_latency_components(breakdown, {**kept, "locks": breakdown.of("locks") + lost_ns, "rest": 0})
 
 
+def count_round_trips(calls: Sequence[StatementProfile], summary: Summary) -> float:
+    """Return the mean number of requests in the operation that makes these calls, or 0 if they were not counted.
+
+    Only a scenario's run counts them. Its load merges the calls of a batch.
+    """
+    counts = summary.calls.get(calls[0].operation) if calls else None
+    if not counts or summary.phase == "load":
+        return 0.0
+    if any(text.startswith(BEGINNINGS) for text in counts.statements):  # BEGIN and ROLLBACK are no calls of ``db``
+        requests = sum(each.count for each in counts.statements.values())
+    else:  # a pipeline is one call with several commands
+        commits = sum(call.call_stats.count for call in calls if call.is_commit)
+        requests = min(sum(call.call_stats.count for call in calls), counts.calls + commits)
+    return requests / calls[0].parent_operation_count
+
+
 def _estimate_round_trips(calls: Sequence[StatementProfile], server: ServerMetrics) -> float:
-    """Estimate the number of sequential round trips per operation."""
+    """Estimate the number of sequential round trips per operation. Those of a batch do not grow with its size."""
     if not calls:
         return 0.0
-    summary, first = server.phase_metrics.summary, calls[0]
+    first = calls[0]
     min_trips = 1.0
-    max_trips = (
-        server.counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), math.inf) * summary.batch
-    )
-    if (counts := summary.calls.get(first.operation)) and summary.phase != "load":  # a load merges its calls
-        commits = sum(call.call_stats.count for call in calls if call.is_commit)
-        # pipelines.
-        max_trips = (
-            min(sum(call.call_stats.count for call in calls), counts.calls + commits) / first.parent_operation_count
-        )
-        if any(text.startswith(BEGINNINGS) for text in counts.statements):  # BEGIN and ROLLBACK are no calls of ``db``
-            max_trips = sum(each.count for each in counts.statements.values()) / first.parent_operation_count
+    max_trips: float = server.counters.requests_per_record.get(first.operation.removeprefix("BATCH_"), 1)
+    if counted := count_round_trips(calls, server.phase_metrics.summary):
+        max_trips = counted
         # Calls at once.
         min_trips = min(
             max_trips,

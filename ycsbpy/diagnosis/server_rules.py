@@ -12,9 +12,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.diagnosis import call_rules, lock_rules, wait_rules, work_rules
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
-from ycsbpy.diagnosis.call_rules import detect_client_cpu_bottleneck, detect_too_few_clients
+from ycsbpy.diagnosis.call_rules import client_finding, detect_too_few_clients
 from ycsbpy.diagnosis.client_waits import busiest_thread_load
 from ycsbpy.diagnosis.common_findings import MIN_BOTTLENECK_TIME_FRACTION, other_traffic_finding
+from ycsbpy.diagnosis.server_breakdown import count_round_trips
+from ycsbpy.measure.client_cpu import client_bottleneck_of
 from ycsbpy.measure.diagnosis import (
     CLIENT_LATENCY_COMPONENTS,
     KEYS_EVICTED_RULE_ID,
@@ -51,11 +53,14 @@ def detect_many_round_trips(server: ServerMetrics, operation: Breakdown) -> Bott
 
 
 def _detect_slow_network(server: ServerMetrics, operation: Breakdown) -> BottleneckCause | None:
-    return call_rules.detect_slow_network(server.phase_metrics, operation, server.round_trip_ns)
+    run = server.phase_metrics
+    trips = count_round_trips(server.statement_profiles_of(operation), run.summary)
+    is_local = "machine_ticks" in server.counters.growth  # they are read only for such a server
+    return call_rules.detect_slow_network(run, operation, server.round_trip_ns, is_local=is_local, counted_trips=trips)
 
 
-def _detect_client_cpu_bottleneck(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
-    return None if (finding := detect_client_cpu_bottleneck(server.phase_metrics)) is None else BottleneckCause(finding)
+def _explain_client(server: ServerMetrics, _: Breakdown) -> BottleneckCause | None:
+    return None if (finding := client_finding(server.phase_metrics)) is None else BottleneckCause(finding)
 
 
 _LOCK_LATENCY_COMPONENTS = ("lock_waits", "locks")
@@ -70,7 +75,7 @@ _DETECTORS_BY_LATENCY_SOURCE: RulesByLatencySource = {
     CLIENT_LATENCY_COMPONENTS: (
         work_rules.detect_slow_command,
         *_RESULT_SIZE_AND_ROUND_TRIP_RULES,
-        _detect_client_cpu_bottleneck,
+        _explain_client,
     ),
     ("network",): (detect_many_round_trips, _detect_slow_network),
     ("running",): (*_EXPENSIVE_STATEMENT_RULES, work_rules.detect_slow_statement, detect_many_round_trips),
@@ -177,8 +182,9 @@ def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
             None, [_find_cause_of_latency(components[0], [work_rules.detect_latency_of_unknown_cause], server)]
         )
     if not causes or causes[0].finding.rule == SLOW_NETWORK_RULE_ID:
-        last = None if causes else detect_client_cpu_bottleneck(run) or detect_busy_machine(server)
-        if last is None and (run.summary.target or not server.is_machine_saturated):
+        last = None if causes else client_finding(run) or detect_busy_machine(server)
+        can_use_more = not client_bottleneck_of(run.summary) and (run.summary.target or not server.is_machine_saturated)
+        if last is None and can_use_more:
             last = detect_too_few_clients(run, has_write_timings=server.has_write_timings)
         if last is not None:
             causes.append(BottleneckCause(last))

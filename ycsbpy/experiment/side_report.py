@@ -10,7 +10,7 @@ from ycsbpy.conclusion.report import without_measurements
 from ycsbpy.errors import RunError
 from ycsbpy.jobs.execute import most_severe_error
 from ycsbpy.measure.dataclass_json import to_json_value
-from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.run_extract import TURNS_ENTRY, extract_run
 from ycsbpy.report.sweep.turn_totals import Latencies, TurnTotals
 from ycsbpy.runner.stop import MEASURED
@@ -56,8 +56,7 @@ def report_of_side(result: SideResult, history: SideHistory) -> Document:
     document = result.document
     operations = count_operations(document)
     phase, run = document.phases[-1], extract_run("", document)
-    ended, load = phase.accounting, phase.client_load
-    is_delayed = has_problem(document.headlines, ProblemKind.DELAYED_BY_PYTHON)
+    ended = phase.accounting
     totals = TurnTotals(
         started_wall_ns=phase.started_wall_ns,
         seconds=result.times.active_ns / NS_PER_SECOND,
@@ -68,7 +67,7 @@ def report_of_side(result: SideResult, history: SideHistory) -> Document:
         latencies={kind: _latencies_of(phase.series[kind]) for kind in run.kinds},
         cpu_ns=result.usage.cpu_ns,
         written_bytes=result.usage.written_bytes,
-        is_limited_by_client=is_delayed or (load is not None and load.is_limit),
+        is_limited_by_client=run.is_limited_by_client,
         work=run.work,
         was_sweep_late=result.was_sweep_late,
         **history._asdict(),

@@ -61,8 +61,9 @@ class Attempts:
 
     An operation can need several requests, for example a read-modify-write, or a scan of several Regions.
 
-    ``failed`` counts the failed requests by error name. An operation that succeeds on its third attempt adds two to
-    ``failed``, but is still a successful operation.
+    ``failed`` counts the failed attempts by error name. An operation that succeeds on its third attempt adds two to
+    ``failed``, but is still a successful operation. An attempt can fail without a request, as when its store is known
+    to be unreachable, so ``failed`` is no part of ``requests``.
     """
 
     requests: int
@@ -73,8 +74,6 @@ class Attempts:
         return Attempts(self.requests + other.requests, dict(sorted(failed.items())))
 
 
-CLIENT_CPU_SATURATION_THRESHOLD = 0.9
-"""If a client thread is busy for at least this fraction of the time, the client is considered the bottleneck."""
 HIGH_CPU_WAIT_FRACTION = 0.2
 """If a client thread waits for a CPU core for this fraction of the time or more, its machine is considered busy."""
 
@@ -103,12 +102,6 @@ class ClientLoad:
         if not shares:
             return None
         return cls(len(shares), *max(shares, key=sum))
-
-    @property
-    def is_limit(self) -> bool:
-        """Whether the client was the bottleneck: its busiest thread used or waited for a CPU at least 90 % of the
-        time."""
-        return self.cpu + self.waiting >= CLIENT_CPU_SATURATION_THRESHOLD
 
     def merged(self, other: ClientLoad) -> ClientLoad:
         busier = max(self, other, key=lambda load: load.cpu + load.waiting)
@@ -139,8 +132,7 @@ class LoadGenerator:
     def text(self) -> str:
         """A one-line summary of this load generator's throughput and CPU usage."""
         where = f" on {self.host}" if self.host else ""
-        limit = ", which limited its throughput" if self.load is not None and self.load.is_limit else ""
-        busy = f", busiest thread {format_client_load(self.load)}{limit}" if self.load is not None else ""
+        busy = f", busiest thread {format_client_load(self.load)}" if self.load is not None else ""
         return (
             f"{self.shard}{where}: {format_rate(self.throughput)} operations per second with {self.cpu:.2f} CPUs{busy}"
         )

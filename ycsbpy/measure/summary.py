@@ -298,6 +298,9 @@ class Summary:
     integrity_missing: int = 0
     """The reads that found no record, although ``dataintegrity`` requires one. Reports before version 0.15.0 count
     them in ``integrity_violations``."""
+    client_bottleneck: str | None = None
+    """How the client has limited the result, so that the database may do better: ``cpu`` if a thread had no time left,
+    ``core`` if it lacked a core, or ``python``. It is empty if the client was no limit, and ``None`` until judged."""
     _facts: Any = field(default=None, repr=False, compare=False, kw_only=True)
     _job_problems: tuple[Problem, ...] = field(default=(), repr=False, compare=False, kw_only=True)
     _report: Any = field(default=None, repr=False, compare=False, init=False)

@@ -21,6 +21,7 @@ from ycsbpy.config.property_class import Role
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS, CapacityLimitReason
+from ycsbpy.measure.client_cpu import client_bottleneck_of
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.diagnosis import get_most_time_consuming_call
 from ycsbpy.measure.merge_rules import Ratio, declared_work
@@ -86,7 +87,7 @@ def extract_run(name: str, document: Document, percentiles: Collection[float] = 
     estimates = RunEstimates(document)
     target = None if capacity else phase.target
     has_missed = bool(target) and _has_missed_target(phase)
-    is_limited = _is_limited_by_client(document)
+    is_limited = bool(client_bottleneck_of(phase) or (capacity and capacity.limit is CapacityLimitReason.CLIENT))
     ranks = sorted({*PERCENTILES, *percentiles})
     rate_is_bound = is_limited and (not target or has_missed)
     limit, rule = _find_bottleneck(document, is_limited=is_limited, has_its_rate=bool(target) and not has_missed)
@@ -235,16 +236,6 @@ def _has_missed_target(phase: Summary) -> bool:
         return has_problem(phase.problems, ProblemKind.TARGET_MISSED)
     lag = phase._target_lag(counts_failures=True)  # noqa: SLF001  ours
     return lag is not None and lag.is_missed
-
-
-def _is_limited_by_client(document: Document) -> bool:
-    phase = document.phases[-1]
-    if document.capacity is not None:
-        return document.capacity.limit is CapacityLimitReason.CLIENT
-    if has_problem(phase.problems, ProblemKind.DELAYED_BY_PYTHON):
-        return True
-    loads = [phase.client_load, *(generator.load for generator in phase.load_generators)]
-    return not is_too_short_to_diagnose(phase) and any(load is not None and load.is_limit for load in loads)
 
 
 def _find_bottleneck(document: Document, *, is_limited: bool, has_its_rate: bool) -> tuple[str, str]:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.properties import PROPERTY_TABLE
+from ycsbpy.measure.client_cpu import client_bottleneck_of, with_client_verdict
 from ycsbpy.measure.count_types import Series
 from ycsbpy.measure.dataclass_json import (
     InvalidFieldError,
@@ -53,7 +54,7 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
         series={name: _latency_histograms_to_json(series) for name, series in summary.series.items()},
         inner={name: _latency_histograms_to_json(series) for name, series in summary.inner.items()},
         objectives=list(map(_slo_verdict_to_json, summary.objectives)),
-        client_load=None if load is None else dataclass_to_json(load, is_limit=load.is_limit),
+        client_load=None if load is None else dataclass_to_json(load, is_limit=bool(client_bottleneck_of(summary))),
         windows=to_json_value(summary.windows) if windows else [],
         throughput=summary.throughput,
         tps=summary.tps,
@@ -85,6 +86,9 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
     if stored := data.get("allowed_misses"):
         misses = from_json_value(PROPERTY_TABLE["allowmisses"].parse, stored, "allowed_misses")
         summary = with_facts(summary, limits=replace(facts_of(summary).limits, allowed_misses=misses))
+    if "client_bottleneck" not in data:
+        validate_summary(summary)
+        summary = with_client_verdict(summary)
     if any("is_mistake" not in error for error in data.get("errors", ())):
         from ycsbpy.report.legacy import classify_errors_in_legacy_report
 

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.drivers.registry import database_of
+from ycsbpy.measure.client_cpu import BUSY_MACHINE_ADVICE
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION, ClientLoad
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 
@@ -41,12 +42,9 @@ latency."""
 _SATURATED_CPU_UTILIZATION = 0.75
 """The CPU utilization at which the Python thread counts as saturated. By queueing theory, waiting time is then three
 times the processing time: 0.75 / (1 - 0.75)."""
-_EXCESSIVE_PYTHON_DELAY_FRACTION = 0.2
-"""The fraction of the latency that responses may spend waiting for the Python thread.
-
-Beyond it, the client is reported as overloaded at half the usual CPU use, because responses that arrive in bursts can
-queue even then.
-"""
+_EXCESSIVE_PYTHON_DELAY_FRACTION = 0.5
+"""A thread is overloaded too if it runs for this fraction of the time, and responses spend as much of their latency
+waiting for it. Shorter waits also arise when a busy server responds in bursts, and then cost no throughput."""
 _NEGLIGIBLE_PYTHON_DELAY_FRACTION = 0.05
 """The fraction of the latency below which delays inside the Python client cause no overload warning. High CPU use alone
 is not enough, because frequent wake-ups can use CPU time without delaying any response."""
@@ -57,7 +55,6 @@ _MIN_GIL_WAIT_NS = 1_000_000
 """The minimum wake-up delay after a sleep that counts as a wait for the GIL. Time spent waiting for a CPU is subtracted
 first."""
 _MIN_GIL_SAMPLES = 10
-_BUSY_MACHINE_ADVICE = "stop other programs, or give the client a machine of its own"
 _MODULES_CALLING_USER_CODE = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The ycsbpy modules that call the user's code. They mark where that code begins in a stack sample."""
 
@@ -159,7 +156,7 @@ class EventLoopDelayDetector:
         return make_problem(
             ProblemKind.DELAYED_BY_PYTHON,
             f"the machine is busy: the clients' thread lacked a core for {self._without_cpu_ns / elapsed:.0%} of the "
-            f"time, so the results are not the database's; {_BUSY_MACHINE_ADVICE}",
+            f"time, so the results are not the database's; {BUSY_MACHINE_ADVICE}",
         )
 
     def _is_harmful(self, blocked_ns: int, stalled_ns: int) -> bool:
@@ -291,15 +288,14 @@ def detect_thread_saturation(
     ``wait_fraction`` is the fraction of the latency that responses spent waiting for the thread, or 0 if unknown. If
     the thread mostly waited for a CPU, the warning blames the busy machine.
     """
-    waited = wait_fraction >= _EXCESSIVE_PYTHON_DELAY_FRACTION and load.cpu >= load.waiting / 2
-    if 0 < wait_fraction < _NEGLIGIBLE_PYTHON_DELAY_FRACTION or load.cpu < (
-        _SATURATED_CPU_UTILIZATION / 2 if waited else _SATURATED_CPU_UTILIZATION
-    ) * (1 - load.waiting):
+    is_saturated = load.cpu >= _SATURATED_CPU_UTILIZATION * (1 - load.waiting)
+    has_long_queue = min(load.cpu, wait_fraction) >= _EXCESSIVE_PYTHON_DELAY_FRACTION
+    if 0 < wait_fraction < _NEGLIGIBLE_PYTHON_DELAY_FRACTION or not (is_saturated or has_long_queue):
         return None
     state = f"ran or waited for a core for {min(1, load.cpu + load.waiting):.0%} of the time"
     if load.waiting >= load.cpu:
         state = f"ran for {load.cpu:.0%} of the time, lacked a core for {load.waiting:.0%},"
-        advice = _BUSY_MACHINE_ADVICE
+        advice = BUSY_MACHINE_ADVICE
     return make_problem(
         ProblemKind.DELAYED_BY_PYTHON,
         f"its thread {state} and operations waited for it, so the results are not the database's; {advice}",

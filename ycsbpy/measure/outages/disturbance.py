@@ -19,7 +19,7 @@ from ycsbpy.measure.success_gaps import MIN_GAP_NS
 from ycsbpy.statistics.noise import MIN_SECONDS_FOR_NOISE, Noise
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.measure.window_index import TimeSeriesCache
 
@@ -37,6 +37,10 @@ _MAX_HANG_WINDOWS = 120
 _SLOW_RATIO = 3
 """An operation is slow if it takes this many times as long as the slowest of a normal second."""
 _MIN_FAILED_SHARE = 0.1
+_MIN_WINDOWS_WITH_USUAL_FAILURES = 3
+_MAX_ABSENT_FAILURES = 12
+"""Failures are not usual if a stretch lacks them in which so many were due. Chance leaves one in 160,000."""
+_CHANCE_OF_USUAL_FAILURES = 1e-4
 _MAX_BLIP_WINDOWS = 3
 _SEARCHED_SECONDS = 600
 """A dip must be deeper than the worst that chance produces in this time, or in the whole period if that is longer."""
@@ -47,14 +51,22 @@ class NormalLevel:
 
     Without such windows, as when an outage begins in the first seconds, the run's first quiet stretch serves.
     Without ``has_one_rate``, the run changes its rate on purpose, and only a standstill in a downtime counts as a dip.
-    A throughput above the ``target_rate`` is catching up, and not normal.
+    A throughput above the ``target_rate`` is catching up, and not normal. ``usual_failed_share`` is that of the whole
+    run, which a short steady period may not show.
     """
 
     def __init__(
-        self, index: TimeSeriesCache, steady: range, *, has_one_rate: bool = True, target_rate: float | None = None
+        self,
+        index: TimeSeriesCache,
+        steady: range,
+        *,
+        has_one_rate: bool = True,
+        target_rate: float | None = None,
+        usual_failed_share: float = 0.0,
     ) -> None:
         self._index = index
-        steady = steady or _find_quiet_windows(index)
+        if not steady or (usual_failed_share and len(steady) < MIN_SECONDS_FOR_NOISE):
+            steady = _find_quiet_windows(index, usual_failed_share)
         self.downtime = DowntimeMeter(index, steady, has_one_rate=has_one_rate)
         self._usual_pauses = UsualPauses(self.downtime.stretches(steady))
         calm = self._without_stalls(steady)
@@ -73,8 +85,7 @@ class NormalLevel:
         longest_ns = [index.max_latencies_ns[number] for number in calm] or [0]
         self._slow_ns = _SLOW_RATIO * max(longest_ns)
         self._hang_ns = max(MIN_DELAY_NS, _SLOW_RATIO * median_high(longest_ns))
-        failures = sum(index.failures[number] for number in calm)
-        self._failed_share = failures / max(1, failures + sum(index.successes[number] for number in calm))
+        self._failed_share = max(usual_failed_share, _failed_share(index, calm))
 
     def _without_stalls(self, steady: range) -> list[int]:
         """Leave out the seconds of an outage or a backlog. As the norm, they would excuse the next outage."""
@@ -112,10 +123,7 @@ class NormalLevel:
 
     def has_new_errors(self, number: int) -> bool:
         """Whether far more operations failed in a window than usual. Without errors before, one is enough."""
-        failures = self._index.failures[number]
-        if not self._failed_share:
-            return failures > 0
-        return failures > most_by_chance(self._failed_share * (failures + self._index.successes[number]))
+        return has_unusual_failures(self._index, number, self._failed_share)
 
     def last_hang(self, sent: range) -> range:
         """Return the windows until the last operation ended that was sent in these, and is slow for a usual second."""
@@ -267,6 +275,38 @@ def most_by_chance(usual: float) -> float:
     return 2 * usual + 6 * math.sqrt(usual + 1)
 
 
+def has_unusual_failures(index: TimeSeriesCache, number: int, usual_share: float) -> bool:
+    """Whether chance cannot explain the failures of a window, if this share of the operations always fails."""
+    failures, successes = index.failures[number], index.successes[number]
+    if not usual_share:
+        return failures > 0
+    if not successes and usual_share**failures < _CHANCE_OF_USUAL_FAILURES:
+        return True
+    return failures > most_by_chance(usual_share * (failures + successes))
+
+
+def find_usual_failed_share(index: TimeSeriesCache) -> float:
+    """Return the share of the operations that fail all through a run, as by a constraint; 0 if failures come and go."""
+    working = [number for number, successes in enumerate(index.successes) if successes]
+    most_failures = most_by_chance(median_low([index.failures[number] for number in working] or [0]))
+    # The first and the last second of an outage may have few failures.
+    calm = [number for number in working if max(index.failures[max(0, number - 1) : number + 2]) <= most_failures]
+    failing = [number for number in calm if index.failures[number]]
+    if len(failing) < min(len(calm) or 1, _MIN_WINDOWS_WITH_USUAL_FAILURES):
+        return 0.0
+    if not failing[0] <= calm[len(calm) // 2] <= failing[-1]:
+        return 0.0
+    share = _failed_share(index, calm)
+    stretches = groupby(working, lambda number: bool(index.failures[number]))
+    longest = max(sum(index.successes[one] for one in numbers) * (not fails) for fails, numbers in stretches)
+    return share if share * longest < _MAX_ABSENT_FAILURES else 0.0
+
+
+def _failed_share(index: TimeSeriesCache, windows: Sequence[int]) -> float:
+    failures = sum(index.failures[number] for number in windows)
+    return failures / max(1, failures + sum(index.successes[number] for number in windows))
+
+
 def _find_hung_windows(index: TimeSeriesCache, span: range, slow_ns: float) -> set[int]:
     """Return the windows of a span in which an operation was waiting that took longer than ``slow_ns``."""
     found: set[int] = set()
@@ -278,14 +318,14 @@ def _find_hung_windows(index: TimeSeriesCache, span: range, slow_ns: float) -> s
     return found
 
 
-def _find_quiet_windows(index: TimeSeriesCache) -> range:
-    """Return the longest stretch of the run's beginning without errors, slow operations or a gap in the responses."""
+def _find_quiet_windows(index: TimeSeriesCache, usual_failed_share: float) -> range:
+    """Return the longest stretch of the run's beginning without new errors, slow operations or a long gap."""
     searched = range(min(index.whole_window_count, round(2 * DEFAULT_STEADY_S)) if index.ends_ns else 0)
     longest_ns = [index.max_latencies_ns[number] for number in searched if index.has_responses[number]]
     if not longest_ns:
         return range(0)
     disturbed = _find_hung_windows(index, searched, max(_MIN_BACKLOG_NS, _SLOW_RATIO * min(longest_ns)))
-    disturbed.update(number for number in searched if index.failures[number])
+    disturbed.update(number for number in searched if has_unusual_failures(index, number, usual_failed_share))
     for start_ns, end_ns in index.response_gaps.overlapping(0, index.ends_ns[searched[-1]]):
         if end_ns - start_ns > MIN_DELAY_NS:
             disturbed.update(index.windows_between(start_ns, end_ns))
@@ -305,10 +345,11 @@ def find_outages(
 
     Only the time around failed and slow operations is searched, each against the steady period before it.
     """
+    usual_share = find_usual_failed_share(index)
     suspects = {
         bisect_right(index.ends_ns, start_ns - longest_ns)
-        for start_ns, longest_ns, failures in zip(index.starts_ns, index.max_service_ns, index.failures, strict=True)
-        if failures or longest_ns > MIN_DELAY_NS
+        for number, (start_ns, longest_ns) in enumerate(zip(index.starts_ns, index.max_service_ns, strict=True))
+        if has_unusual_failures(index, number, usual_share) or longest_ns > MIN_DELAY_NS
     }
     searched_until = 0
     calm_from = 1
@@ -319,7 +360,7 @@ def find_outages(
         steady = steady_windows_before(index, first, DEFAULT_STEADY_S, calm_from)
         if len(steady) >= min(len(before), MIN_SECONDS_FOR_NOISE):
             before = steady
-        normal = NormalLevel(index, before, has_one_rate=has_one_rate)
+        normal = NormalLevel(index, before, has_one_rate=has_one_rate, usual_failed_share=usual_share)
         searched_until = first + max(MIN_SECONDS_FOR_NOISE, len(before))
         searched = range(first, min(searched_until + round(DEFAULT_STEADY_S), len(index.ends_ns)))
         for span in normal.find_spans(searched, CALM_S):

@@ -25,6 +25,7 @@ from ycsbpy.measure.outages.disturbance import (
     DisturbanceEnd,
     NormalLevel,
     find_end_of_disturbance,
+    find_usual_failed_share,
     steady_windows_before,
 )
 from ycsbpy.measure.outages.downtime import Downtime, shortest_downtime_ns
@@ -117,6 +118,7 @@ class _ImpactMeter:
             before,
             has_one_rate=has_one_rate(summary),
             target_rate=self._target and self._target / summary.batch,
+            usual_failed_share=find_usual_failed_share(self._index),
         )
 
     def measure(self, impact: Impact, span: range, limit: int) -> tuple[Impact, DisturbanceEnd]:

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
-from itertools import compress, islice
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.impacts import DEFAULT_STEADY_S, Impact
-from ycsbpy.measure.outages.disturbance import NormalLevel, find_end_of_disturbance, steady_windows_before
+from ycsbpy.measure.outages.disturbance import (
+    NormalLevel,
+    find_end_of_disturbance,
+    find_usual_failed_share,
+    has_unusual_failures,
+    steady_windows_before,
+)
 from ycsbpy.measure.recovery import Recovery
 from ycsbpy.measure.window_index import get_time_series_cache
 
@@ -33,7 +39,8 @@ def measure_recovery(
     """Measure how the throughput recovered from a phase's first fault. Return ``None`` if no fault is found.
 
     An unreachable store always counts as a fault. A failed operation counts only if ``conflicts`` is 0: conflicts also
-    occur on a healthy cluster, and ``windows`` does not record why an operation failed.
+    occur on a healthy cluster, and ``windows`` does not record why an operation failed. Nor do failures count that
+    occur all through the run.
 
     - ``windows``: the per-second metrics.
     - ``events``: the cluster events. Of those after the phase, only the return of missing replicas counts.
@@ -48,7 +55,11 @@ def measure_recovery(
     phase_end_ns = windows[-1].end_ns
     lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and 0 <= at_ns <= phase_end_ns]
     index = get_time_series_cache(windows)
-    faults = lost[:1] if conflicts else [*lost[:1], *islice(compress(index.starts_ns, index.failures), 1)]
+    usual_share = find_usual_failed_share(index)
+    failing = (
+        at_ns for number, at_ns in enumerate(index.starts_ns) if has_unusual_failures(index, number, usual_share)
+    )
+    faults = lost[:1] if conflicts else [*lost[:1], *islice(failing, 1)]
     if not faults:
         return None
     fault_ns = min(faults)
@@ -64,7 +75,8 @@ def measure_recovery(
         if period := impact.before:
             before = index.windows_between(round(period.start_s * NS_PER_SECOND), round(period.end_s * NS_PER_SECOND))
     else:
-        normal, end_ns = NormalLevel(index, before, has_one_rate=is_steady), fault_ns
+        normal = NormalLevel(index, before, has_one_rate=is_steady, usual_failed_share=usual_share)
+        end_ns = fault_ns
         if normal.low_seconds(range(first, last)[:_WINDOWS_UNTIL_SLOWDOWN]):
             end = find_end_of_disturbance(index, normal, range(first, last), first, DEFAULT_STEADY_S)
             end_ns = None if end.recovered is None else index.starts_ns[end.recovered]

@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ycsbpy.measure.client_cpu import client_bottleneck_of
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.store_info import is_on_this_machine
@@ -34,7 +35,7 @@ def brief_phase_details(summary: Summary, show: Latency) -> list[tuple[str, str]
         "Stores": True,
         "Regions": not summary.impacts,
         "Store cost": summary.phase != "load",
-        "Client": not (_is_client_busy(summary) or summary.is_store_size_assumed),
+        "Client": not (client_bottleneck_of(summary) or _is_client_busy(summary) or summary.is_store_size_assumed),
     }
     untold = tuple(verdict for verdict in summary.objectives if verdict.problem not in summary.problems)
     stopped_by = "" if summary.stopped_by == "time limit" else summary.stopped_by

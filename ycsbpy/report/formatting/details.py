@@ -8,12 +8,19 @@ from statistics import median_high
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
+from ycsbpy.measure.client_cpu import client_bottleneck_of, is_limiting_load
 from ycsbpy.measure.count_types import format_client_load
 from ycsbpy.measure.overview import IngestMethod, has_latencies
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import describe_probes
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.measure.summary import LatencyStats, compute_tps_qps_tpmc, describe_wrong_data, error_text
+from ycsbpy.measure.summary import (
+    LatencyStats,
+    compute_tps_qps_tpmc,
+    describe_wrong_data,
+    error_text,
+    has_missed_target,
+)
 from ycsbpy.measure.verdict_lines import stop_reason
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.document import ADDRESS_AT_END, is_table_ingested
@@ -35,7 +42,7 @@ from ycsbpy.report.formatting.table_regions import describe_regions_per_store
 from ycsbpy.wording import format_count, format_latency, format_rate, format_seconds
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.count_types import Accounting
+    from ycsbpy.measure.count_types import Accounting, LoadGenerator
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
@@ -105,7 +112,7 @@ def _describe_retries(summary: Summary, title: str) -> list[tuple[str, str]]:
         return []
     most_first = sorted(failed, key=lambda name: (-failed[name], name))
     reasons = ", ".join(f"{failed[name]:,} x {name}" for name in most_first)
-    return [(title, f"{summary.attempts.requests:,} including any retries; failed: {reasons}")]
+    return [(title, f"{summary.attempts.requests:,} sent, with retries; failed attempts, sent or not: {reasons}")]
 
 
 def _describe_load_generators(summary: Summary) -> list[tuple[str, str]]:
@@ -114,19 +121,25 @@ def _describe_load_generators(summary: Summary) -> list[tuple[str, str]]:
     generators = [
         replace(one, load=None) if is_too_short_to_diagnose(summary) else one for one in summary.load_generators
     ]
+    is_limited = client_bottleneck_of(summary)
+    limited = [one for one in generators if is_limited and one.load and is_limiting_load(one.load, summary)]
+
+    def describe(one: LoadGenerator) -> tuple[str, str]:
+        return "Shard", one.text + ", which limited the result" * (one in limited)
+
     if len(generators) < 2:
-        return [("Shard", one.text) for one in generators]
+        return list(map(describe, generators))
     hosts, rates = {one.host for one in generators}, [one.throughput for one in generators]
     text = f"{len(generators)} on {generators[0].host if len(hosts) == 1 else format_count(len(hosts), 'host')}"
     text += f": {format_rate(min(rates))} to {format_rate(max(rates))} {summary.glance(records=True).unit}/s each"
     text += f", {sum(one.cpu for one in generators):.2f} CPUs in all"
-    if limited := [one for one in generators if one.load is not None and one.load.is_limit]:
+    if limited:
         text += f"; the CPU limited {len(limited)} of them"
     clients = summary.clients / len(generators)  # some have one client fewer
     slow_rate = _SLOW_SHARD_THROUGHPUT_RATIO * median_high(rates) * floor(clients) / ceil(clients)
     outliers = [one for one in generators if one.throughput < slow_rate or (one in limited and limited != generators)]
     outliers.sort(key=lambda one: one.throughput)
-    return [("Shards", text), *(("Shard", one.text) for one in outliers[:_MAX_SLOW_SHARDS_SHOWN])]
+    return [("Shards", text), *map(describe, outliers[:_MAX_SLOW_SHARDS_SHOWN])]
 
 
 def format_overall_metrics(summary: Summary, show: Latency = Latency.BOTH) -> str:
@@ -277,8 +290,9 @@ def _describe_client_cpu_usage(summary: Summary) -> str:
     parts = []
     if summary.client_load is not None:
         parts.append(format_client_load(summary.client_load))
-        if summary.client_load.is_limit and not is_too_short_to_diagnose(summary):
-            parts.append("which limited the throughput")
+        if client_bottleneck_of(summary):
+            has_its_rate = summary.target and not has_missed_target(summary)
+            parts.append("which raised the latencies" if has_its_rate else "which limited the throughput")
     unreported = summary.accounting.unknown - sum(ended.unknown for ended in summary.by_kind.values())
     if (done := summary.accounting.done - unreported) and summary.cpu_ns:
         parts.append(f"{format_latency(summary.cpu_ns / done)} of CPU time per operation")

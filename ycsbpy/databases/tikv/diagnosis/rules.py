@@ -21,7 +21,7 @@ from ycsbpy.databases.tikv.diagnosis.store_metrics import READ_REQUEST_TYPES, TH
 from ycsbpy.databases.tikv.observe.health import ACCEPTED_LEADER_DIFFERENCE
 from ycsbpy.diagnosis.call_profiles import BottleneckCause
 from ycsbpy.diagnosis.call_rules import (
-    detect_client_cpu_bottleneck,
+    client_finding,
     detect_large_results,
     detect_many_round_trips,
     detect_slow_network,
@@ -36,11 +36,11 @@ from ycsbpy.diagnosis.common_findings import (
     other_traffic_finding,
     slow_disk_finding,
 )
-from ycsbpy.measure.client_cpu import is_client_bound
+from ycsbpy.measure.client_cpu import client_bottleneck_of
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, SLOW_NETWORK_RULE_ID, Finding
 from ycsbpy.measure.outages.stalls import has_outage
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE
-from ycsbpy.measure.store_info import SLOW_FSYNC_THRESHOLD_S
+from ycsbpy.measure.store_info import SLOW_FSYNC_THRESHOLD_S, is_on_this_machine
 from ycsbpy.runner.contention import count_conflict_failures, count_conflicts, time_lost_to_conflicts
 from ycsbpy.wording import format_count, format_latency, format_seconds
 
@@ -84,7 +84,8 @@ def find_tikv_bottlenecks(run: ClusterMetrics) -> list[BottleneckCause]:
     )
     causes = [rule(run, run.statements_to_diagnose) for rule in (detect_large_results, detect_many_round_trips)]
     if costliest.of("network") >= MIN_BOTTLENECK_TIME_FRACTION * costliest.service_ns:
-        causes.append(detect_slow_network(run, costliest, run.round_trip_ns))
+        is_local = all(is_on_this_machine(store.address) for store in run.stores)
+        causes.append(detect_slow_network(run, costliest, run.round_trip_ns, is_local=is_local))
     findings = [rule(run) for rule in TIKV_DIAGNOSIS_RULES]
     return top_bottlenecks([*filter(None, causes), *map(BottleneckCause, filter(None, findings))], run)
 
@@ -135,7 +136,7 @@ def detect_slow_timestamps(run: ClusterMetrics) -> Finding | None:
     if (
         time.mean_ns < 2 * _NS_PER_MS
         or time.service_time_fraction < 2 * MIN_BOTTLENECK_TIME_FRACTION
-        or is_client_bound(run.summary)
+        or client_bottleneck_of(run.summary)
     ):
         return None
     evidence = f"an operation waits {format_latency(time.mean_ns)} for PD, {format_percent_of_latency(time)}"
@@ -466,7 +467,7 @@ TIKV_DIAGNOSIS_RULES = (
         detect_saturated_grpc_thread,
         detect_non_benchmark_traffic,
         detect_slow_timestamps,
-        detect_client_cpu_bottleneck,
+        client_finding,
         detect_too_few_clients,
     ),
 )
