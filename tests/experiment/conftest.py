@@ -11,6 +11,7 @@ from ycsbpy.experiment import function_sampling
 from ycsbpy.experiment.pair_runner import PairRunner
 from ycsbpy.experiment.side_report import SideHistory, report_of_side, with_samples
 from ycsbpy.experiment.turns import LateSweepError, SideError, SideResult
+from ycsbpy.measure.facts import with_observed
 from ycsbpy.processes.process_tree import ResourceUsage
 from ycsbpy.report.sweep.turn_totals import Latencies
 from ycsbpy.runner.phase_turns import TurnTimes
@@ -53,6 +54,7 @@ class PlantedPairs:
         phase = replace(
             self.report.phases[-1], client_load=self.client_load, stopped_by=MEASURED, clients=factor["clients"]
         )
+        phase = with_observed(phase, *self.problems)
         result = SideResult(
             replace(self.report, phases=(phase,), problems=self.problems),
             TurnTimes(ns["active"], ns["whole"]),

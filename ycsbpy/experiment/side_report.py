@@ -9,6 +9,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.conclusion.report import without_measurements
 from ycsbpy.errors import RunError
 from ycsbpy.jobs.execute import most_severe_error
+from ycsbpy.measure.client_cpu import judge_client
 from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.run_extract import TURNS_ENTRY, extract_run
@@ -67,7 +68,7 @@ def report_of_side(result: SideResult, history: SideHistory) -> Document:
         latencies={kind: _latencies_of(phase.series[kind]) for kind in run.kinds},
         cpu_ns=result.usage.cpu_ns,
         written_bytes=result.usage.written_bytes,
-        is_limited_by_client=run.is_limited_by_client,
+        is_limited_by_client=bool(judge_client(phase, is_warmed_up=True)),
         work=run.work,
         was_sweep_late=result.was_sweep_late,
         **history._asdict(),

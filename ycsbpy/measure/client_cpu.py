@@ -48,11 +48,11 @@ class ClientBottleneck(StrEnum):
     """A thread of the client mostly waited for a core."""
 
 
-def judge_client(summary: Summary) -> ClientBottleneck:
+def judge_client(summary: Summary, *, is_warmed_up: bool = False) -> ClientBottleneck:
     """Decide from the client's own measurements whether it, or any of its load generators, has limited a phase."""
     if is_delayed_by_python(summary):
         return ClientBottleneck.PYTHON
-    if summary.seconds < MIN_RUN_SECONDS_FOR_DIAGNOSIS and not has_missed_target(summary):
+    if summary.seconds < MIN_RUN_SECONDS_FOR_DIAGNOSIS and not (is_warmed_up or has_missed_target(summary)):
         return ClientBottleneck.NONE  # during start-up, a client always looks busy
     loads = list(filter(None, [summary.client_load, *(one.load for one in summary.load_generators)]))
     if not loads:
