@@ -9,7 +9,7 @@ from ycsbpy.config import PROPERTY_TABLE
 
 PAGE = (Path(__file__).parents[2] / "docs/reference/limits.md").read_text().splitlines()
 LIMITS = {
-    "| Property file": "config.properties_file: _MAX_FILE_SIZE _MAX_PROPERTIES _MAX_CONTINUED_LINES",
+    "| Property file": "config.properties_file: _MAX_FILE_SIZE _MAX_PROPERTIES",
     "| `${name}`": "config.variable_expansion: _MAX_REFERENCES _MAX_VARIABLE_VALUE_CHARS",
     "| Length histogram": "config.length_histogram: _MAX_FILE_SIZE _MAX_BUCKETS",
     "| `pg_service.conf`": "databases.postgres.libpq: _MAX_FILE_SIZE",
@@ -24,7 +24,7 @@ LIMITS = {
     "| Workers": "config.shard: MAX_SHARDS",
     "| Sweep": "experiment.plan: _MAX_SETTING_COMBINATIONS _MAX_RUNS",
     "| Target rate": "config.stages: MAX_RATE",
-    "| A duration": "config.values: _MAX_DURATION_S",
+    "| A duration": "config.values: MAX_DURATION_S",
     "| `--start-at`": "config.settings: _MAX_START_DELAY_DAYS",
     "| Batch": "config.settings: MAX_BATCH_BYTES",
     "| `trace --from`, if": "workload.trace: _MAX_OPS_TO_FAST_FORWARD",

@@ -22,9 +22,10 @@ from ycsbpy.ops import Phase
 from ycsbpy.scenario.before_drop import _DbForBeforeDropHooks
 from ycsbpy.scenario.db import Db, TableHandle
 from ycsbpy.scenario.fake_session import FakeSqlSession
-from ycsbpy.scenario.hooks import _ReadOnlyKeyValueProxy
+from ycsbpy.scenario.hooks import _refuse_write_of_hook
 from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle, make_idempotent_db
 from ycsbpy.scenario.plan_recorder import _NoSession, _PlanningDb
+from ycsbpy.scenario.read_only_keys import ReadOnlyKeys
 from ycsbpy.scenario.simulation import _CallRecordingProxy
 from ycsbpy.scenario.sql_plans import _Trial
 from ycsbpy.scenario.statement_discovery import _RecordingSession, find_statements
@@ -157,7 +158,7 @@ def dry_run(table):
 
 
 def read_only(table):
-    return plain(replace(table, backend=_ReadOnlyKeyValueProxy(table.backend)))
+    return plain(replace(table, backend=ReadOnlyKeys(table.backend, _refuse_write_of_hook, may_lock=False)))
 
 
 async def outcome(db, case, in_transaction):
@@ -298,7 +299,7 @@ def classes_of_the_package():
 
 def test_no_stand_in_is_forgotten():
     imitators = {each for each in classes_of_the_package() if {"sql", "command", "__getattr__"} & {*vars(each)}}
-    sessions = {type(idempotent(handle(None))._session), _ReadOnlyKeyValueProxy, FakeSqlSession, *SIMULATIONS}
+    sessions = {type(idempotent(handle(None))._session), ReadOnlyKeys, FakeSqlSession, *SIMULATIONS}
     planning = {_NoSession, _PlanningDb, _Trial}  # they leave the rest to Python; see test_planned_operations.py
     assert imitators | {*Db.__subclasses__()} == {Db, _DbForBeforeDropHooks, *sessions, *planning}
 

@@ -75,7 +75,8 @@ def test_a_rollback_that_undoes_nothing_is_a_failure(transaction, more):
 def test_a_load_step_cannot_roll_back():
     scenario = Scenario("s", recordcount=2)
     scenario.load(transaction=True)(write_and_roll_back)
-    assert ycsbpy.load(scenario, driver=ycsbpy.MemoryDriver()).accounting.ok == 0
+    with pytest.raises(ycsbpy.errors.RunError, match="not in a load step"):
+        ycsbpy.load(scenario, driver=ycsbpy.MemoryDriver())
 
 
 def test_a_rollback_hides_no_forgotten_await():

@@ -11,6 +11,7 @@ from ycsbpy.comparison.result import combine
 from ycsbpy.comparison.rows import Metric
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.go_bindings import BINDING_PREFIX
 from ycsbpy.drivers.server_names import SERVER_DRIVERS
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import ProblemKind, make_problem
@@ -88,11 +89,16 @@ def _fail_without_new_run(old: Sequence[Run], gate: Gate) -> Comparison:
 def _with_judged_databases(comparison: Comparison, old: Sequence[Run], new: Sequence[Run]) -> Comparison:
     """Fail a gate whose sides ran on different kinds of database, because it would not judge a build."""
     kinds = dict.fromkeys(filter(None, map(_kind_of_database, (*old, *new))))
-    if len(kinds) < 2 or not comparison.conditions:
+    if len(kinds) < 2 or not comparison.conditions or all(map(_is_plugin_class, kinds)):
         return comparison
     advice = "measure a baseline on the same one, or gate a sweep with --vary database"
     problem = make_problem(ProblemKind.NOT_COMPARED, f"different databases ({format_truncated_list(kinds)}); {advice}")
     return replace(comparison, obstacles=(problem, *comparison.obstacles))
+
+
+def _is_plugin_class(database: str) -> bool:
+    """Whether a database is given as ``module:Class``. Two of these may be two builds of one store."""
+    return ":" in database and not database.startswith(BINDING_PREFIX)
 
 
 def _kind_of_database(run: Run) -> str:
