@@ -16,7 +16,6 @@ from ycsbpy.jobs.workload_checks import run_workload_checks
 from ycsbpy.tables.checks.after_phase import detect_data_loss
 from ycsbpy.tables.heartbeat import Heartbeat, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import adapt
-from ycsbpy.tables.lifecycle.foreign_rows import claim_table, find_foreign_row, refuse_foreign_row
 from ycsbpy.tables.table import BenchmarkTable
 
 if TYPE_CHECKING:
@@ -53,6 +52,8 @@ async def _prepare_table(
     if table is not None and job.drops_table:
         await drop_data(running, table)
     if table is not None and job.may_write:
+        from ycsbpy.tables.lifecycle.foreign_rows import claim_table
+
         stack.push_async_callback(adapter.save_table_metadata_at_job_end, table)
         heartbeat = await stack.enter_async_context(
             send_periodic_heartbeats(
@@ -73,6 +74,7 @@ async def _prepare_table(
 async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
     """Drop the table and its metadata before a load (``dropdata=true``)."""
     from ycsbpy.tables.actions.drop import TableDropper
+    from ycsbpy.tables.lifecycle.foreign_rows import claim_table, find_foreign_row, refuse_foreign_row
 
     job = running.job
     # Delete the metadata even with --ignore-manifest.

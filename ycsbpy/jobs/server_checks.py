@@ -4,24 +4,22 @@ command or workload, and nothing is written here."""
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.properties import MAX_RECORDS_OR_OPERATIONS
 from ycsbpy.drivers.catalog import NOTES
-from ycsbpy.drivers.force import collect_refusals, has_refusal, is_forced, refuse_unless_forced
-from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.drivers.force import collect_refusals, is_forced, refuse_unless_forced
+from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.offline_checks import check_driver_supports_job, to_job_to_validate
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.driver_calls import get_custom_operation_handlers
 from ycsbpy.runner.phases import check_clients_connect
-from ycsbpy.runner.stop import REFUSED_CALL
 from ycsbpy.tables.actions.record_range import limit_run_to_existing_records
 from ycsbpy.tables.checks.before_run import are_all_records_missing, check_expected_records_exist
 from ycsbpy.tables.heartbeat import WriterProcessInfo, check_no_conflicting_writer, check_not_dropped
 from ycsbpy.tables.lifecycle.factory import adapt
-from ycsbpy.tables.lifecycle.foreign_rows import examine_table, refuse_foreign_row
 from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.wording import format_truncated_list
@@ -64,7 +62,11 @@ async def admit_job(
         await stack.enter_async_context(database.protect_server_during_job(running, intent))
         await database.check_server_can_run_job(intent)
         if table is not None and job.may_write:
-            await _check_table_may_be_written(running, table, stack)
+            from ycsbpy.jobs.row_checks import check_rows_allow_writes
+
+            writer = WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
+            await check_no_conflicting_writer(table, writer, job.config, running.report_problem)
+            await check_rows_allow_writes(running, table, stack)
         workload = job.workload
         if job.command == "run" and not resources.database_starts_empty:
             workload = await _workload_for_existing_records(running, driver, table)
@@ -75,44 +77,6 @@ async def admit_job(
     if table is not None and job.command == "load" and database.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
-
-
-async def _check_table_may_be_written(running: RunningJob, table: BenchmarkTable, stack: AsyncExitStack) -> None:
-    """Refuse a job whose writes could harm another command or an application, or would leave a mixed table."""
-    job = running.job
-    writer = WriterProcessInfo("drop") if job.drops_table else make_heartbeat_info(job)
-    await check_no_conflicting_writer(table, writer, job.config, running.report_problem)
-    sample = await examine_table(job, table)
-    if table.foreign_row and not _let_only_reads_pass(running, table, stack):
-        running.report_problem(refuse_foreign_row(job.config, table))
-    if job.loads_table:
-        await job.adapter.check_safe_to_load(job, table, sample, running.report_problem)
-
-
-def _let_only_reads_pass(running: RunningJob, table: BenchmarkTable, stack: AsyncExitStack) -> bool:
-    """Put off the refusal of foreign rows until the first write, for a workload that may turn out to make none.
-
-    That write is not sent. It stops the job, and closing ``stack`` raises the refusal. Return false if the refusal is
-    due now.
-    """
-    job, stop = running.job, running.stop
-    has_tried_to_write = False
-
-    def refuse_write() -> NoReturn:
-        nonlocal has_tried_to_write
-        has_tried_to_write = True
-        if not stop.reason:
-            stop.request(REFUSED_CALL)
-        raise UsageError(f"{table} has others' data, so this write was not sent")
-
-    @stack.callback
-    def refuse_job() -> None:
-        if has_tried_to_write:
-            refuse_foreign_row(job.config, table)
-
-    if job.loads_table or is_forced(job.config) or has_refusal():
-        return False
-    return job.adapter.intercept_writes(refuse_write)
 
 
 async def _check_all_servers_are_up(running: RunningJob, database: Database) -> None:

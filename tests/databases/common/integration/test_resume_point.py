@@ -49,7 +49,11 @@ class Load:
     def with_fault(self, fault, **options):
         """Load with a fault at the record 7, and assert that the table does not count as loaded afterwards."""
         self.faults[7] = fault
-        assert has_failed(self.command(**options))
+        if fault is fail:
+            with pytest.raises(RunError, match="a mistake"):
+                self.command(**options)
+        else:
+            assert has_failed(self.command(**options))
         with pytest.raises(RunError, match="the load is unfinished"):
             self.command(ycsbpy.run)
 
