@@ -111,7 +111,7 @@ def test_newer_formats_are_refused(table, what):
 
 def test_a_table_of_go_ycsb_is_recognised(table):
     ycsbpy.load(properties=table, recordcount=20, profile="go-ycsb", ignoremanifest=True)
-    assert ycsbpy.run("workloada", properties=table, operationcount=30).accounting.ok == 30
+    assert ycsbpy.run("workloada", properties=table, recordcount=20, operationcount=30).accounting.ok == 30
 
 
 def test_scans_do_not_pass_on_a_table_that_was_never_loaded(table):

@@ -62,7 +62,7 @@ def definition_of(server, table):
 def create_with_row(server, table, columns):
     server.sql(f"CREATE TABLE {table} {columns}")
     first_field = columns.split(", ")[1].split()[0]
-    server.sql(f"INSERT INTO {table} (YCSB_KEY, {first_field}) VALUES ('mine', 'a')")
+    server.sql(f"INSERT INTO {table} (YCSB_KEY, {first_field}) VALUES ('user100', 'a')")
     return definition_of(server, table)
 
 
@@ -92,7 +92,7 @@ def test_records_without_a_required_column_are_refused_before_any_deletion(serve
     for _ in range(2):
         with pytest.raises(UsageError, match="email"):
             reload(Writes("owner"), workers=workers)
-        assert (definition_of(server, table), count(server, table, "YCSB_KEY = 'mine'")) == (before, 1)
+        assert (definition_of(server, table), count(server, table, "YCSB_KEY = 'user100'")) == (before, 1)
 
 
 @on_all

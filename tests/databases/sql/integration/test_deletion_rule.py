@@ -55,7 +55,7 @@ def test_a_table_that_the_schema_has_tried_to_create_keeps_its_rows(app):
         scenario_of(ITEM, ORDERS, before_run=["TRUNCATE orders"]),
     ):
         with pytest.raises(UsageError, match="orders"):
-            run(app, edited)
+            run(app, edited, force=True)  # which overrides only the check for a changed schema
     load(app, scenario_of(ITEM, ORDERS), dropdata=True)
     for statement in ("TRUNCATE orders", "DELETE FROM orders WHERE id > 0", "DROP TABLE orders"):
         with pytest.raises(UsageError, match="orders"):
