@@ -5,11 +5,13 @@ A table is judged by a sample of its rows, because metadata can outlive the tabl
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.catalog import TableSample
 from ycsbpy.drivers.force import refuse_unless_forced
 from ycsbpy.drivers.rowcodec import field_names
+from ycsbpy.errors import ClusterError
 from ycsbpy.tables.lifecycle.factory import adapt
 from ycsbpy.tables.lifecycle.ownership import (
     describe_foreign_row,
@@ -20,6 +22,7 @@ from ycsbpy.tables.lifecycle.ownership import (
 )
 from ycsbpy.tables.records.sample import sample_table
 from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
+from ycsbpy.tables.table import BenchmarkTable
 from ycsbpy.workload.base import Fields
 from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
@@ -27,7 +30,6 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.measure.problems import Problem
     from ycsbpy.tables.job_view import ReadOnlyJobView
-    from ycsbpy.tables.table import BenchmarkTable
 
 
 async def examine_table(job: ReadOnlyJobView, table: BenchmarkTable) -> TableSample:
@@ -42,6 +44,12 @@ async def examine_table(job: ReadOnlyJobView, table: BenchmarkTable) -> TableSam
         await table.refresh_metadata()  # another shard may have begun since
         table.claimed_fields = read_claimed_fields(table)
         table.foreign_row = await find_foreign_row(job, table, sample)
+    if table.foreign_row and not table.uses_metadata:  # --ignore-manifest does not make a benchmark's rows foreign
+        described = BenchmarkTable(table.driver, table.catalog, table.name, is_evictable=table.is_evictable)
+        with suppress(ClusterError):
+            await described.refresh_metadata()
+        table.claimed_fields = described.claimed_fields = read_claimed_fields(described)
+        table.foreign_row = await find_foreign_row(job, described, sample)
     table.has_only_benchmark_keys = sample.is_empty or (was_empty_before_first_load(table) and not table.foreign_row)
     return sample
 

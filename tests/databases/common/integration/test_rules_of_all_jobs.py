@@ -277,9 +277,10 @@ def test_a_second_run_without_a_load_passes(place, table, kind, tmp_path):
 @on(*ALL)
 @pytest.mark.parametrize("kind", ["core", "class", "class without fields", "scenario", "trace"])
 @IN_THE_GATE
-def test_a_second_load_passes(subject):
+def test_a_second_load_and_a_run_without_the_manifest_pass(subject):
     subject.load()
     subject.load()
+    subject.check(f"{subject.run} --ignore-manifest")
 
 
 @on(*ALL)
