@@ -143,8 +143,3 @@ def _check_names_are_distinct(names: Iterable[str]) -> None:
                 "because SQL ignores case; rename it"
             )
         seen.add(name.lower())
-
-
-def are_all_columns_ours(table: BenchmarkTable, columns: TableColumns) -> bool:
-    """Return whether ycsbpy has created a table without listing its fields, so that all count as a workload's."""
-    return columns.has_legacy_definition or (columns.is_created_by_ycsbpy and not table.metadata)

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.formats import VersionedFormat
-from ycsbpy.tables.columns import are_all_columns_ours
 from ycsbpy.tables.field_lists import recorded_fields
 from ycsbpy.tables.metadata.manifest import CLAIM_METADATA_KEY, Manifest
 from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
@@ -24,6 +23,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.catalog import TableSample
+    from ycsbpy.drivers.columns import TableColumns
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -100,4 +100,11 @@ async def find_fields_of_classes(table: BenchmarkTable, workload: Workload | typ
     if isinstance(declared, Fields):
         return [*recorded, *declared.names]
     columns = await table.catalog.read_columns(table.name)
-    return list(columns.lengths) if are_all_columns_ours(table, columns) else recorded
+    return list(columns.lengths) if _are_all_columns_ours(table, columns) else recorded
+
+
+def _are_all_columns_ours(table: BenchmarkTable, columns: TableColumns) -> bool:
+    """Return whether ycsbpy has created a table without listing its fields, so that all count as a workload's."""
+    has_only_later_claim = table.metadata.keys() == {CLAIM_METADATA_KEY} and not was_empty_before_first_load(table)
+    is_undescribed = not table.metadata or has_only_later_claim
+    return columns.has_legacy_definition or (columns.is_created_by_ycsbpy and is_undescribed)
