@@ -40,6 +40,7 @@ def test_a_load_that_cannot_fit_is_refused(etcd, tmp_path):
 
 def test_a_run_stops_before_its_revisions_fill_the_quota(etcd):
     invoke(etcd, "load", recordcount=100)
-    result = invoke(etcd, "run -P workloada --duration 5m", 4, **BATCHES)
+    # At full speed, one late poll on a busy machine would be enough to fill so small a quota.
+    result = invoke(etcd, "run -P workloada --duration 5m --target 2000", 4, **BATCHES)
     assert "Disk almost full" in result.output
     invoke(etcd, "run -P workloadc", operationcount=20)
