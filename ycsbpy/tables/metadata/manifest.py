@@ -316,7 +316,8 @@ class Manifest:
     def secrets_stored_as_text(self, config: Config) -> dict[str, str]:
         """Return the values in ``config`` of the parameters that were not taken for secrets when this was stored."""
         names = _secret_fingerprints(config).keys() & self.properties.keys() - {*_DATASET_PROPERTIES}
-        return {name: format_value(config.value(name)) for name in names}
+        values = {name: config.value(name) for name in names}
+        return {name: "" if value is None else format_value(value) for name, value in values.items()}
 
     def matches_workload(self, config: Config) -> bool:
         """Return whether the configured workload can use the records that this manifest describes."""
