@@ -70,7 +70,7 @@ async def admit_job(
         workload = job.workload
         if job.command == "run" and not resources.database_starts_empty:
             workload = await _workload_for_existing_records(running, driver, table)
-            workload = await _set_next_insert_key(running, driver, workload)
+            workload = await _set_next_insert_key(running, driver, table, workload)
     if table is not None and job.may_write and job.command == "run":
         schema, dot, _ = table.name.rpartition(".")
         table.why_metadata_may_vanish = await database.why_not_replicated(schema + dot + NOTES)
@@ -122,12 +122,19 @@ async def _workload_for_existing_records(
     return workload
 
 
-async def _set_next_insert_key(running: RunningJob, driver: Driver | SyncDriver, workload: Workload) -> Workload:
+async def _set_next_insert_key(
+    running: RunningJob, driver: Driver | SyncDriver, table: BenchmarkTable | None, workload: Workload
+) -> Workload:
     """Return the workload with its inserts starting after the records that earlier runs have inserted."""
     job = running.job
     if not workload.appends_from or not job.settings.insert_from_found:
         return workload
-    free = await first_unused_record(driver, workload, workload.appends_from, _max_insert_count(job))
+    try:
+        free = await first_unused_record(driver, workload, workload.appends_from, _max_insert_count(job))
+    except ClusterError:
+        if table is None or not await table.is_empty():
+            raise
+        free = workload.appends_from  # the run has yet to create the table
     start_ns = job.settings.start_at_ns
     if not job.settings.shard.is_unsharded and start_ns is not None and SystemClock().wall_ns() >= start_ns:
         raise ClusterError(

@@ -20,7 +20,12 @@ from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, send_periodic_heartbeats
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
-from ycsbpy.tables.lifecycle.ownership import describe_foreign_row, find_fields_of_classes, was_empty_before_first_load
+from ycsbpy.tables.lifecycle.ownership import (
+    describe_foreign_row,
+    find_fields_of_classes,
+    read_claimed_fields,
+    was_empty_before_first_load,
+)
 from ycsbpy.tables.metadata.created_objects import CreatedObjects
 from ycsbpy.tables.metadata.manifest import CREATED_TABLES_METADATA_KEY, DROP_IN_PROGRESS_KEY, Manifest
 from ycsbpy.tables.records.recognizer import BenchmarkDataRecognizer
@@ -154,6 +159,8 @@ class TableDropper:
         table = self._table
         try:
             self._recognizer.accept_fields(await find_fields_of_classes(table, workload))
+            if was_empty_before_first_load(table):
+                self._recognizer.accept_fields(read_claimed_fields(table) or ())
             self._foreign_sql_row = await self._describe_foreign_sql_row(workload)
             if not table.metadata and await self._can_drop_atomically():
                 await self._drop_table_atomically()

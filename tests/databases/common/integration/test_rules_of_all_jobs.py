@@ -123,19 +123,21 @@ def make_subject(place, table, kind, folder, *, only_inserts=False):
     file = folder / "own.py"
     words = ["-P", str(file), *flags(SIZE)]
     if kind == "trace":
-        later = {"kind": "insert" if only_inserts else "update", "values": {"name": "ada"}}
+        later = {"kind": "insert" if only_inserts else "update", "values": {"field0": "ada", "name": "ada"}}
         lines = [{"key": key, **later} for key in KEYS] + [{"key": key, "kind": "read"} for key in KEYS]
         (folder / "trace.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
         words = flags({"fieldcount": 1})
     elif kind == "scenario":
         if place.database in ("redis", "mongodb", "sqlite"):
-            pytest.skip("this database has no key-value API")
+            pytest.skip("this driver has no key-value API")
         file.write_text(SCENARIO.format(load="" if only_inserts else "@shop.load", counts_misses=not only_inserts))
     elif kind.startswith("class"):
         field = "field0" if kind == "class without fields" and place.database in SQL else "cart"
         declaration = 'fields = Fields("cart")' if kind == "class" else ""
         file.write_text(CLASS.format(declaration=declaration, field=field, records=RECORDS, only_inserts=only_inserts))
     else:
+        if kind == "closedeconomy" and place.database == "sqlite":
+            pytest.skip("this driver cannot change two records together")
         mix = {"insertproportion": 1, "readproportion": 0, "updateproportion": 0} if only_inserts else {}
         name = "closedeconomy" if kind == "closedeconomy" else "workloada"
         words = ["-P", name, *flags(SIZE | YCSB_SHAPE | mix)]
@@ -254,7 +256,8 @@ def test_a_scenario_may_read_an_applications_keys(place, table, kind, workers, t
 def test_a_sound_table_passes_and_lost_records_fail_the_run(subject):
     subject.load()
     subject.check(subject.run)
-    subject.check(f"{subject.run} --preload" if subject.kind == "trace" else "load -p dropdata=true")
+    is_kept = (subject.kind, subject.place.database) == ("class without fields", "mongodb")  # a drop cannot know it
+    subject.check(f"{subject.run} --preload" if subject.kind == "trace" else "load -p dropdata=true", 2 * is_kept)
     subject.check(subject.run)
     lost = KEYS if subject.kind == "trace" else KEYS[4:]  # without --preload, a replay only has to find something
     erase(subject.place, subject.table, lost, key_column="k" if subject.kind == "scenario" else "YCSB_KEY")
