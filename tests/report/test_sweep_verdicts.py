@@ -77,6 +77,7 @@ def test_a_winner_does_not_hide_its_slower_operation(setting):
     result = SweepResult((variant({setting: "1"}), variant({setting: "2"}, orders=4, rate=2000)))
     assert result.best == [result.variants[1]]
     assert without_names(result.verdicts[:2]) == [SLOWER, "faster (rate +100%)"]
+    assert any("a larger one may be better" in note for note in result.notes) == (setting != "pg.port")
 
 
 def test_several_rows_count_and_name_their_changed_operations():

@@ -21,7 +21,7 @@ from ycsbpy.report.sweep.comparability import (
     throughput_metric_name,
 )
 from ycsbpy.report.sweep.variant_pairs import VariantPair
-from ycsbpy.report.sweep.variants import LOAD_SETTINGS, SweepVariant, named_runs, variant_name
+from ycsbpy.report.sweep.variants import LOAD_SETTINGS, SweepVariant, is_address, named_runs, variant_name
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, MetricChange, PerformanceVerdict
 from ycsbpy.wording import format_truncated_list
 
@@ -250,7 +250,7 @@ def _suggest_wider_sweep_ranges(best: SweepVariant, candidates: Sequence[SweepVa
     """
     for name, value in best.values.items():
         sizes = _parse_numbers_with_units({each.values[name] for each in candidates})
-        if name == "label" or len(set(sizes.values())) < 2:
+        if name == "label" or is_address(name) or len(set(sizes.values())) < 2:
             continue
         if sizes[value] == max(sizes.values()):
             yield f"{name}={value} is the largest value tried, so a larger one may be better still"
