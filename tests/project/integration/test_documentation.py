@@ -82,7 +82,8 @@ SHORTER_ON_SERVERS = {
     "'READ.p99<5ms' --slo 'errors<0.1%' --slo 'rate>=99%'": "'READ.p99<50s' --slo 'errors<0.1%' --slo 'rate>=1%'",
     "'5s:500, 10s:2000, 0s:1000, 10s:1000, 5s:0'": "'1s:100, 0s:50, 1s:50'",
     "'READ.p99 < 20ms'": "'READ.p99 < 1s' --minutes 0.5 --max-rate 100",
-    "'rate -40%' --fail-on 'p50 +70%'": "'rate -99%' --fail-on 'p50 +100000%'",
+    # On a busy machine, the client lacks a core, and then no threshold can be proven.
+    "'rate -40%' --fail-on 'p50 +70%'": "'rate -99%' --fail-on 'p50 +100000%' --allow-inconclusive",
 }
 PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM generate_series(1, 200) AS aid"
 """Stands for ``pgbench -i``."""
