@@ -42,7 +42,7 @@ class TableSample:
         records: list[tuple[bytes, Row | None]] = []
         for key, *values in rows:
             row = {name: value for name, value in zip(fields, values, strict=True) if value is not None}
-            records.append((key or b"", row))
+            records.append(((key or b"").rstrip(b" "), row))  # CHAR pads a key with spaces
         return cls(records)
 
 
