@@ -9,9 +9,11 @@ from starved_runs import RUNS, StarvedRun, recorded_json
 from ycsbpy.commands.find_capacity import RateSearch
 from ycsbpy.conclusion.report import conclude
 from ycsbpy.config.values import Latency
+from ycsbpy.measure.client_cpu import judge_client
 from ycsbpy.measure.count_types import ClientLoad, LoadGenerator
 from ycsbpy.measure.facts import facts_of, with_facts
 from ycsbpy.measure.objectives import Objective
+from ycsbpy.measure.server_info import ServerCounters
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.formatting.brief import brief_phase_details
 from ycsbpy.report.run_extract import extract_run
@@ -57,6 +59,17 @@ def test_headline_and_why_agree_on_a_client_that_still_has_idle_time():
     assert phase.client_bottleneck == "core"
     assert [problem.cause for problem in phase.problems if problem.kind == "target_missed"] == ["client_cpu"]
     assert phase.findings[0].title == "Client lacks a core"
+
+
+@pytest.mark.parametrize(
+    ("growth", "verdict"),
+    [({"machine_ticks": 1}, ""), ({}, "core"), ({"machine_ticks": 1, "command_s:GET": 1}, "core")],
+    ids=["local", "remote", "local with one thread"],
+)
+def test_a_client_at_full_speed_is_not_blamed_for_the_cores_that_its_server_takes(growth, verdict):
+    phase = stored(StarvedRun("server", "native", 0)).phases[-1]
+    diagnosis = replace(phase.diagnosis, _counters=ServerCounters(servers=1, growth=growth))
+    assert judge_client(replace(phase, diagnosis=diagnosis, client_load=ClientLoad(1, 0.05, 0.7))) == verdict
 
 
 def test_one_starved_load_generator_is_enough():

@@ -12,7 +12,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
-from ycsbpy.measure.diagnosis import MIN_RUN_SECONDS_FOR_DIAGNOSIS
+from ycsbpy.measure.diagnosis import MIN_RUN_SECONDS_FOR_DIAGNOSIS, get_server_counters
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.summary import has_missed_target
@@ -80,13 +80,27 @@ def is_limiting_load(load: ClientLoad, summary: Summary) -> bool:
     if total is None or not total.count:
         return False
     service_ns = total.service.sum_ns / total.count
-    if load.waiting >= _STARVED_FRACTION:
+    if load.waiting >= _STARVED_FRACTION and not _may_wait_for_own_server(summary):
         return load.waiting * min(service_ns, MAX_TURN_NS) >= _MIN_LATENCY_FRACTION * service_ns
     # At a low rate, even a starved thread mostly sleeps. But each of its waits then delays an operation.
     wait_ns = load.waiting * summary.elapsed_ns * load.threads / max(1, summary.accounting.done)
     latency_ns = total.latencies().sum_ns / total.count
     is_long = wait_ns >= max(_MIN_WAIT_PER_OPERATION_NS, _MIN_LATENCY_FRACTION * latency_ns)
     return is_long and _has_missed_reachable_slo(summary)
+
+
+def _may_wait_for_own_server(summary: Summary) -> bool:
+    """Whether the clients send as fast as they can to a server that may take all cores of their machine.
+
+    A client with time left then waits for that server, also when it waits for a core.
+    """
+    if summary.target:
+        return False
+    counters = None if summary.diagnosis is None else get_server_counters(summary.diagnosis)
+    if counters is None or not counters.servers:
+        return True
+    has_one_thread = bool(counters.counter_increase_by_label("command_s"))  # only Redis has this counter
+    return "machine_ticks" in counters.growth and not has_one_thread
 
 
 def _has_missed_reachable_slo(summary: Summary) -> bool:
