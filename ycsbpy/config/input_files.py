@@ -82,7 +82,7 @@ def _read_limited_blocks(
     with suppress(OSError, ValueError):  # reading reports these
         if str(path) != "-" and Path(path).stat().st_size > limit:
             raise too_large
-    for block in _read_blocks(path, display_name, decompress=decompress):
+    for block in read_blocks(path, display_name, decompress=decompress):
         size += len(block)
         if size > limit:
             raise too_large
@@ -106,7 +106,7 @@ def numbered_line_batches(path: str | PathLike[str], max_length: int) -> Generat
     count = 0
     unfinished: list[str] = []
     length = 0
-    for block in _read_blocks(path, display_name, decompress=True):
+    for block in read_blocks(path, display_name, decompress=True):
         length += len(block.partition("\n")[0])  # the other lines of a block are too short to matter
         if length > max_length:
             limit = f"{max_length / MIB:,g} MiB"
@@ -171,7 +171,7 @@ def parse_json(text: str) -> Any:
         raise ValueError(f"not JSON: {error.msg.lower().removesuffix(' at')} at {position}") from None
 
 
-def _read_blocks(path: str | PathLike[str], display_name: str, *, decompress: bool) -> Iterator[str]:
+def read_blocks(path: str | PathLike[str], display_name: str, *, decompress: bool) -> Generator[str]:
     """Yield a file's text as it arrives, and an empty block at its end. Whatever fails becomes a ``UsageError``."""
     decoder = io.IncrementalNewlineDecoder(webencodings.IncrementalDecoder("utf-8", "surrogateescape"), translate=True)
     try:
