@@ -14,7 +14,7 @@ from ycsbpy.conclusion.missed_target import (
     op_counts_without_lost_workers,
     popular_keys_warning,
 )
-from ycsbpy.measure.call_counts import count_missing_rows, reads_rows
+from ycsbpy.measure.call_counts import EMPTY_READS_EVENT, READS_WITH_DATA_EVENT, count_missing_rows, reads_rows
 from ycsbpy.measure.facts import JobFacts, count_misses, facts_of
 from ycsbpy.measure.outages.stalls import stall_warning
 from ycsbpy.measure.phase_counts import EMPTY_READS
@@ -57,7 +57,7 @@ def find_problems(summary: Summary, job: JobFacts | None = None) -> tuple[Proble
     problems += [
         None if summary.integrity_missing else missing_records_problem(facts.limits, summary.by_kind),
         *_restart_and_eviction_problems(summary),
-        _detect_always_empty_reads(summary),
+        _detect_recording_without_data(summary) or _detect_always_empty_reads(summary),
         _missing_rows_problem(summary),
         _empty_reads_problem(summary),
         _detect_load_without_writes(summary),
@@ -86,6 +86,19 @@ def find_script_errors(summary: Summary) -> list[Problem]:
     is_enough = sum(summary.by_kind[name].done for name in names) >= MIN_FAILURES_TO_ASSUME_SCRIPT_BUG
     is_certain = is_enough or limits.is_load or not summary.accounting.ok
     return describe_script_errors(summary, names) if is_certain else []
+
+
+def _detect_recording_without_data(summary: Summary) -> Problem | None:
+    """Return a problem if none of the reads of an imported scenario has found anything."""
+    events = [counts.events for counts in summary.calls.values()]
+    empty = sum(each.get(EMPTY_READS_EVENT, 0) for each in events)
+    if not empty or any(each.get(READS_WITH_DATA_EVENT) for each in events):
+        return None
+    allowed = facts_of(summary).limits.allowed_misses
+    text = f"none of {empty:,} recorded reads found anything; run on a copy of the application's data"
+    return make_problem(
+        ProblemKind.ROWS_NOT_FOUND, text, is_warning=allowed is not None and allowed.allows(empty, empty)
+    )
 
 
 def _detect_always_empty_reads(summary: Summary) -> Problem | None:

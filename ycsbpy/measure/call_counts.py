@@ -22,6 +22,8 @@ OTHER_STATEMENTS = "(all others)"
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS_EVENT = "missing rows"
 """The name of the counter that a scenario script increments when an expected row is missing."""
+READS_WITH_DATA_EVENT, EMPTY_READS_EVENT = "recorded reads with data", "recorded reads without data"
+"""The names of the counters with which an imported scenario reports what its reads have found."""
 _DELETE_PATTERN = re.compile(r"\s*(db\.delete|(DELETE|DEL|UNLINK|TRUNCATE)\b)", re.IGNORECASE)
 _MYSQL_UPSERT_PATTERN = re.compile(r"^\s*REPLACE\b|\bON\s+DUPLICATE\s+KEY\b", re.IGNORECASE)
 _REDIS_COMMAND_PATTERN = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_rows
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS, READS_WITH_DATA_EVENT, first_attempts, reads_rows
 from ycsbpy.measure.series_names import operation_name_of
 from ycsbpy.measure.statement_groups import sum_across_numbered_tables
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
@@ -182,5 +182,5 @@ def _mean_ns_outside_database_calls(summary: Summary, name: str) -> float:
 
 
 def _custom_counters_largest_first(counts: CallCounts) -> list[tuple[str, int]]:
-    names = sorted(counts.events, key=lambda name: (-counts.events[name], name))
+    names = sorted(counts.events.keys() - {READS_WITH_DATA_EVENT}, key=lambda name: (-counts.events[name], name))
     return [(name, counts.events[name]) for name in names]
