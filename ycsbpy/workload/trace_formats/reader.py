@@ -13,6 +13,7 @@ from ycsbpy.wording import format_count
 from ycsbpy.workload.trace_formats.basic_db import BasicDbFormat, is_basic_db_line
 from ycsbpy.workload.trace_formats.cache_csv import detect_csv_format
 from ycsbpy.workload.trace_formats.json_lines import JsonLinesFormat
+from ycsbpy.workload.trace_formats.server_logs import detect_server_log
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Sequence
@@ -158,6 +159,9 @@ class _TraceFile:
         size = 0
         for count, (number, line) in enumerate(self._lines):
             first = [*other, (number, line)]
+            if log := detect_server_log(line):
+                self.close()
+                raise UsageError(f"{self.name}: is {log}, not a trace; make a scenario from it with ycsbpy import")
             if is_basic_db_line(line):
                 return [BasicDbFormat(table)], first[-1:]
             if line.lstrip().startswith("{"):
