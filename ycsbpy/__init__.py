@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.db import Db
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.expected import Rollback
+    from ycsbpy.traffic.importer import import_log
+    from ycsbpy.traffic.recording import Recording
     from ycsbpy.workload.base import Fields, Workload
     from ycsbpy.workload.core import CoreWorkload
 
@@ -56,6 +58,7 @@ __all__ = [
     "Phase",
     "Progress",
     "Property",
+    "Recording",
     "Result",
     "Rollback",
     "Scenario",
@@ -71,6 +74,7 @@ __all__ = [
     "capacity",
     "compare",
     "drop",
+    "import_log",
     "load",
     "load_async",
     "load_config",
@@ -119,6 +123,8 @@ _EXPORTED_NAMES_BY_MODULE = {
     "ycsbpy.scenario.db": ("Db",),
     "ycsbpy.scenario.definition": ("Scenario",),
     "ycsbpy.scenario.expected": ("Rollback",),
+    "ycsbpy.traffic.importer": ("import_log",),
+    "ycsbpy.traffic.recording": ("Recording",),
     "ycsbpy.workload.base": ("Fields", "Workload"),
     "ycsbpy.workload.core": ("CoreWorkload",),
 }

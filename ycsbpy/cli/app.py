@@ -76,6 +76,9 @@ COMMANDS = {
     "replay": _LazyCommand(
         "ycsbpy.cli.subcommands.trace_replay:replay", "Run the operations of a trace and measure them."
     ),
+    "import": _LazyCommand(
+        "ycsbpy.cli.subcommands.import_log:import_command", "Write a scenario with the traffic of a server's log."
+    ),
     "properties": _LazyCommand("ycsbpy.cli.subcommands.properties:properties", "List and describe properties."),
     "doctor": _LazyCommand("ycsbpy.cli.subcommands.doctor:doctor", "Check the installation and the machine."),
     "completion": _LazyCommand(
@@ -84,7 +87,7 @@ COMMANDS = {
     "clean": _LazyCommand("ycsbpy.cli.subcommands.playground:clean", "Stop playgrounds and remove their data."),
 }
 _COMMAND_GROUPS = {
-    "Run a benchmark": ("load", "run", "drop", "replay"),
+    "Run a benchmark": ("load", "run", "drop", "replay", "import"),
     "Answer a question": ("capacity", "sweep", "compare", "report", "merge"),
     "Start and check a TiKV cluster": ("playground", "top", "verify", "chaos", "walk", "clean"),
     "Look at a workload or a table": ("explain", "properties", "trace", "shell"),
