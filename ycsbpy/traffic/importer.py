@@ -3,10 +3,10 @@
 import os
 import re
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.input_files import is_utf8, path_for_display
 from ycsbpy.config.values import printable
@@ -22,7 +22,11 @@ from ycsbpy.traffic.shapes import Role, Shape
 from ycsbpy.wording import format_count, format_latency, format_truncated_list
 from ycsbpy.workload.trace_formats.reader import FilePath, trace_paths
 
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
 _MAX_OPERATIONS = 100
+_CHARS_PER_STEP = 2 * 10**6
 _SLOW_S = 0.001
 """A complete log has statements that are faster than this."""
 _PASSWORD_PATTERN = re.compile(r"passw(or)?d", re.IGNORECASE)
@@ -73,7 +77,7 @@ def import_log(
     """
     paths = [os.fspath(path) for path in trace_paths(logs)]
     scenario_file, values_file = _check_outputs(paths, os.fspath(output), force=force)
-    mix, seconds = _read_logs(paths, database, prefix, progress)
+    mix, seconds = _read_logs(paths, database, prefix, progress or (lambda _size: None))
     database, groups, warnings = _choose_database(mix, database)
     operations, samples = _choose_operations(groups, mix.omitted)
     omitted = {str(reason): count for reason, count in mix.omitted.most_common() if count}
@@ -110,7 +114,7 @@ def _check_outputs(logs: Sequence[str], output: str, *, force: bool) -> tuple[st
 
 
 def _read_logs(
-    paths: Sequence[str], database: str, prefix: str, progress: Callable[[int], object] | None
+    paths: Sequence[str], database: str, prefix: str, progress: Callable[[int], object]
 ) -> tuple[Mix, float]:
     """Return the logs' traffic, and the seconds that it spans."""
     reader = LogReader(prefix)
@@ -127,7 +131,8 @@ def _read_logs(
                     times += filter(None, (parse_time(entry[0]) for entry in entries[:1] + entries[-1:]))
                     times = [min(times), max(times)] if times else []
                     size += len(chunk)
-                    if progress:
+                    if size % _CHARS_PER_STEP < len(chunk):
+                        mix.forget_old_sessions()
                         progress(size)
         except BadLogError as error:
             raise UsageError(f"{path_for_display(path)}: {error}") from None
@@ -138,7 +143,7 @@ def _read_logs(
 
 
 def _last_entries(record: str, log_format: LogFormat, mix: Mix) -> list[Entry]:
-    """Return the entries of a file's last record, unless it may be cut off: a ``DELETE`` could have lost its ``WHERE``."""
+    """Return the entries of a file's last record, unless it may be cut off, like a ``DELETE`` before its ``WHERE``."""
     entries = list(log_format.entries(record.removesuffix("\n")))
     may_be_harmful = not log_format.marks_end_of_statement and any(
         mix.shape_of(entry[3]).role in (Role.WRITE, Role.SEVERAL) for entry in entries

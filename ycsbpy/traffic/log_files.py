@@ -1,10 +1,10 @@
 """Reads log files of any known format, in chunks that end between two records."""
 
 import re
-from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
 from datetime import UTC, datetime
 from itertools import chain
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.input_files import MIB, path_for_display, read_blocks
 from ycsbpy.traffic.log_format import BadLogError, LogFormat
@@ -12,6 +12,9 @@ from ycsbpy.traffic.mysql_logs import GeneralLog, SlowLog
 from ycsbpy.traffic.postgres_logs import CsvLog, JsonLog, StderrLog
 from ycsbpy.traffic.redis_logs import MonitorOutput
 from ycsbpy.workload.trace_formats import server_logs
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
 
 _FORMATS: dict[str, type[LogFormat]] = {
     server_logs.POSTGRES_JSON: JsonLog,

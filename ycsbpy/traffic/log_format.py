@@ -2,8 +2,11 @@
 
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Iterator
 from enum import StrEnum
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 type Entry = tuple[str, str, str, str, str | None, float | None, Omission | None]
 """A logged statement. It is a plain tuple, because a log has millions:

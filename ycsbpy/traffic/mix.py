@@ -4,9 +4,9 @@ import math
 import random
 import re
 from collections import Counter
-from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import lru_cache
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.input_files import MIB
 from ycsbpy.databases.sql.statements.scripts import split_sql
@@ -15,11 +15,15 @@ from ycsbpy.traffic.log_format import BadLogError, Entry, LogFormat, Omission
 from ycsbpy.traffic.redis_logs import shape_of_command
 from ycsbpy.traffic.shapes import MAX_SHAPES, TOO_MANY_SHAPES, Role, Shape, SqlShapes
 
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
 type Statement = tuple[Shape, str, str | None, LogFormat]
 """A statement's shape, its text and values as in an ``Entry``, and the format that can decode them."""
 
 MAX_SAMPLES_PER_SHAPE = 10_000
 _MAX_SAMPLE_BYTES = _MAX_OPEN_BYTES = 48 * MIB
+_MAX_UNCONFIRMED_BYTES = 2 * MIB
 _MAX_TRANSACTION_BYTES, _MAX_SHAPES_PER_TRANSACTION = MIB, 100
 _BYTES_PER_STATEMENT = 300
 _MAX_SESSIONS = 20_000
@@ -45,6 +49,8 @@ class _Transaction:
     statements: list[Statement]
     has_begun: bool = False
     """Whether it had a ``BEGIN``. Otherwise, its statements stand alone unless a ``COMMIT`` follows."""
+    has_work: bool = False
+    """Whether it reads or writes."""
     size: int = 0
     omission: Omission | None = None
 
@@ -61,6 +67,8 @@ class Mix:
         self.fastest_s = math.inf
         self._database = database
         self._open: dict[str, _Transaction] = {}
+        self._unconfirmed: dict[str, tuple[str, tuple[Shape], list[Statement]]] = {}
+        """Each session's last statement, if PostgreSQL has logged it before running it. An error may follow."""
         self._without_autocommit: set[str] = set()
         self._capacity = MAX_SAMPLES_PER_SHAPE
         self._sample_bytes = 0
@@ -71,52 +79,65 @@ class Mix:
         may_fail_later = self.dialect == "postgres"
         for _, session, database, text, values, seconds, omission in entries:
             if omission:
-                self._omit(session, omission, is_logged_twice=may_fail_later and not text)
+                self._omit(session, omission)
                 continue
             if self._database and database and database != self._database:
                 self.omitted[Omission.OTHER_DATABASE] += 1
                 continue
-            if (seconds or 0) < self.fastest_s:
+            if (seconds or 0) < self.fastest_s:  # noqa: PLR1730  faster than min
                 self.fastest_s = seconds or 0
             shape = self.shape_of(text)
             statement = shape, text, values, log_format
-            is_plain = shape.role is _READ or shape.role is _WRITE
-            is_final = seconds is not None or not may_fail_later
-            if is_plain and is_final and session not in self._open and session not in self._without_autocommit:
-                self._count(database, (shape,), [statement])
-            elif is_plain:
-                self._append(session, database, statement)
-            else:
+            if self._unconfirmed and (earlier := self._unconfirmed.pop(session, None)):
+                self._count(*earlier)
+            if shape.role is not _READ and shape.role is not _WRITE:
                 self._control(session, database, statement)
-        if len(self._open) > _MAX_SESSIONS or sum(each.size for each in self._open.values()) > _MAX_OPEN_BYTES:
+            elif session in self._open or session in self._without_autocommit:
+                self._append(session, database, statement)
+            elif seconds is None and may_fail_later:
+                self._unconfirmed[session] = database, (shape,), [statement]
+            else:
+                self._count(database, (shape,), [statement])
+
+    def forget_old_sessions(self) -> None:
+        """Keep the open transactions within their memory. Call this every few megabytes."""
+        while len(self._open) > _MAX_SESSIONS or sum(each.size for each in self._open.values()) > _MAX_OPEN_BYTES:
             for session in list(self._open)[: len(self._open) // 2 + 1]:  # the oldest
                 self._abandon(session)
         if len(self._without_autocommit) > _MAX_SESSIONS:
             self._without_autocommit.clear()
+        held_bytes = sum(_size_of(statements) for _, _, statements in self._unconfirmed.values())
+        if held_bytes > _MAX_UNCONFIRMED_BYTES:
+            self._confirm_all()
 
     def finish(self) -> None:
         """Count what is still open at the end of the log."""
         for session in list(self._open):
             self._abandon(session)
+        self._confirm_all()
 
-    def _omit(self, session: str, omission: Omission, *, is_logged_twice: bool) -> None:
-        """Leave out a statement, and its transaction. PostgreSQL's error may be about the session's last statement."""
+    def _confirm_all(self) -> None:
+        while self._unconfirmed:
+            self._count(*self._unconfirmed.popitem()[1])
+
+    def _omit(self, session: str, omission: Omission) -> None:
+        """Leave out a statement, and its transaction."""
         transaction = self._open.get(session)
         if transaction and transaction.has_begun:
             transaction.omission = omission
-        elif transaction and is_logged_twice:
-            del self._open[session]
+        elif omission is Omission.FAILED:
+            self._unconfirmed.pop(session, None)
         self.omitted[omission] += 1
 
     def _append(self, session: str, database: str, statement: Statement) -> None:
         transaction = self._open.get(session)
-        if transaction is None or not (transaction.has_begun or session in self._without_autocommit):
-            self._abandon(session)
+        if transaction is None:
             transaction = self._open[session] = _Transaction(database, [])
         if transaction.omission:
             self.omitted[transaction.omission] += 1
             return
         transaction.statements.append(statement)
+        transaction.has_work = True
         transaction.size += _BYTES_PER_STATEMENT + len(statement[1]) + len(statement[2] or "")
         if transaction.size > _MAX_TRANSACTION_BYTES and transaction.has_begun:
             transaction.omission = Omission.TOO_LONG
@@ -137,7 +158,8 @@ class Mix:
         elif shape.role is Role.END:
             self._end(session, statement)
         elif shape.role is Role.SAVEPOINT and transaction:
-            self._append(session, database, statement)
+            transaction.statements.append(statement)
+            transaction.size += _BYTES_PER_STATEMENT + len(text)
         elif shape.role is Role.SEVERAL:
             self._add_several(session, database, statement)
         elif shape.role is Role.AUTOCOMMIT:
@@ -145,10 +167,10 @@ class Mix:
             self._without_autocommit.discard(session)
             if _AUTOCOMMIT_OFF_PATTERN.search(text):
                 self._without_autocommit.add(session)
+            elif transaction and not transaction.has_begun:
+                self._abandon(session)
         else:
             self.omitted[shape.role if isinstance(shape.role, Omission) else Omission.EMPTY] += 1
-            if transaction and not transaction.has_begun and session not in self._without_autocommit:
-                self._abandon(session)  # an error would be about this statement
 
     def _add_several(self, session: str, database: str, statement: Statement) -> None:
         _, text, values, log_format = statement
@@ -162,20 +184,20 @@ class Mix:
             self.add([("", session, database, part, None, self.fastest_s, None) for part in parts], log_format)
 
     def _end(self, session: str, end: Statement) -> None:
-        transaction = self._open.get(session)
-        is_implicit = session in self._without_autocommit
-        if transaction is None or not (transaction.has_begun or is_implicit):
+        transaction = self._open.pop(session, None)
+        if transaction is None:
             self.omitted[Omission.EMPTY] += 1
             if self.dialect == "mysql":  # it may have turned autocommit off before the log began
                 self._without_autocommit.add(session)
             return
-        del self._open[session]
-        begin: list[Statement] = [] if transaction.has_begun else [(self.shape_of("BEGIN"), "BEGIN", None, end[3])]
-        statements = [*begin, *transaction.statements, end]
+        statements = transaction.statements
+        if not transaction.has_begun:
+            statements.insert(0, (self.shape_of("BEGIN"), "BEGIN", None, end[3]))
+        statements.append(end)
         shapes = tuple(dict.fromkeys([statement[0] for statement in statements]))
         if transaction.omission or len(shapes) > _MAX_SHAPES_PER_TRANSACTION:
             self.omitted[transaction.omission or Omission.TOO_LONG] += len(statements)
-        elif any(shape.role is _READ or shape.role is _WRITE for shape in shapes):
+        elif transaction.has_work:
             self._count(transaction.database, shapes, statements)
         else:
             self.omitted[Omission.EMPTY] += len(statements)

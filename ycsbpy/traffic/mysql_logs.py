@@ -2,13 +2,16 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator
 from itertools import batched
+from typing import TYPE_CHECKING
 
 from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX
 from ycsbpy.traffic.log_format import Call, Entry, LogFormat, Omission, UnusableStatementError
 from ycsbpy.traffic.shapes import remove_values
 from ycsbpy.workload.trace_formats.server_logs import GENERAL_RECORD_START
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 _BANNER_PATTERN = re.compile(r"\n.*, Version: .*started with:\n.*\nTime\s+Id Command.*")
 """Matches what the server writes whenever it opens a log."""
@@ -17,8 +20,9 @@ _SLOW_RECORD_PATTERN = re.compile(
     r"(.*+(?:\n(?!# Time: |# User@Host: ).*+)*+)"
 )
 _FIELD_PATTERN = re.compile(
-    r" (Time|Id|Thread_id|Conn_ID|Schema|DB|Query_time|Errno|Last_errno|Succ|Is_internal|Prepared): (?: *(?=\d))?(\S*)"
+    r" (Time|Id|Thread_id|Conn_ID|Schema|DB|Errno|Last_errno|Succ|Is_internal|Prepared): (?: ++(?=\d)|)(\S*+)"
 )
+_SECONDS_PATTERN = re.compile(r"Query_time: ([0-9]+\.?[0-9]*)")
 _TIDB_TRUNCATION_PATTERN = re.compile(r"\(len:\d+\)$|\slen\(\d+\)|--\s")
 """TiDB shortens long texts and values. It also joins lines, so the end of a comment with ``--`` is lost."""
 _TIDB_ARGUMENT_PATTERN = re.compile(r'(".*?"|[^,]*)(?:, |\Z)', re.DOTALL)
@@ -44,11 +48,11 @@ class SlowLog(LogFormat):
             if body.startswith("# admin") or fields.get("Is_internal") == "true":
                 continue
             text, values, omission = body.rstrip().removesuffix(";"), None, None
-            seconds = _to_number(fields.get("Query_time", ""))
+            seconds = _SECONDS_PATTERN.search(header)
             is_tidb = "Succ" in fields
             if fields.get("Succ") == "false" or fields.get("Errno", fields.get("Last_errno", "0")) != "0":
                 omission = Omission.FAILED
-            elif isinstance(seconds, str) or not body.rstrip().endswith(";"):
+            elif seconds is None or not body.rstrip().endswith(";"):
                 omission = Omission.INCOMPLETE
             elif is_tidb and _TIDB_TRUNCATION_PATTERN.search(text):
                 omission = Omission.NO_VALUES
@@ -60,7 +64,7 @@ class SlowLog(LogFormat):
                 fields.get("Schema") or fields.get("DB") or ("" if is_tidb else self._database),
                 text,
                 values,
-                None if isinstance(seconds, str) else seconds,
+                float(seconds[1]) if seconds else None,
                 omission,
             )
 
@@ -78,7 +82,7 @@ class SlowLog(LogFormat):
 
 
 class GeneralLog(LogFormat):
-    """``Execute`` has a prepared statement with its values filled in. The text of a ``Prepare`` shows where they are."""
+    """``Execute`` has a prepared statement with its values filled in. Its ``Prepare`` shows where they are."""
 
     dialect = "mysql"
     record_start = re.compile(rf"\n{GENERAL_RECORD_START}")

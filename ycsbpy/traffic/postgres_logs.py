@@ -6,31 +6,33 @@ for ``parse`` and ``bind`` are skipped, because ``execute`` repeats their text a
 
 import json
 import re
-from collections.abc import Iterator
+from functools import lru_cache
+from typing import TYPE_CHECKING
 
 from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX, parse
 from ycsbpy.traffic.log_format import BadLogError, Call, Entry, LogFormat, Omission, UnusableStatementError
 from ycsbpy.workload.trace_formats.server_logs import CSV_RECORD_START
 
-_STATEMENT = r"(?:00000: )?(?:duration: (\d+\.\d+) ms  )?(?:statement|(execute) (?!fetch from )[^:\n]*+): "
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+_STATEMENT_PATTERN = re.compile(
+    r"(?:00000: |)(?:duration: ([0-9]+\.[0-9]+) ms  |)(?:statement|(execute) (?!fetch from )[^:\n]*+): "
+)
 """The beginning of a statement's message. Captures its milliseconds, and whether it was prepared."""
-_STATEMENT_PATTERN = re.compile(_STATEMENT)
 _PARAMETER_PATTERN = re.compile(r"\$\d+ = (?:NULL|'((?:[^']++|'')*+)')(?:, |\Z)")
 
-_HEAD = r"(?!\t)(?:[^:\n]*+:(?!(?<=[A-Z]{3}:)  ))*+[^:\n]*+:  "
-"""A line's prefix and severity. It stops at the first severity, so that no value passes for a message."""
-_BODY = r".*+(?:\n\t.*+)*+"
-_STDERR_PATTERN = re.compile(
-    rf"\n({_HEAD})(?:(?<=ERROR:  )|(?<=LOG:  ){_STATEMENT}({_BODY})"
-    rf"(?:\n({_HEAD})(?<=DETAIL:  )[Pp]arameters: ({_BODY})|(?=(\n(?!{_HEAD}).))|))"
-)
+_SEVERITIES = ("LOG", "DETAIL", "ERROR", "STATEMENT", "CONTEXT", "HINT", "LOCATION", "WARNING", "NOTICE", "FATAL")
+_HEAD_PATTERN = re.compile(r"(.{0,1000}?(?:[A-Z]{4}|LOG|DEBUG)):  ")
+"""Captures a line's prefix and severity. It stops at the first severity, so that no value passes for a message."""
+_LEADING_TIME_PATTERN = re.compile(r"\d{4}-\d\d-\d\d [\d:.]+(?= )")
 _SYSLOG_PATTERN = re.compile(r"\w\[(?:\w+\.)?\d+\]: ")
 _SESSION_GUESSES = (
-    r"\b([0-9a-f]{8}\.[0-9a-f]{1,8})\b(?<!\d{8}\.\d{3})",
-    r"\[(\d+)(?:-\d+)?\]",
+    r"\[(\d+)[]-]",
+    r"\b([0-9a-f]{8}\.[0-9a-f]{1,8})\b",
     r"(?i)\b(?:pid|proc|process|p)[=:] ?(\d+)",
 )
-_DATABASE_GUESS = r"(?:\b(?:db|dbname|database|d)=|@|\|[^|]*\|(?=[^|]*\|))([\w.$-]*)"
+_DATABASE_GUESSES = (*(rf"{sign}([\w.$-]*)" for sign in ("db=", "dbname=", "database=", "@")), r"\|.*?\|(.*?)\|")
 
 _FIELD = r'(?:(?:"[^"]*+")++|[^,\n]*+)'
 _CSV_PATTERN = re.compile(
@@ -61,43 +63,62 @@ class StderrLog(_PostgresLog):
     The session and the database are found with the server's ``log_line_prefix``, or else guessed from ``beginning``.
     """
 
-    record_start = re.compile(rf"\n{_HEAD}(?<!DETAIL:  )")
+    record_start = re.compile(r"\n(?!\t)(?>.*?(?:[A-Z]{4}|LOG):  )(?<!DETAIL:  )")
     marks_end_of_statement = False
 
     def __init__(self, beginning: str, prefix: str) -> None:
-        heads = [found[1] for found in _STDERR_PATTERN.finditer(beginning) if found[4]]
-        if any(map(_SYSLOG_PATTERN.search, heads)):
+        lines = (line for line in beginning.split("\n") if not line.startswith("\t"))
+        found = [head for line in lines if (head := _HEAD_PATTERN.match(line))]
+        heads = [head[1] for head in found if _STATEMENT_PATTERN.match(head.string, head.end())]
+        heads = heads[1:20] or heads or [head[1] for head in found[-1:]]  # the first may be cut off
+        if any(_SYSLOG_PATTERN.search(head[1]) for head in found):
             raise BadLogError("syslog has split its statements; import the server's own file, or journalctl -o cat")
-        guesses = [_pattern_of_prefix(prefix, "c" if "%c" in prefix else "p")] if prefix else _SESSION_GUESSES
-        fitting = (
-            guess for guess in map(re.compile, guesses) if guess.groups and all(map(guess.search, heads[1:20] or heads))
-        )
-        session = next(fitting, None)
+        sessions = [_pattern_of_prefix(prefix, "c" if "%c" in prefix else "p")] if prefix else _SESSION_GUESSES
+        session = _first_that_fits(sessions, heads)
         if session is None:
             raise BadLogError("no session is found in its lines; give log_line_prefix, with %p or %c, as --prefix")
-        self._find_session = session.search
-        self._find_database = re.compile(_pattern_of_prefix(prefix, "d") if "%d" in prefix else _DATABASE_GUESS).search
+        self._session_pattern = session
+        databases = [_pattern_of_prefix(prefix, "d")] if prefix else _DATABASE_GUESSES
+        self._database_pattern = _first_that_fits(databases, heads)
+        # Without its leading time, a session's prefix repeats, so it need not be parsed again.
+        time = None if prefix or not heads else _LEADING_TIME_PATTERN.match(heads[0])
+        self._time_length = time.end() if time else 0
+        self._parse_prefix = lru_cache(4096)(self._find_session_and_database)
 
     def entries(self, chunk: str) -> Iterator[Entry]:
-        for head, milliseconds, execute, text, detail_head, values, stray_line in _STDERR_PATTERN.findall(chunk):
-            session = self._find_session(head)
-            if session is None:
-                yield head, "", "", text, None, None, Omission.INCOMPLETE
-                continue
-            if head.endswith("ERROR:  "):
-                yield head, session[1], "", "", None, None, Omission.FAILED
-                continue
-            database = self._find_database(head)
-            has_own_values = session[1] in detail_head  # without the log collector, sessions can interleave
-            yield (
-                head,
-                session[1],
-                database[1] if database else "",
-                text.replace("\n\t", "\n"),
-                (values.replace("\n\t", "\n") if has_own_values else "") if execute else None,
-                float(milliseconds) / 1000 if milliseconds else None,
-                Omission.INCOMPLETE if stray_line else None,
-            )
+        entry: Entry | None = None  # the next line may add to it
+        for line in chunk.replace("\n\t", "\r").split("\n")[1:]:  # reading has replaced each real \r
+            head, _, message = line.partition(":  ")
+            if len(head) > 1000 or not head.endswith(
+                _SEVERITIES
+            ):  # the prefix has such a colon too, or the line is not the server's
+                found = _HEAD_PATTERN.match(line)
+                head, message = (found[1], line[found.end() :]) if found else ("", "")
+            if entry and line and not head:
+                entry = (*entry[:6], Omission.INCOMPLETE)
+            elif entry and entry[4] == "" and head.endswith("DETAIL") and entry[1] in head:
+                entry = (*entry[:4], _values_in(message.replace("\r", "\n")), entry[5], None)
+            if entry:
+                yield entry
+            entry = self._entry_of_line(head, message)
+        if entry:
+            yield entry
+
+    def _entry_of_line(self, head: str, message: str) -> Entry | None:
+        statement = _STATEMENT_PATTERN.match(message) if head.endswith("LOG") else None
+        if statement is None and not head.endswith("ERROR"):
+            return None
+        session, database = self._parse_prefix(head[self._time_length :])
+        if statement is None or not session:
+            return head, session, "", "", None, None, Omission.FAILED if session else Omission.INCOMPLETE
+        milliseconds, execute = statement.groups()
+        text = message[statement.end() :].replace("\r", "\n")
+        return head, session, database, text, execute and "", float(milliseconds) / 1000 if milliseconds else None, None
+
+    def _find_session_and_database(self, head: str) -> tuple[str, str]:
+        session = self._session_pattern.search(head)
+        database = self._database_pattern and self._database_pattern.search(head)
+        return session[1] if session else "", database[1] if database else ""
 
 
 class CsvLog(_PostgresLog):
@@ -130,9 +151,17 @@ def _entry(time: str, session: str, database: str, severity: str, message: str, 
     if severity != "LOG" or not (statement := _STATEMENT_PATTERN.match(message)):
         return None
     milliseconds, execute = statement.groups()
-    values = detail.partition("arameters: ")[2] if execute else None  # the P is a capital from version 17 on
+    values = _values_in(detail) if execute else None
     seconds = float(milliseconds) / 1000 if milliseconds else None
     return time, session, database, message[statement.end() :], values, seconds, None
+
+
+def _values_in(detail: str) -> str:
+    return detail.partition("arameters: ")[2]  # newer versions have a capital P
+
+
+def _first_that_fits(patterns: Iterable[str], heads: Sequence[str]) -> re.Pattern[str] | None:
+    return next((each for each in map(re.compile, patterns) if each.groups and all(map(each.search, heads))), None)
 
 
 def _unquote(field: str) -> str:
@@ -148,4 +177,4 @@ def _pattern_of_prefix(prefix: str, captured: str) -> str:
         field = re.escape(literal) if literal else known.get(escape, ".{0,100}?")
         field = f"({field})" if escape == captured else field
         pattern += f" *{field} *" if padding else field
-    return pattern + r" *[A-Z]+:  $"
+    return pattern + r" *[A-Z]+$"

@@ -4,10 +4,13 @@ A command's shape is only its name, because any part of a key may be a secret.
 """
 
 import re
-from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from ycsbpy.traffic.log_format import Call, Entry, LogFormat, Omission, UnusableStatementError
 from ycsbpy.traffic.shapes import Role, Shape
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 _LINE_PATTERN = re.compile(r'\n([\d.]++) \[(\d++) (\S+)\] "([^"\n]*+)"(.*+)')
 _ARGUMENT_PATTERN = re.compile(r' "((?:[^"\\]++|\\["\\nrtab]|\\x[0-9a-f]{2})*+)"')

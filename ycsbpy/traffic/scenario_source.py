@@ -5,10 +5,13 @@ Text from a log gets into it in only two ways: as a string literal, and as a nam
 
 import keyword
 import re
-from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from ycsbpy.traffic.shapes import Role, Shape
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Sequence
 
 _HEADER = '''\
 """The traffic of a log, from ycsbpy import. Each weight is the number of recorded transactions of that shape.

@@ -16,7 +16,7 @@ _MAX_SHAPE_CHARS, _MAX_CACHED_TEXTS = 2**25, 200_000
 
 # Each alternative begins with a fixed character, which lets the search skip all others. That makes these patterns
 # several times as fast as the tokens of ``Syntax``. Their first group is the inside of a quoted name.
-_NUMBERS = "|".join(rf"{digit}(?<![\w$]{digit})(?:[\w.]|(?<=[eE])[+-])*+" for digit in range(10))
+_NUMBERS = "|".join(rf"{digit}(?<![\w$]{digit})[\w.]*+" for digit in range(10))
 _VALUE_PATTERNS = {
     "postgres": re.compile(
         r"""'(?<=\b[Ee]')(?:[^'\\]++|\\.|''|'\s*\n\s*')*+'|'(?:[^']++|'')*+'|"([^"]*+)"|--[^\n]*+"""
@@ -99,7 +99,10 @@ class SqlShapes:
 
     def shape_of(self, text: str) -> Shape:
         """Return a statement's shape. Raises ``BadLogError`` if there are too many."""
-        key = hash(tuple(self._split_at_values(text)))
+        if shape := self._by_hash.get(hash(text)):
+            return shape
+        pieces = self._split_at_values(text)
+        key = hash(tuple(pieces) if len(pieces) > 1 else text)
         shape = self._by_hash.get(key)
         if shape is None:
             if len(self._by_hash) > _MAX_CACHED_TEXTS:

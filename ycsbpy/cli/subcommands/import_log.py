@@ -2,7 +2,6 @@
 
 import shutil
 import sys
-from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 import click
@@ -13,6 +12,8 @@ from ycsbpy.cli.terminal.echo import notify, print_result
 from ycsbpy.wording import WarningLine, format_command, format_count, format_rate, format_seconds
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ycsbpy.traffic.importer import ImportResult
 
 _MAX_ROWS = 20
@@ -42,13 +43,9 @@ def import_command(logs: tuple[str, ...], output: str, database: str, prefix: st
     from ycsbpy.traffic.importer import import_log
 
     line = ProgressLine()
-    shown = 0
 
     def show_progress(size: int) -> None:
-        nonlocal shown
-        if size // 10**6 > shown:
-            shown = size // 10**6
-            line.show_text(f"read {shown:,} MB of the log")
+        line.show_text(f"read {size // 10**6:,} MB of the log")
 
     try:
         result = import_log(logs, output, database=database, prefix=prefix, force=force, progress=show_progress)
