@@ -48,6 +48,7 @@ nav:
       - Measure a failover: guide/failover.md
       - Load a large table: guide/large-tables.md
       - Use more cores and machines: guide/workers.md
+      - Run your own traffic: guide/own-traffic.md
       - Write your own workload: guide/scenarios.md
       - Use the Python library: guide/library.md
       - Watch TiKV rebalance: guide/tikv-tutorial.md
@@ -87,6 +88,7 @@ nav:
           - Schemas and bulk loading: reference/sql-loading.md
           - Key-value API: reference/keys.md
           - Workload classes: reference/workload-classes.md
+          - Imported logs: reference/imports.md
           - Traces: reference/traces.md
           - Plugins: reference/plugins.md
       - Tables:

@@ -23,6 +23,8 @@ from ycsbpy.report.sweep.variants import SweepVariant
 from ycsbpy.report.trend.result import Trend
 from ycsbpy.report.trend.steps import Step
 from ycsbpy.statistics.comparison import MetricChange
+from ycsbpy.traffic.importer import ImportResult
+from ycsbpy.traffic.scenario_source import ImportedOperation
 
 __all__ = [
     "Breakdown",
@@ -37,6 +39,8 @@ __all__ = [
     "FunctionChange",
     "Glance",
     "Impact",
+    "ImportResult",
+    "ImportedOperation",
     "MetricChange",
     "Period",
     "Problem",

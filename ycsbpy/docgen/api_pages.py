@@ -91,6 +91,10 @@ API_PAGES = (
             _received("ycsbpy.results.Rows", "Read the result of a statement."),
             PublicName("ycsbpy.Rollback", "Roll a transaction back on purpose."),
             PublicName("ycsbpy.split_sql", "Split a script into its statements."),
+            PublicName("ycsbpy.import_log", "Write a scenario from a server's log."),
+            _received("ycsbpy.results.ImportResult", "See what an import has found and left out."),
+            _received("ycsbpy.results.ImportedOperation", "See the shape and the weight of an imported operation."),
+            PublicName("ycsbpy.Recording", "Send the recorded transactions of an import."),
         ),
     ),
     ApiPage(

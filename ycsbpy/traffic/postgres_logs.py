@@ -26,11 +26,11 @@ _SEVERITIES = ("LOG", "DETAIL", "ERROR", "STATEMENT", "CONTEXT", "HINT", "LOCATI
 _HEAD_PATTERN = re.compile(r"(.{0,1000}?(?:[A-Z]{4}|LOG|DEBUG)):  ")
 """Captures a line's prefix and severity. It stops at the first severity, so that no value passes for a message."""
 _LEADING_TIME_PATTERN = re.compile(r"\d{4}-\d\d-\d\d [\d:.]+(?= )")
-_SYSLOG_PATTERN = re.compile(r"\w\[(?:\w+\.)?\d+\]: ")
+_SYSLOG_PATTERN = re.compile(r"\s(?:postgres[\w@.-]*\[|app\[postgres\.)\d+\]: ")
 _SESSION_GUESSES = (
-    r"\[(\d+)[]-]",
+    r"pid[=:](\d+)",
+    r"\[(\d+)(?:-\d+)?\]",
     r"\b([0-9a-f]{8}\.[0-9a-f]{1,8})\b",
-    r"(?i)\b(?:pid|proc|process|p)[=:] ?(\d+)",
 )
 _DATABASE_GUESSES = (*(rf"{sign}([\w.$-]*)" for sign in ("db=", "dbname=", "database=", "@")), r"\|.*?\|(.*?)\|")
 

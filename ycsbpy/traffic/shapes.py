@@ -25,7 +25,8 @@ _VALUE_PATTERNS = {
     ),
     "mysql": re.compile(
         r"""'(?:[^'\\]++|\\.|'')*+'|"(?:[^"\\]++|\\.|"")*+"|`([^`]*+)`|--(?!\S)[^\n]*+|#[^\n]*+"""
-        rf"|/\*(?![MT]?!)(?:[^*]++|\*(?!/))*+(?:\*/)?|{_NUMBERS}",
+        rf"|/\*(?![MT]?!)(?:[^*]++|\*(?!/))*+(?:\*/)?|{_NUMBERS}"
+        r"""|'(?P<open>).*|"(?P<also_open>).*""",  # or each escaped quote in it would start another search to the end
         re.DOTALL,
     ),
 }
@@ -58,7 +59,7 @@ class Role(Enum):
 
 _ROLE_RULES: list[tuple[str, Role | Omission]] = [
     (r"/\*[mt]?!", Omission.ADMINISTRATION),
-    (r"['\"`]|/\*|(?<![\w$])\$(?!\d)", Omission.INCOMPLETE),
+    (r"['\"`\\]|/\*|(?<![\w$])\$(?!\d)", Omission.INCOMPLETE),
     (r";", Role.SEVERAL),
     (r"^(begin|start transaction)\b(?! not atomic)", Role.BEGIN),
     (r"^(savepoint|release|rollback( work| transaction)? to) ", Role.SAVEPOINT),
@@ -70,10 +71,13 @@ _ROLE_RULES: list[tuple[str, Role | Omission]] = [
     (r"^(?![( ]*(select|with|values|table|insert|update|delete|replace|merge|call)\b)", Omission.ADMINISTRATION),
     (r"\bpg_\w|@@|\b(information_schema|performance_schema|mysql|sys)\.", Omission.CATALOG),
     (r"\b(dblink\w*|lo_(im|ex)port|load_file|(get|release)_lock|\w+_to_xml\w*) ?\(", Omission.ADMINISTRATION),
-    (r"^(?!select)(?=.*\b(insert|update|delete|replace|merge|call) (?!\())", Role.WRITE),
+    (r"^(insert|update|delete|replace|merge|call)\b|^(?!select).*\b(insert into|update|delete|merge) ", Role.WRITE),
     (r"\binto\b", Omission.ADMINISTRATION),
     (r"\bfor (no key |key )?(update|share)\b|\block in share mode|\b(nextval|setval) ?\(|\bnext value ", Role.WRITE),
-    (r"^select (\?|\$1|(version|database|now|current_schema|last_insert_id|lastval)\(\))( as \w+)?$", Omission.CATALOG),
+    (
+        r"^select (\?|\$1|(version|database|now|user|current_\w+|last_insert_id|lastval)\(\))( as \w+)?$",
+        Omission.CATALOG,
+    ),
     (r"", Role.READ),
 ]
 """The first pattern that is found in a shape, in lower case and without the quotes of its names, gives its role."""
@@ -138,4 +142,6 @@ def remove_values(text: str, dialect: str) -> str:
 def _mask(token: re.Match[str]) -> str:
     if token[1] is not None:
         return token[0]
+    if token.lastgroup:
+        return "'"
     return " " if token[0].startswith(("--", "/*", "#")) else "?"

@@ -97,6 +97,7 @@ ELSEWHERE = {
         "it needs database servers; tests/databases starts them",
     ),
     "docs/guide/regressions.md": "it needs two builds; test_own_stores.py has commands like these",
+    "docs/guide/own-traffic.md": "it needs an application and two servers; test_imported_runs.py imports and runs",
     "docs/guide/scenarios.md": "test_sql_models.py runs the lesson",
     "docs/reference/keys.md": "test_scenario_commands.py runs its commands",
     "docs/coming-from/go-tpc.md": "it needs a TiDB; test_sql_models.py has commands like these",

@@ -21,7 +21,7 @@ _EXAMPLE_URLS = {"postgres": "postgres://USER@HOST/DATABASE", "mysql": "mysql://
 
 
 @click.command("import")
-@click.argument("logs", nargs=-1, required=True, metavar="LOG...", type=FILE_NAME_TYPE)
+@click.argument("logs", nargs=-1, required=True, metavar="LOG...", type=click.Path())
 @click.option("-o", "--output", required=True, metavar="FILE", type=FILE_NAME_TYPE, help="The scenario to write.")
 @click.option("--database", metavar="NAME", default="", help="The database to import. [default: the busiest]")
 @click.option("--prefix", metavar="TEXT", default="", help="PostgreSQL's log_line_prefix. [default: guessed]")
