@@ -85,7 +85,7 @@ class GeneralLog(LogFormat):
     """``Execute`` has a prepared statement with its values filled in. Its ``Prepare`` shows where they are."""
 
     dialect = "mysql"
-    record_start = re.compile(rf"\n{GENERAL_RECORD_START}")
+    record_start = re.compile(rf"\n{GENERAL_RECORD_START}", re.ASCII)
     marks_end_of_statement = False
 
     def __init__(self) -> None:

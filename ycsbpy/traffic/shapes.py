@@ -12,7 +12,9 @@ TOO_MANY_SHAPES = (
     f"has more than the limit of {MAX_SHAPES:,} shapes of statements or transactions, or 32 MiB of them; import a "
     "shorter part, or one database with --database"
 )
-_MAX_SHAPE_CHARS, _MAX_CACHED_TEXTS = 2**25, 200_000
+_MAX_SHAPE_CHARS, _MAX_CACHED_TEXTS = 2**25, 100_000
+_BLANK_DIGITS = bytes.maketrans(b"123456789", b"000000000")
+_NAME_DIGIT_PATTERN = re.compile(r"[^$\d]\d")
 
 # Each alternative begins with a fixed character, which lets the search skip all others. That makes these patterns
 # several times as fast as the tokens of ``Syntax``. Their first group is the inside of a quoted name.
@@ -99,14 +101,24 @@ class SqlShapes:
         self._split_at_values = _VALUE_PATTERNS[dialect].split
         self._by_text: dict[str, Shape] = {}
         self._by_hash: dict[int, Shape] = {}
+        self._by_blanked: dict[int, Shape] = {}
         self._chars = 0
 
     def shape_of(self, text: str) -> Shape:
         """Return a statement's shape. Raises ``BadLogError`` if there are too many."""
-        if shape := self._by_hash.get(hash(text)):
-            return shape
-        pieces = self._split_at_values(text)
-        key = hash(tuple(pieces) if len(pieces) > 1 else text)
+        if "'" in text:
+            return self._look_up(text)
+        # Most short statements differ only in their digits, which are much cheaper to blank than to find.
+        key = hash(text.encode(errors="surrogatepass").translate(_BLANK_DIGITS))
+        shape = self._by_blanked.get(key)
+        if shape is None:
+            shape = self._look_up(text)
+            if len(self._by_blanked) < _MAX_CACHED_TEXTS and not _NAME_DIGIT_PATTERN.search(shape.text):
+                self._by_blanked[key] = shape
+        return shape
+
+    def _look_up(self, text: str) -> Shape:
+        key = hash(tuple(self._split_at_values(text)))
         shape = self._by_hash.get(key)
         if shape is None:
             if len(self._by_hash) > _MAX_CACHED_TEXTS:
