@@ -22,10 +22,11 @@ type Statement = tuple[Shape, str, str | None, LogFormat]
 """A statement's shape, its text and values as in an ``Entry``, and the format that can decode them."""
 
 MAX_SAMPLES_PER_SHAPE = 10_000
-_MAX_SAMPLE_BYTES = _MAX_OPEN_BYTES = 48 * MIB
+_MAX_SAMPLE_BYTES, _MAX_OPEN_BYTES = 48 * MIB, 32 * MIB
 _MAX_UNCONFIRMED_BYTES = 2 * MIB
 _MAX_TRANSACTION_BYTES, _MAX_SHAPES_PER_TRANSACTION = MIB, 100
-_BYTES_PER_STATEMENT = 300
+_BYTES_PER_STATEMENT = 240
+"""The memory of a statement without its strings. Their ``__sizeof__`` is much faster than ``sys.getsizeof``."""
 _MAX_SESSIONS = 20_000
 _AUTOCOMMIT_OFF_PATTERN = re.compile(r"autocommit\s*=\s*'?(0|off|false)", re.IGNORECASE)
 _READ_WRITE_PATTERN = re.compile(r",?\s*read\s+write", re.IGNORECASE)
@@ -138,7 +139,7 @@ class Mix:
             return
         transaction.statements.append(statement)
         transaction.has_work = True
-        transaction.size += _BYTES_PER_STATEMENT + len(statement[1]) + len(statement[2] or "")
+        transaction.size += _BYTES_PER_STATEMENT + statement[1].__sizeof__() + statement[2].__sizeof__()
         if transaction.size > _MAX_TRANSACTION_BYTES and transaction.has_begun:
             transaction.omission = Omission.TOO_LONG
         elif transaction.size > _MAX_TRANSACTION_BYTES:
@@ -159,7 +160,7 @@ class Mix:
             self._end(session, statement)
         elif shape.role is Role.SAVEPOINT and transaction:
             transaction.statements.append(statement)
-            transaction.size += _BYTES_PER_STATEMENT + len(text)
+            transaction.size += _BYTES_PER_STATEMENT + text.__sizeof__()
         elif shape.role is Role.SEVERAL:
             self._add_several(session, database, statement)
         elif shape.role is Role.AUTOCOMMIT:
@@ -243,4 +244,4 @@ class Mix:
 
 
 def _size_of(statements: list[Statement]) -> int:
-    return sum(_BYTES_PER_STATEMENT + len(text) + len(values or "") for _, text, values, _ in statements)
+    return sum(_BYTES_PER_STATEMENT + text.__sizeof__() + values.__sizeof__() for _, text, values, _ in statements)

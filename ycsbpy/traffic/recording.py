@@ -52,13 +52,11 @@ def format_recording(dialect: str, samples: Samples) -> Iterator[str]:
 class Recording:
     """The transactions that ``ycsbpy import`` has sampled from a log, read from the file ``path``."""
 
-    VIOLATIONS = (
+    EXPECTED = (
         *("duplicate_key", "foreign_key_violation", "check_violation", "not_null_violation", "exclusion_violation"),
         *("restrict_violation", "no_referenced_row_2", "row_is_referenced_2", "bad_null_error", "constraint_failed"),
-        "mysql_3819",
+        *("mysql_3819", "deadlock", "write_conflict"),
     )
-    """The errors of writes that violate a constraint."""
-    EXPECTED = (*VIOLATIONS, "deadlock", "write_conflict")
     """The errors that recorded writes meet, because they are repeated and lose their order. Pass it as ``expect=``."""
 
     def __init__(self, path: str | os.PathLike[str]) -> None:

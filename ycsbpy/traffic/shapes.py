@@ -4,15 +4,16 @@ import itertools
 import re
 from dataclasses import dataclass
 from enum import Enum, auto
+from sys import getsizeof
 
 from ycsbpy.traffic.log_format import BadLogError, Omission
 
 MAX_SHAPES = 50_000
 TOO_MANY_SHAPES = (
-    f"has more than the limit of {MAX_SHAPES:,} shapes of statements or transactions, or 32 MiB of them; import a "
+    f"has more than the limit of {MAX_SHAPES:,} shapes of statements or transactions, or 16 MiB of them; import a "
     "shorter part, or one database with --database"
 )
-_MAX_SHAPE_CHARS, _MAX_CACHED_TEXTS = 2**25, 100_000
+_MAX_SHAPE_BYTES, _MAX_CACHED_TEXTS = 2**24, 100_000
 _BLANK_DIGITS = bytes.maketrans(b"123456789", b"000000000")
 _NAME_DIGIT_PATTERN = re.compile(r"[^$\d]\d")
 
@@ -102,7 +103,7 @@ class SqlShapes:
         self._by_text: dict[str, Shape] = {}
         self._by_hash: dict[int, Shape] = {}
         self._by_blanked: dict[int, Shape] = {}
-        self._chars = 0
+        self._bytes = 0
 
     def shape_of(self, text: str) -> Shape:
         """Return a statement's shape. Raises ``BadLogError`` if there are too many."""
@@ -135,8 +136,8 @@ class SqlShapes:
             text = role.name  # nothing shows these, and they may all differ
         elif role is Role.SAVEPOINT:
             text = text.rpartition(" ")[0] + " ?"
-        self._chars += 0 if text in self._by_text else len(text)
-        if len(self._by_text) > MAX_SHAPES or self._chars > _MAX_SHAPE_CHARS:
+        self._bytes += 0 if text in self._by_text else getsizeof(text)
+        if len(self._by_text) > MAX_SHAPES or self._bytes > _MAX_SHAPE_BYTES:
             raise BadLogError(TOO_MANY_SHAPES)
         return self._by_text.setdefault(text, Shape(text, role))
 
@@ -144,9 +145,9 @@ class SqlShapes:
 def remove_values(text: str, dialect: str) -> str:
     """Return a statement on one line, with ``?`` for each value, and with only the first item of each list."""
     shape = " ".join(_VALUE_PATTERNS[dialect].sub(_mask, text).split()).rstrip("; ")
+    shape = _ROWS_PATTERN.sub(r"\1, …", shape)  # first, because it leaves the least for the others
     shape = _VALUE_PARTS_PATTERN.sub("?", shape)
     shape = _LIST_PATTERN.sub(r"\1\2, …", shape)
-    shape = _ROWS_PATTERN.sub(r"\1, …", shape)
     numbers = itertools.count(1)
     return re.sub(r"\$\d+", lambda _: f"${next(numbers)}", shape)
 
