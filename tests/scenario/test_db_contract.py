@@ -120,6 +120,8 @@ STATEMENTS = {
     "sql list": lambda db: db.sql("SELECT a FROM t WHERE a IN ($1)", [1, 2]),
     "sql tuple": lambda db: db.sql("select a from t where a in ($1)", (1, 2)),
     "sql json": lambda db: db.sql("UPDATE t SET a = $1", {"b": [1]}),
+    "sql_as": lambda db: db.sql_as("SELECT :n", "SELECT 1"),
+    "sql_as prepared": lambda db: db.sql_as("SELECT :n", "SELECT $1", 1, prepare=True, secret=True),
 }
 COMMANDS = {
     "command": lambda db: db.command("SET", b"k", 1),

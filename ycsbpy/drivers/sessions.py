@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.drivers.access import Pair, Transaction
+    from ycsbpy.drivers.named_text import NamedText
     from ycsbpy.errors import NotSupportedError
 
 ExampleStatement = tuple[str, tuple[object, ...]]
@@ -216,6 +217,9 @@ class SessionFactory(ABC):
     def value_count_for_engine(self, text: str) -> int | None:
         """Return how many values a statement takes, or ``None`` if the native engine cannot send it."""
         return None
+
+    def note_statement(self, name: str, statement: str | NamedText) -> None:  # noqa: B027  only for SQL
+        """Take note of a statement that is about to be sent for the first time. ``name`` is its key in results."""
 
     @abstractmethod
     async def connect(self, clients: int) -> None:

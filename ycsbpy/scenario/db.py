@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy._native.workload import DbHandleBase
 from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, aborted_transaction_error
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
+from ycsbpy.drivers.named_text import NamedText
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.scenario.expected import (
@@ -29,6 +30,7 @@ from ycsbpy.scenario.expected import (
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 
+    from ycsbpy._native.channels import Rows
     from ycsbpy.drivers.access import Pair
 
 
@@ -158,6 +160,26 @@ class Db(DbHandleBase):
             if len(page) < _SCAN_PAGE_SIZE or not (last := page[-1][0]):
                 return
             start, end = (start, last) if reverse else (last + b"\0", end)
+
+    def sql_as(
+        self, name: str, text: str, /, *values: object, prepare: bool = False, secret: bool = False
+    ) -> Coroutine[Any, Any, Rows]:
+        """Execute the SQL ``text``, and list it in results under ``name``, such as ``SELECT … WHERE id = :id``.
+
+        The text is sent exactly as it is, so it may differ in each call. All texts of a name must be the same kind of
+        statement. With ``prepare``, the text is prepared and takes ``values``, as with ``sql``. With ``secret``,
+        neither a dry run nor an error shows the text, the values, or a server's message, which might quote them.
+        """
+        if not (isinstance(name, str) and isinstance(text, str)):
+            raise TypeError("db.sql_as: the name and the text must be of the type str")
+        if values and not prepare:
+            raise TypeError("db.sql_as: only a prepared statement takes values; add prepare=True")
+        if "\0" in text:
+            raise UsageError("db.sql_as: the text contains a zero byte")
+        return self._send_named_text(NamedText(name, text, prepare, secret), values)
+
+    def _send_named_text(self, statement: NamedText, values: tuple[object, ...]) -> Coroutine[Any, Any, Rows]:
+        return self.sql(statement, *values)  # type: ignore[arg-type]  # only the sessions know this type
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
         """Send a Redis or MongoDB command, and return the response.

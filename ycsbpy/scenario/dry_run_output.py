@@ -10,6 +10,7 @@ from ycsbpy._native.workload import Schedule
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.config.stages import RateRamp, parse_stages
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.named_text import NamedText, text_of
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.simulation import ALL_DATABASE_APIS, DryRunSimulator, failure_may_be_dry_run_artifact
@@ -215,8 +216,10 @@ def _format_database_call(call: RecordedDatabaseCall) -> list[str]:
         case "compare_and_swap", (key, old, new):
             is_swapped, _ = call.response
             lines = [f"{_format_key(key)} = {_format_value(new)} if {_format_value(old)} -> {is_swapped}"]
+        case "sql", (NamedText(name=name, is_secret=True), *_):
+            return _format_sql_statement(name, ())
         case "sql", (statement, parameters, *_):
-            return _format_sql_statement(statement, parameters)
+            return _format_sql_statement(text_of(statement), parameters)
         case "command", (args, *_):
             return _format_redis_or_mongo_command(args)
         case _:

@@ -96,6 +96,7 @@ class PlannedOperation:
     def _add(self, text: str) -> int:
         with self.table.lock:
             name = self._names.add_statement(text)
+            self.table.sessions.note_statement(name, text)
             places = tuple(sorted(self._names.call_sites[name]))
             self.table.statements.append(PlannedStatement(text, self.kind, bool(self.step.transaction), name, places))
             return len(self.table.statements) - 1
@@ -230,6 +231,9 @@ class _PlanningDb(Db):
         self, work: Callable[..., object], /, *arguments: object, pessimistic: bool | None = None, isolation: str = ""
     ) -> NoReturn:
         raise NeedsPython("uses db.transaction")
+
+    def _send_named_text(self, statement: object, values: tuple[object, ...]) -> NoReturn:
+        raise NeedsPython("uses db.sql_as")
 
     def count(self, event: str, amount: int = 1) -> None:
         super().count(event, amount)  # only checks the arguments

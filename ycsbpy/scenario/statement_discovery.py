@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import Rows
 from ycsbpy._native.workload import OperationRngFactory
+from ycsbpy.drivers.named_text import NamedText, text_of
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.db import Db
 from ycsbpy.scenario.expected import Rollback
@@ -74,11 +75,13 @@ class _RecordingSession(FakeSqlSession):
         self.examples: dict[object, ExampleStatement] = {}
         self.calls_since_new_statement = 0
 
-    async def sql(self, text: str, values: tuple[object, ...]) -> Rows:
+    async def sql(self, statement: str | NamedText, values: tuple[object, ...]) -> Rows:
         self.calls_since_new_statement += 1
+        text = text_of(statement)
         if self.calls_since_new_statement > _MAX_SIMULATED_SQL_CALLS or len(self.examples) == _MAX_STATEMENTS:
             raise OverflowError("the search for statements has ended")
-        if (key := (text, *map(_bind_value_shape, values))) not in self.examples:
+        is_prepared = isinstance(statement, str) or statement.is_prepared
+        if is_prepared and (key := (text, *map(_bind_value_shape, values))) not in self.examples:
             self.examples[key], self.calls_since_new_statement = (text, values), 0
         rows = Rows()
         if text.lstrip().upper().startswith("SELECT"):

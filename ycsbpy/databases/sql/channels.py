@@ -65,6 +65,8 @@ class SqlChannelConnector(Connector[NativeSqlConnection]):
     may_have_dirty_session_state = False
     """Whether some pooled connections may have non-default session settings, because the user's setup code has run SQL
     on them."""
+    hides_error_messages = False
+    """Whether the scenario has sent a secret text or value, which a server's message might quote."""
 
     def __init__(self, dialect: Dialect, adapter: NativeEngineServerAdapter, clients: int) -> None:
         """Create the connector. ``clients`` is the total number of clients over all workers."""
@@ -74,6 +76,8 @@ class SqlChannelConnector(Connector[NativeSqlConnection]):
             dialect.connect_timeout_s,
             dialect.reconnect_tracker,
         )
+        self.sent_texts: dict[str, str] = {}
+        """See ``SqlSessionFactory.sent_texts``. It is here because all factories of a driver share their connector."""
         self._numbers = itertools.count()
         self._free_numbers: list[int] = []
         """A heap of the numbers of closed connections. A connection's number selects its server, so reusing the numbers
@@ -168,6 +172,8 @@ class SqlChannelConnector(Connector[NativeSqlConnection]):
         result = self._dialect.error_result(int(number), sqlstate, text)
         if result is None:
             return None
+        if self.hides_error_messages:
+            result = result._replace(detail=f"{result.error} (the server's message may quote a secret, so see its log)")
         if conflict := _CONFLICT_NAME_BY_CODE.get(code) or _CONFLICT_NAME_BY_CODE.get(number):
             error = StatementError(Outcome.FAILED, conflict, result.detail)
             error.is_autocommit_conflict = autocommit_effect in (

@@ -13,7 +13,7 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
-from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX, SqlStatementCategory, parse
+from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX, SqlStatementCategory
 from ycsbpy.drivers.access import aborted_transaction_error, unsupported_call_error
 from ycsbpy.drivers.sessions import StatementError
 
@@ -44,7 +44,7 @@ class ErrorTolerantTransaction(SqlTransaction):
     async def _send_statement_under_lock(self, text: str, values: Sequence[object]) -> Any:
         can_be_undone = (
             not self._needs_savepoints
-            or parse(text, POSTGRES_SYNTAX).effect is not SqlStatementCategory.CONTROLS_TRANSACTION
+            or self.session_factory.effect_of(text) is not SqlStatementCategory.CONTROLS_TRANSACTION
         )
         async with self._send_lock:
             await self._recover_from_expected_error()

@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Any, Self, cast
 from ycsbpy._native.channels import PerStatementStats, SqlSender, SqlStatement, SqlTransactionBase
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
-from ycsbpy.databases.sql.statements.builder import StatementBuilder
+from ycsbpy.databases.sql.statements.builder import StatementBuilder, parse_call
+from ycsbpy.databases.sql.statements.literal_texts import LiteralTextBuilder
 from ycsbpy.databases.sql.statements.mysql_literals import (
     CHARACTER_SETS_QUERY,
     reject_backslash_quotes,
@@ -30,6 +31,7 @@ from ycsbpy.databases.sql.statements.session_changes import (
 )
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.catalog import UNMEASURED_S
+from ycsbpy.drivers.named_text import NamedText, name_of, text_of
 from ycsbpy.drivers.sessions import (
     NO_KEY_VALUE_API_MESSAGE,
     READ_ONLY_HOOK_MESSAGE,
@@ -39,6 +41,7 @@ from ycsbpy.drivers.sessions import (
     StatementError,
 )
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
+from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -48,6 +51,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.statements.insert_targets import InsertTarget
+    from ycsbpy.databases.sql.statements.parsing import ParsedStatement
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.access import KeyValueApi, Transaction
     from ycsbpy.drivers.sessions import ExampleStatement
@@ -107,7 +111,9 @@ class SqlSessionFactory(SessionFactory):
         )
         self.call_timeout_s = self.connect_seconds = dialect.login.statement_timeout_s
         self.statement_counters = StatementCountersByText()
-        self.known: dict[str, SqlStatement] = {}
+        self.known: dict[str | NamedText, SqlStatement] = {}
+        self._literal_texts: dict[str, LiteralTextBuilder] = {}
+        """The statements that ``db.sql_as`` sends unprepared, by name."""
         self.mergeable_inserts: dict[str, Any] = {}
         """A load's mergeable inserts, keyed by SQL text."""
         self.insert_targets: dict[str, InsertTarget | None] = {}
@@ -131,6 +137,7 @@ class SqlSessionFactory(SessionFactory):
             {},
         )
         other.first_session_change = ""
+        other._literal_texts = {}
         return other
 
     def clone_with_long_timeout(self, *, only_reads: bool) -> Self:
@@ -230,43 +237,81 @@ class SqlSessionFactory(SessionFactory):
                 session.release()
 
     def parse_and_cache_statement(
-        self, text: str, *, report_label: str = "", is_key_value: bool = False
+        self, statement: str | NamedText, *, report_label: str = "", is_key_value: bool = False
     ) -> SqlStatement:
         """Parse and cache a new SQL text. ``report_label``, if given, replaces the text in the report.
 
         Pass ``is_key_value`` for SQL that ycsbpy itself generates for calls such as ``db.get``.
         """
+        if isinstance(statement, NamedText) and not statement.is_prepared:
+            return self._literal_text_builder(statement).build(statement.text)
+        text = text_of(statement)
         if not isinstance(text, str):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")
         syntax = self.dialect.syntax
         parsed = parse(text, syntax)
+        counts = self._admit(statement, parsed, report_label)
+        if len(self.known) >= max_cached_statements(text):
+            self.known.clear()
+            self.mergeable_inserts.clear()
+        if len(self.parameter_types) >= max_cached_statements(text):
+            self.parameter_types.clear()
+        if not is_key_value:
+            builder = StatementBuilder(
+                syntax, counts, self.parameter_types, prepares_begin_and_commit=self.prepares_begin_and_commit
+            )
+            built = self.known[statement] = builder.build_from_sql(text)
+            built.unread_row = self.unread_row
+            built.restarts_transaction = restarts_transaction(text, syntax)
+            return built
+        if parsed.effect is SqlStatementCategory.READS:
+            # Unlike a user's SELECT, this one cannot write, so a lost response is a plain failure.
+            parsed = parsed._replace(effect=SqlStatementCategory.CONTROLS_TRANSACTION)
+        self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.encode_parameter, counts=counts)
+        return self.known[text]
+
+    def effect_of(self, statement: str | NamedText) -> SqlStatementCategory:
+        if isinstance(statement, NamedText) and not statement.is_prepared:
+            return self._literal_text_builder(statement).parsed.effect
+        return parse(text_of(statement), self.dialect.syntax).effect
+
+    def _literal_text_builder(self, statement: NamedText) -> LiteralTextBuilder:
+        builder = self._literal_texts.get(statement.name)
+        if builder is None:
+            if len(self._literal_texts) >= max_cached_statements(statement.text):
+                self._literal_texts.clear()
+            counts = self._admit(statement, parse_call(statement, self.dialect.syntax))
+            builder = LiteralTextBuilder(statement.text, self.dialect.syntax, counts, self.unread_row)
+            self._literal_texts[statement.name] = builder
+        return builder
+
+    def _admit(self, statement: str | NamedText, parsed: ParsedStatement, report_label: str = "") -> PerStatementStats:
+        """Refuse a new statement that these sessions must not send. Otherwise note it, and return its counters."""
+        text, syntax = text_of(statement), self.dialect.syntax
+        if self.takes_scripts and isinstance(statement, NamedText):  # it would bypass the checks of DROP and the like
+            raise UsageError("db.sql_as is for operations; write db.sql here")
         if self.only_reads and parsed.effect in (SqlStatementCategory.WRITES, SqlStatementCategory.UNKNOWN):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if self.dialect.shares_sessions and outlasts_transaction(text, syntax):
             raise NotSupportedError(SHARED_SESSION_MESSAGE)
         if self.inlines_parameters and parsed.parameter_order:
             reject_backslash_quotes(text)
-        if len(self.known) >= max_cached_statements(text):
-            self.known.clear()
-            self.mergeable_inserts.clear()
-        if len(self.parameter_types) >= max_cached_statements(text):
-            self.parameter_types.clear()
-        counts = self.statement_counters.counter_for_statement(report_label or text)
-        if not is_key_value:
-            if not self.first_session_change and modifies_session_state(text, syntax):
-                self.first_session_change = text
-            builder = StatementBuilder(
-                syntax, counts, self.parameter_types, prepares_begin_and_commit=self.prepares_begin_and_commit
-            )
-            self.known[text] = builder.build_from_sql(text)
-            self.known[text].unread_row = self.unread_row
-            self.known[text].restarts_transaction = restarts_transaction(text, syntax)
-            return self.known[text]
-        if parsed.effect is SqlStatementCategory.READS:
-            # Unlike a user's SELECT, this one cannot write, so a lost response is a plain failure.
-            parsed = parsed._replace(effect=SqlStatementCategory.CONTROLS_TRANSACTION)
-        self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.encode_parameter, counts=counts)
-        return self.known[text]
+        if not self.first_session_change and modifies_session_state(text, syntax):
+            self.first_session_change = name_of(statement)
+        name = self.statement_counters.add_statement(report_label or name_of(statement))
+        self.note_statement(name, statement)
+        return self.statement_counters[name]
+
+    def note_statement(self, name: str, statement: str | NamedText) -> None:
+        if name != OTHER_STATEMENTS:
+            self.sent_texts.setdefault(name, text_of(statement))
+        if isinstance(statement, NamedText) and statement.is_secret:
+            self._channel_connector.hides_error_messages = True
+
+    @property
+    def sent_texts(self) -> dict[str, str]:
+        """The first text of each statement, by its name in results. Texts may hold secrets, so never store them."""
+        return self._channel_connector.sent_texts
 
 
 class SqlSession(SqlSender, Session):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement
+from ycsbpy.databases.sql.statements.literal_texts import parse_literal_text
 from ycsbpy.databases.sql.statements.parsing import (
     TRANSACTION_STATEMENT_IDS,
     PlaceholderSyntaxRole,
@@ -15,13 +16,14 @@ from ycsbpy.databases.sql.statements.parsing import (
 from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
 from ycsbpy.databases.sql.statements.rewriting import StatementRewriter
 from ycsbpy.databases.sql.statements.scripts import split_script
+from ycsbpy.drivers.named_text import NamedText, text_of
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy._native.channels import PerStatementStats
-    from ycsbpy.databases.sql.statements.parsing import Syntax
+    from ycsbpy.databases.sql.statements.parsing import ParsedStatement, Syntax
 
 _COMPARISON_CONTEXTS = (
     PlaceholderSyntaxRole.COMPARISON_OPERAND,
@@ -30,13 +32,20 @@ _COMPARISON_CONTEXTS = (
 )
 
 
-def validate_sql_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str] | None:
+def parse_call(statement: str | NamedText, syntax: Syntax) -> ParsedStatement:
+    """Parse the statement of a call of ``db.sql`` or ``db.sql_as``."""
+    if isinstance(statement, NamedText) and not statement.is_prepared:
+        return parse_literal_text(statement.text, syntax)
+    return parse(text_of(statement), syntax)
+
+
+def validate_sql_call(syntax: Syntax, text: str | NamedText, values: Sequence[object]) -> list[str] | None:
     """Validate a ``db.sql`` call without a server, for a dry run. For a script, return its statements."""
-    if not values and (steps := split_script(text, syntax)) is not None:
+    if not values and not isinstance(text, NamedText) and (steps := split_script(text, syntax)) is not None:
         for step in steps:
             reject_unsupported_sql(step.text, syntax)
         return [step.text for step in steps]
-    placeholders = len(set(parse(text, syntax).parameter_order))
+    placeholders = len(set(parse_call(text, syntax).parameter_order))
     if placeholders != len(values):
         raise TypeError(
             f"the statement has {format_count(placeholders, 'placeholder')}, "

@@ -166,10 +166,20 @@ def _parse_statement_uncached(text: str, syntax: Syntax) -> ParsedStatement:
         or (syntax.is_mysql and words[:2] in (["create", "table"], ["create", "index"]) and ";" not in text)
     )
     is_plain = may_be_plain and not order and not any(token["end"] for token in tokens)
-    returns_modified_rows = effect is SqlStatementCategory.WRITES and words[0] != "with"
-    return ParsedStatement(
-        text.encode(), 0 if is_plain else next(_statement_ids), effect, tuple(order), returns_modified_rows
-    )
+    statement_id = 0 if is_plain else next(_statement_ids)
+    return ParsedStatement(text.encode(), statement_id, effect, tuple(order), _returns_modified_rows(effect, words))
+
+
+def parse_without_placeholders(text: str, syntax: Syntax) -> ParsedStatement:
+    """Parse a statement that is sent exactly as it is, and never prepared. Nothing is cached."""
+    reject_unsupported_sql(text, syntax)
+    words = list(_lowercase_words(text, syntax))
+    effect = _classify_statement(words)
+    return ParsedStatement(text.encode(), 0, effect, (), _returns_modified_rows(effect, words))
+
+
+def _returns_modified_rows(effect: SqlStatementCategory, words: list[str]) -> bool:
+    return effect is SqlStatementCategory.WRITES and words[0] != "with"
 
 
 _CACHED_PARSERS = {
