@@ -3,11 +3,13 @@
 from ycsbpy._native.channels import Rows
 from ycsbpy.commands.compare_reports import ComparisonResult
 from ycsbpy.commands.verify_data import Verification
+from ycsbpy.comparison.cost_result import CostChange, CostComparison, CountChange
 from ycsbpy.comparison.result import Comparison
 from ycsbpy.comparison.rows import ComparisonRow
 from ycsbpy.comparison.run import SweepRunResult
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.capacity import CapacitySearchResult
+from ycsbpy.measure.cost import CallCost, Cost
 from ycsbpy.measure.diagnosis import Breakdown, Diagnosis, Finding
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.impacts import Impact, Period
@@ -26,12 +28,17 @@ from ycsbpy.statistics.comparison import MetricChange
 
 __all__ = [
     "Breakdown",
+    "CallCost",
     "CallCounts",
     "CapacitySearchResult",
     "ClusterEvent",
     "Comparison",
     "ComparisonResult",
     "ComparisonRow",
+    "Cost",
+    "CostChange",
+    "CostComparison",
+    "CountChange",
     "Diagnosis",
     "Finding",
     "FunctionChange",

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.caveats import list_caveats_of_comparison
+from ycsbpy.comparison.cost import compare_costs
 from ycsbpy.comparison.estimators import IndependentRuns, Pairs, has_written_bytes
 from ycsbpy.comparison.gate import NO_GATE
 from ycsbpy.comparison.levels import levels_of_independent_runs, levels_of_pairs
@@ -94,6 +95,7 @@ def compare(
     )
     if only:
         return _with_judged_work(replace(comparison, conditions=()), before, after, varied, limits_whole_run=True)
+    comparison = replace(comparison, cost=compare_costs(before, after, gate))
     old_failures = [str(problem) for problem in _list_failures(old, counts_outages=limits_whole_run)]
     if gate.conditions and (reason := next(_explain_unfit_baseline(comparison, old, old_failures), "")):
         comparison = replace(comparison, obstacles=(_obstacle(reason),))
@@ -219,7 +221,8 @@ def _with_judged_work(
         new_work = [run.work.without_failures() for run in new]
         beside_failures = find_work_difference(old_work, new_work)
     if comparison.conditions and not beside_failures:
-        beside_failures = _find_unequal_conditions([*old, *new], varied, counts_outages=limits_whole_run)
+        limits_times = limits_whole_run and not all(condition.is_of_cost for condition in comparison.conditions)
+        beside_failures = _find_unequal_conditions([*old, *new], varied, counts_outages=limits_times)
     difference = difference or beside_failures
     if difference is None:
         return comparison
@@ -229,6 +232,7 @@ def _with_judged_work(
         overall=tuple(map(_without_verdict, comparison.overall)),
         warnings=(str(difference), *comparison.warnings),
         work_difference=difference,
+        cost=None,
     )
     # A longer outage fails more operations. That is its cost, and decides no gate that only limits the periods.
     if beside_failures or not comparison.periods:

@@ -12,6 +12,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.comparison.rows import CAPACITY_METRIC_NAME, STORE_METRIC_NAMES, WRITTEN_METRIC_NAME, Metric, PeriodRow
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
+from ycsbpy.measure.cost import ANY_COST, COST_GATES, COUNTS
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.ops import TOTAL
 from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, THROUGHPUT_METRIC_KEY, PerformanceVerdict
@@ -26,7 +27,7 @@ GateResult = Literal["passed", "failed", "inconclusive"]
 
 _MAX_CONDITIONS = 100
 _REGRESSION_THRESHOLD_PATTERN = re.compile(
-    r"(?P<name>rate|capacity|cpu|written|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
+    r"(?P<name>rate|capacity|cpu|written|cost(\.(pages|rows|log))?|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
 _TIME_THRESHOLD_PATTERN = re.compile(
@@ -55,7 +56,7 @@ class RegressionThreshold:
             return cls(time["name"], amount / 100) if time["unit"] == "%" else cls(time["name"], 0.0, amount)
         match = _REGRESSION_THRESHOLD_PATTERN.fullmatch(text.strip())
         if match is None or (match["sign"] == "-") != (match["name"] in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME)):
-            examples = '"p99 +5%", "READ.p99 +5%", "rate -5%" or "during.downtime +2s"'
+            examples = '"p99 +5%", "READ.p99 +5%", "rate -5%", "cost +20%" or "during.downtime +2s"'
             raise UsageError(f'"{printable(text)}" is not a condition for --fail-on; write for example {examples}')
         return cls(match["name"], float(match["share"]) / 100)
 
@@ -70,7 +71,7 @@ class RegressionThreshold:
         """The latency percentile to check, such as 99 for ``p99 +5%``; ``None`` for any other threshold."""
         if self.name.endswith("time"):  # during.time or during.downtime
             return None
-        if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME, *STORE_METRIC_NAMES):
+        if self.name in (THROUGHPUT_METRIC_KEY, CAPACITY_METRIC_NAME, *STORE_METRIC_NAMES, *COST_GATES):
             return None
         _, _, digits = self.name.rpartition("p")
         return float(digits)
@@ -79,6 +80,15 @@ class RegressionThreshold:
     def is_of_period(self) -> bool:
         """Whether this limits a figure of ``--during`` or of an outage, rather than one of the whole run."""
         return self.name.startswith("during.")
+
+    @property
+    def is_of_cost(self) -> bool:
+        """Whether this limits what the server counts, rather than a time."""
+        return self.name in COST_GATES
+
+    def applies_to_count(self, count: str) -> bool:
+        """Whether this regression threshold limits a count of the cost, such as ``pages``."""
+        return self.name in (ANY_COST, COUNTS[count].gate)
 
     def applies_to_metric(self, metric: Metric) -> bool:
         """Whether this regression threshold limits a metric. ``rate`` also limits the result of a capacity search."""
@@ -114,6 +124,20 @@ class Gate:
         """The percentiles that the runs must have."""
         return {condition.percentile for condition in self.conditions if condition.percentile}
 
+    @property
+    def cost_conditions(self) -> list[RegressionThreshold]:
+        return [condition for condition in self.conditions if condition.is_of_cost]
+
+    @property
+    def limits_only_cost(self) -> bool:
+        """Whether one run on each side can decide, however noisy its times are."""
+        return bool(self.conditions) and all(condition.is_of_cost for condition in self.conditions)
+
+    def refuse_cost(self, reason: str) -> None:
+        """Raise ``UsageError`` with this reason if a condition limits the cost."""
+        for condition in self.cost_conditions:
+            raise UsageError(f"--fail-on '{condition}': {reason}")
+
     def limits(self, metric: Metric) -> bool:
         return any(condition.applies_to_metric(metric) for condition in self.conditions)
 
@@ -126,7 +150,7 @@ class Gate:
     def check_applies(self, metrics: Sequence[Metric]) -> None:
         """Raise ``UsageError`` if a condition limits none of the metrics that the runs have, or will have."""
         for condition in self.conditions:
-            if not any(map(condition.applies_to_metric, metrics)):
+            if not condition.is_of_cost and not any(map(condition.applies_to_metric, metrics)):
                 known = format_truncated_list((metric.name for metric in metrics), 12)
                 raise UsageError(f"--fail-on '{condition}': the runs have only {known}")
 

@@ -14,6 +14,7 @@ from ycsbpy.wording import format_truncated_list
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from ycsbpy.comparison.cost_result import CostComparison, CostVerdict
     from ycsbpy.comparison.gate import Gate, GateResult, RegressionThreshold
     from ycsbpy.comparison.rows import ComparisonRow, PeriodRow
     from ycsbpy.comparison.run import Run
@@ -60,6 +61,8 @@ class Comparison:
     them."""
     periods: tuple[PeriodRow, ...] = ()
     """The changes before, during and after the runs' commands or outages, such as ``during.downtime``."""
+    cost: CostComparison | None = None
+    """How the pages, rows and log of each statement have changed; ``None`` if the sides did different work."""
     workloads: dict[str, Comparison] = field(default_factory=dict, hash=False)
     """If the new runs have several workloads, the comparison of each by its name. The rows are then only in these."""
     _runs: tuple[tuple[Run, ...], tuple[Run, ...]] = field(default=((), ()), repr=False, compare=False)
@@ -79,6 +82,8 @@ class Comparison:
         if self.failed or self.behind or self.obstacles:
             return "failed"
         results = {check.result for check in self._checks_of(condition)}
+        if verdict := cost_verdict_of(self, condition):
+            results.add(verdict.result)
         results |= {part.result_of(condition) for part in self.workloads.values() if condition in part.conditions}
         if "failed" in results:
             return "failed"
@@ -107,6 +112,8 @@ class Comparison:
                 changes = format_truncated_list(f"{row.name} {format_row_change(row)}" for row in slower)
                 text = f"{changes} (--fail-on '{condition}')"
                 yield make_problem(ProblemKind.GOT_SLOWER, text)
+            if (verdict := cost_verdict_of(self, condition)) and verdict.result == "failed":
+                yield make_problem(ProblemKind.COSTS_MORE, f"{verdict.reason} (--fail-on '{condition}')")
 
     def _problems_of_workloads(self) -> Iterator[Problem]:
         """Yield each problem once, with the names of the workloads that have it."""
@@ -119,7 +126,11 @@ class Comparison:
                 yield quote_problem(problem, format_truncated_list(names))
 
     def _lack_of_evidence(self) -> Iterator[Problem]:
-        if conditions := [each for each in self.conditions if self.result_of(each) == "inconclusive"]:
+        undecided = [each for each in self.conditions if self.result_of(each) == "inconclusive"]
+        for condition in (each for each in undecided if each.is_of_cost):
+            text = f"'{condition}' cannot be ruled out: {explain_cost_result(self, condition)}"
+            yield make_problem(ProblemKind.INCONCLUSIVE, text, is_warning=not self.fail_inconclusive)
+        if conditions := [each for each in undecided if not each.is_of_cost]:
             checks = [one for one in self.checks if one.condition in conditions and one.result == "inconclusive"]
             text = ", ".join(f"'{condition}'" for condition in conditions) + " cannot be ruled out"
             if checks:
@@ -130,6 +141,22 @@ class Comparison:
             runs = min(len(side) for part in parts.values() or [self] for side in runs_of(part))
             text += f"; {describe_needed_runs(checks, runs)}"
             yield make_problem(ProblemKind.INCONCLUSIVE, text, is_warning=not self.fail_inconclusive)
+
+
+def cost_verdict_of(comparison: Comparison, condition: RegressionThreshold) -> CostVerdict | None:
+    """Return what a condition on the cost says about one workload; ``None`` for any other condition."""
+    return comparison.cost.judge(condition) if comparison.cost is not None and condition.is_of_cost else None
+
+
+def explain_cost_result(comparison: Comparison, condition: RegressionThreshold) -> str:
+    """Return the reasons of the workloads that have decided a condition on the cost."""
+    result = comparison.result_of(condition)
+    parts = comparison.workloads or {"": comparison}
+    verdicts = {name: cost_verdict_of(part, condition) for name, part in parts.items() if condition in part.conditions}
+    reasons = {name: verdict.reason for name, verdict in verdicts.items() if verdict and verdict.result == result}
+    if len(parts) == 1:
+        return "".join(reasons.values())
+    return "; ".join(f"{name}: {reason}" for name, reason in reasons.items())
 
 
 def combine(parts: Mapping[str, Comparison], gate: Gate) -> Comparison:

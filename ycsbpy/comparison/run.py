@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.capacity import CapacitySearchResult
+    from ycsbpy.measure.cost import Cost
     from ycsbpy.measure.impacts import Impact
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.server_info import DatabaseSetup
@@ -47,6 +48,15 @@ class ClientSize(NamedTuple):
     processes: int = 0
     threads: int = 0
     connections: int = 0
+
+
+class StatementFinding(NamedTuple):
+    """A finding that blames one statement, such as a full scan. YCSB's are named after their operations."""
+
+    rule: str
+    title: str
+    statement: str
+    places: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +122,8 @@ class Run(SweepRunResult):
     bottleneck_command: str = ""
     incomplete_diagnosis_reason: str = ""
     store_cost: Mapping[str, float] = field(default_factory=dict)
+    cost: Cost | None = None
+    statement_finding: StatementFinding | None = None
 
     # What was asked for.
     work: Work = field(default_factory=Work)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.compare import compare
 from ycsbpy.comparison.estimators import IndependentRuns
-from ycsbpy.comparison.result import combine
+from ycsbpy.comparison.result import combine, runs_of
 from ycsbpy.comparison.rows import Metric
 from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.config.values import printable
@@ -126,6 +126,8 @@ def check_gate_applies(gate: Gate, parts: Sequence[Comparison]) -> None:
     """Raise ``UsageError`` for a condition that limits no metric, unless the gate has failed for another reason."""
     if any(part.failed or part.behind or part.obstacles for part in parts):
         return
+    if not any(run.cost for part in parts for side in runs_of(part) for run in side):
+        gate.refuse_cost("these reports have no counts of the server's work")
     for condition in gate.conditions:
         if not any(check.condition == condition for part in parts for check in part.checks):
             metrics = dict.fromkeys(Metric(row.kind, row.rank) for part in parts for row in part.rows)
@@ -175,4 +177,7 @@ def _without_foreign_conditions(part: Comparison) -> Comparison:
     """Leave out the conditions that only other workloads have a metric for, such as ``SCAN.p99``."""
     if part.failed or part.behind or part.obstacles:
         return part
-    return replace(part, conditions=tuple(dict.fromkeys(check.condition for check in part.checks)))
+    used = {check.condition for check in part.checks}
+    if any(run.cost for side in runs_of(part) for run in side):
+        used.update(condition for condition in part.conditions if condition.is_of_cost)
+    return replace(part, conditions=tuple(condition for condition in part.conditions if condition in used))

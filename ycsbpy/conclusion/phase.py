@@ -90,7 +90,7 @@ def _diagnose(summary: Summary) -> Diagnosis | None:
         diagnosis = diagnose_from_recorded_metrics(summary, recorded, covers_all_shards=facts.covers_all_shards)
     except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
         return replace(recorded, gap=f"the diagnosis failed: {type(error).__name__}: {error}")
-    return replace(diagnosis, _store_cost={}) if facts.do_metrics_include_warmup else diagnosis
+    return replace(diagnosis, _store_cost={}, _cost=None) if facts.do_metrics_include_warmup else diagnosis
 
 
 def with_recovery_stats(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:

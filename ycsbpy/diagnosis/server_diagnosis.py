@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.breakdown import compute_latency_breakdowns
+from ycsbpy.diagnosis.cost import derive_cost
 from ycsbpy.diagnosis.phase_metrics import (
     PhaseMetrics,
     find_most_time_consuming_call,
@@ -38,6 +39,7 @@ def diagnose_from_server_metrics(server: ServerMetrics, recorded: Diagnosis) -> 
     undivided, counters = server.phase_metrics, server.counters
     summary, events = undivided.summary, server_event_findings(counters)
     recorded = replace(recorded, rate=summary.throughput, findings=events, _subject=None, _store_cost={})
+    recorded = replace(recorded, _cost=derive_cost(server))
     if not undivided.latency_breakdowns or not undivided.mean_service_ns:
         return replace(recorded, is_short=True)
     server = replace(server, execution_and_wait_times=attribute_server_time(server))

@@ -145,12 +145,15 @@ class ServerMetrics:
             failures += sum(summary.attempts.failed.values())
         ours += _EXTRA_REQUESTS_PER_FAILURE * failures * summary.batch
         ours *= 1 + 2 * counters.lag_s / summary.seconds  # the step before this one may have had twice the rate
-        ours += _REQUESTS_PER_SAMPLE * counters.waits.samples if counters.waits and counter == "requests" else 0
-        ours += _SETUP_REQUESTS_PER_CONNECTION * summary.clients * max(1, counters.servers)
-        ours += (_ASSUMED_SETUP_QUERIES_PER_PROCESS + _ASSUMED_HOUSEKEEPING_QPS * counters.seconds) * max(
-            1, len(summary.load_generators)
-        )
-        return max(0.0, counters.counter_delta(counter) - ours)
+        return max(0.0, counters.counter_delta(counter) - ours - self.overhead_request_count(counter))
+
+    def overhead_request_count(self, counter: str) -> float:
+        """Return an upper bound for our requests that belong to no operation, such as samples and logins."""
+        summary, counters = self.phase_metrics.summary, self.counters
+        samples = _REQUESTS_PER_SAMPLE * counters.waits.samples if counters.waits and counter == "requests" else 0
+        logins = _SETUP_REQUESTS_PER_CONNECTION * summary.clients * max(1, counters.servers)
+        of_process = _ASSUMED_SETUP_QUERIES_PER_PROCESS + _ASSUMED_HOUSEKEEPING_QPS * counters.seconds
+        return samples + logins + of_process * max(1, len(summary.load_generators))
 
     @property
     def round_trip_ns(self) -> float:

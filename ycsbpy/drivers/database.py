@@ -341,6 +341,11 @@ class Database:
         """Return the driver's adapter for the native engine, if it has one."""
         return None
 
+    @property
+    def counts_cost(self) -> bool:
+        """Whether the server counts pages, rows or log, as far as is known yet."""
+        return False
+
     def create_server_watcher(self) -> ServerStatsWatcher | None:
         """Return a collector of the server's statistics for one phase, if there is one."""
         return None

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Rank
 from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import ClusterError
+from ycsbpy.jobs.cost_checks import check_cost_can_be_counted
 from ycsbpy.jobs.table_queries import is_table_empty
 from ycsbpy.wording import WarningLine
 
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from contextlib import AsyncExitStack
 
+    from ycsbpy.comparison.gate import Gate
     from ycsbpy.config import Config
     from ycsbpy.drivers.database import Database
     from ycsbpy.experiment.plan import SweepCase
@@ -35,9 +37,7 @@ class SweepClusterManager:
         self._databases: dict[tuple[object, ...], Database] = {}
         self._has_tikv = False
 
-    async def find_and_validate_clusters(
-        self, cases: Sequence[SweepCase], *, may_be_down: bool, has_gate: bool
-    ) -> None:
+    async def find_and_validate_clusters(self, cases: Sequence[SweepCase], gate: Gate, *, may_be_down: bool) -> None:
         """Find or start the database cluster for each benchmark configuration in ``cases``.
 
         Raises ``UsageError`` if a configuration is unsafe for its cluster, such as raw writes to a transactional TiKV
@@ -45,7 +45,7 @@ class SweepClusterManager:
         """
         cases = [case for case in cases if not case.has_own_store]
         self._has_tikv = any(not case.driver_name_and_settings for case in cases)
-        is_judged = has_gate or any(case.config.was_set("slo") for case in cases)
+        is_judged = bool(gate.conditions) or any(case.config.was_set("slo") for case in cases)
         case_by_cluster, errors = {_settings_that_identify_cluster(case): case for case in cases}, []
         for key, case in case_by_cluster.items():
             database = make_database(case.database, case.config)
@@ -59,6 +59,7 @@ class SweepClusterManager:
                     raise
                 errors.append(error)
                 continue
+            check_cost_can_be_counted(case.job, database, gate)
             database.check_writes_are_safe(lambda _: None)  # each run prints these warnings
             await database.check_raw_or_txn_mode_is_safe(lambda _: None)
             if case.job.settings.pre_split != 1:

@@ -88,6 +88,7 @@ async def run_sweep(
 
 
 def _write_junit(result: SweepResult, path: str) -> None:
-    of_runs = (one for one in result.problems if one.kind not in (ProblemKind.GOT_SLOWER, ProblemKind.INCONCLUSIVE))
+    of_gate = (ProblemKind.GOT_SLOWER, ProblemKind.COSTS_MORE, ProblemKind.INCONCLUSIVE)
+    of_runs = (one for one in result.problems if one.kind not in of_gate)
     text = sweep_junit(of_runs, result.comparisons, result._describe_builds())  # noqa: SLF001  ours
     write_file(path, text, private=any(one.is_private for one in result.points))

@@ -35,6 +35,7 @@ from ycsbpy.experiment.plugins import check_isolated_jobs, describe_plugin_proce
 from ycsbpy.experiment.sides import can_give_sides, choose_sides
 from ycsbpy.experiment.store_rules import check_can_interleave, config_for_turns, has_own_store, store_variables
 from ycsbpy.fleet.launcher import make_launcher
+from ycsbpy.jobs.cost_checks import check_cost_can_be_counted
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import measurement_output_files
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
@@ -148,7 +149,7 @@ class SweepOptions:
     def default_repeat(gate: Gate, *, interleave: bool) -> int:
         if interleave:
             return _DEFAULT_PAIRS
-        return _DEFAULT_RUNS_FOR_GATE if gate.conditions else 1
+        return _DEFAULT_RUNS_FOR_GATE if gate.conditions and not gate.limits_only_cost else 1
 
     def __post_init__(self) -> None:
         if not isinstance(self.repeat, int) or self.repeat < 1:
@@ -581,6 +582,10 @@ def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions, side: 
     operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
     if options.gate.conditions:
         check_gate_sees_all_servers([case.redacted_settings for case in cases], side)
+    if options.interleave:
+        options.gate.refuse_cost("counts need no turns, so leave out --interleave")
+    for case in cases if options.gate.cost_conditions else ():
+        check_cost_can_be_counted(case.job, make_database(case.database, case.config), options.gate)
     ranks = MIN_OPERATIONS_BY_RANK if options.interleave else sorted({*PERCENTILES, *options.gate.percentiles})
     metrics = [Metric(TOTAL), *(Metric(name) for name in STORE_METRIC_NAMES if options.interleave)]
     metrics += (Metric(kind, rank) for kind in sorted(operations) for rank in ranks)

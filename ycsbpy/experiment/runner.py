@@ -105,7 +105,7 @@ class SweepRunner:
     async def _run_preflight_checks(self) -> None:
         await check_dask_workers_usable(self._options.workers)
         await self._clusters.find_and_validate_clusters(
-            self._plan.cases, may_be_down=bool(self._options.before), has_gate=bool(self._options.gate.conditions)
+            self._plan.cases, self._options.gate, may_be_down=bool(self._options.before)
         )
         await asyncio.to_thread(
             self._tables.data_plan.find_and_check_existing_data, self._clusters.config_with_cluster_address

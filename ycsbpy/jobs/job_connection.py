@@ -13,6 +13,7 @@ from ycsbpy.drivers.columns import ColumnCatalog
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.drivers.database_names import describe_other_address
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
+from ycsbpy.jobs.cost_checks import check_cost_can_be_counted
 from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
 from ycsbpy.jobs.finalize import check_output_paths
 from ycsbpy.jobs.job import Job
@@ -63,6 +64,7 @@ async def find_or_start_database(job: Job, database: Database, notify: Notify) -
             if deferred_error is None or describe_other_address(job.config.unknown):
                 raise
             raise deferred_error from None
+        check_cost_can_be_counted(job, database)
         yield
 
 

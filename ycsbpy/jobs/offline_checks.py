@@ -14,6 +14,7 @@ from ycsbpy.drivers.database import JobToValidate
 from ycsbpy.drivers.registry import database_of, make_database
 from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError
 from ycsbpy.history.recorder import require_async_driver
+from ycsbpy.jobs.cost_checks import check_cost_can_be_counted
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.workload_checks import ensure_consistency_checks_can_run, ensure_writes_can_be_checked
@@ -57,6 +58,7 @@ def validate_job_without_connecting(
     if job.needs_existing_data and is_new:
         raise ClusterError(f"{database.choice.name} keeps no data between commands, so there is nothing to verify")
     _check_auto_clients(job, database)
+    check_cost_can_be_counted(job, database)
     if is_local:
         check_records_fit_in_memory(job, database.choice if job.driver is None else None)
     if settings.batch_size > 1:

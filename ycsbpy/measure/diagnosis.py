@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.measure.cost import Cost
 from ycsbpy.measure.dataclass_json import dataclass_from_json, dataclass_to_json, from_json_value, to_json_value
 from ycsbpy.measure.server_info import DatabaseSetup, ServerCounters
 from ycsbpy.measure.store_info import Store, stores_from_json, stores_to_json
@@ -26,10 +27,10 @@ DISRUPTION_RULE_ID = "disruption"
 
 SLOW_NETWORK_RULE_ID, UNEXPLAINED_TIME_RULE_ID, SLOW_STORES_RULE_ID = "slow_network", "unexplained_time", "slow_stores"
 
-SINGLE_STATEMENT_BOTTLENECKS = (
-    *("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results", "round_trips"),
-    *(SLOW_NETWORK_RULE_ID, UNEXPLAINED_TIME_RULE_ID),
-)
+STATEMENT_WORK_RULES = ("full_scan", "wide_reads", "slow_statement", "slow_command", "large_results")
+"""The rules which find that one statement makes the server do much work."""
+
+SINGLE_STATEMENT_BOTTLENECKS = (*STATEMENT_WORK_RULES, "round_trips", SLOW_NETWORK_RULE_ID, UNEXPLAINED_TIME_RULE_ID)
 """The names of the bottleneck detection rules whose findings point to one statement, command or key-value call."""
 
 MIN_RUN_SECONDS_FOR_DIAGNOSIS = 0.95
@@ -240,6 +241,7 @@ class Diagnosis:
     """The name of the operation, such as ``READ``, that the main bottleneck slows down; empty if it affects all."""
     _store_cost: Mapping[str, float] = field(default_factory=dict, repr=False, hash=False)
     """What the work at ``rate`` cost the TiKV stores; see ``Summary.store_cost``."""
+    _cost: Cost | None = field(default=None, repr=False, hash=False)
 
     def to_json(self) -> dict[str, Any]:
         return {
@@ -257,6 +259,7 @@ class Diagnosis:
             "statement": to_json_value(self._subject),
             "operation": self._operation,
             "store_cost": dict(self._store_cost),
+            "cost": to_json_value(self._cost),
         }
 
     @classmethod
@@ -270,6 +273,7 @@ class Diagnosis:
             _subject=from_json_value(MostTimeConsumingCall | None, data.get("statement"), "statement"),
             _operation=from_json_value(str, data.get("operation", ""), "operation"),
             _store_cost=from_json_value(dict[str, float], data.get("store_cost", {}), "store_cost"),
+            _cost=from_json_value(Cost | None, data.get("cost"), "cost"),
         )
 
 

@@ -296,6 +296,8 @@ class ProblemKind(StrEnum):
         "got_slower", ObjectiveMissed, title="Regression", link="../guide/compare.md#gate-ci-on-a-regression"
     )
     """A --fail-on regression is proven, or the run missed its target rate."""
+    COSTS_MORE = _Kind("costs_more", ObjectiveMissed, link="../guide/cost.md")
+    """A --fail-on limit on the pages, rows or log that the server counts is provably exceeded."""
     NOT_COMPARED = _Kind(
         "not_compared",
         ObjectiveMissed,

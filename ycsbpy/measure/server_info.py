@@ -6,6 +6,7 @@ from collections.abc import Mapping  # noqa: TC003  reports are read by their an
 from dataclasses import dataclass, field
 
 from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.measure.cost import StatementTotals  # noqa: TC001  the same
 from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.waits import SessionWaitStats  # noqa: TC001  the same
 from ycsbpy.wording import format_count, format_elapsed_hms
@@ -108,6 +109,8 @@ class ServerCounters:
     - ``waits``: the sampled activity of the benchmark's sessions, if the database provides it.
     - ``round_trip_s``: the latency of a trivial query; 0 if not measured.
     - ``record_bytes``: the size of one record of a built-in workload.
+    - ``cost_basis``, ``cost_hint``: see ``Cost``. The basis is empty if the server counts no cost.
+    - ``statements``: what the server's table of statements says about ours, if it keeps one.
 
     Only for TiDB:
 
@@ -133,6 +136,9 @@ class ServerCounters:
     ddl_jobs: tuple[DdlJob, ...] = ()
     why_uncacheable: Mapping[str, str] = field(default_factory=dict)
     low_plan_cache: tuple[StatementPlanCacheStats, ...] = ()
+    cost_basis: str = ""
+    cost_hint: str = ""
+    statements: StatementTotals | None = None
 
     def counter_delta(self, name: str) -> float:
         """Return how much a server counter increased during the phase, or 0 if the database has no such counter."""

@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy._native.recording import LatencyCounts
+    from ycsbpy.measure.cost import Cost
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.recovery import Recovery
     from ycsbpy.measure.target_rate.target_lag import TargetLag
@@ -321,6 +322,13 @@ class Summary:
         if self.diagnosis is None or self.diagnosis.rate != self.throughput:  # a search diagnoses another step
             return {}
         return dict(self.diagnosis._store_cost)  # noqa: SLF001  ours
+
+    @property
+    def cost(self) -> Cost | None:
+        """The pages, rows and log that each statement or operation cost the server; ``None`` if it counts none."""
+        if self.diagnosis is None or self.diagnosis.rate != self.throughput:
+            return None
+        return self.diagnosis._cost  # noqa: SLF001  ours
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "series", {name: replace(one, name=name) for name, one in self.series.items()})

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.comparison.periods import compared_impacts
 from ycsbpy.comparison.ratios import variance_of_blocks
 from ycsbpy.comparison.rows import PERCENTILES
-from ycsbpy.comparison.run import ClientImplementation, ClientSize, Run
+from ycsbpy.comparison.run import ClientImplementation, ClientSize, Run, StatementFinding
 from ycsbpy.comparison.work import Work, WorkCheck
 from ycsbpy.config.properties import PROPERTIES, names_with_role
 from ycsbpy.config.property_class import Role
@@ -23,7 +23,11 @@ from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.capacity import MIN_SEARCH_CLIENTS, CapacityLimitReason
 from ycsbpy.measure.client_cpu import client_bottleneck_of
 from ycsbpy.measure.count_types import Accounting
-from ycsbpy.measure.diagnosis import get_most_time_consuming_call
+from ycsbpy.measure.diagnosis import (
+    STATEMENT_WORK_RULES,
+    get_diagnosed_operation_name,
+    get_most_time_consuming_call,
+)
 from ycsbpy.measure.merge_rules import Ratio, declared_work
 from ycsbpy.measure.overview import has_latencies
 from ycsbpy.measure.phase_counts import PhaseCounts
@@ -61,6 +65,7 @@ TURNS_ENTRY = "turns"
 """The entry of ``Document.environment`` that replaces the phases in the report of an interleaved run."""
 _PROBLEMS_AFTER_MEASUREMENT = (
     ProblemKind.GOT_SLOWER,
+    ProblemKind.COSTS_MORE,
     ProblemKind.NOT_COMPARED,
     ProblemKind.INCONCLUSIVE,
     ProblemKind.FILE_NOT_WRITTEN,
@@ -115,6 +120,8 @@ def extract_run(name: str, document: Document, percentiles: Collection[float] = 
         bottleneck_command=blamed.text if blamed and blamed.server_share else "",
         incomplete_diagnosis_reason=describe_missing_diagnosis_data(phase),
         store_cost=phase.store_cost,
+        cost=None if capacity else phase.cost,
+        statement_finding=_find_statement_finding(phase),
         work=_extract_work(document, used, estimates.segments),
         has_writes=has_writes(phase),
         client_size=ClientSize(phase.clients, max(1, len(phase.load_generators)), threads, phase.connections_per_store),
@@ -252,6 +259,15 @@ def _find_bottleneck(document: Document, *, is_limited: bool, has_its_rate: bool
     if has_its_rate:
         return "The target rate", ""
     return "too short to tell" if is_too_short_to_diagnose(phase) else "unknown", ""
+
+
+def _find_statement_finding(phase: Summary) -> StatementFinding | None:
+    finding = next((each for each in phase.findings if each.rule in STATEMENT_WORK_RULES), None)
+    if finding is None or phase.diagnosis is None:
+        return None
+    if blamed := get_most_time_consuming_call(phase.diagnosis):
+        return StatementFinding(finding.rule, finding.title, blamed.text, blamed.places)
+    return StatementFinding(finding.rule, finding.title, get_diagnosed_operation_name(phase.diagnosis))
 
 
 def _find_client_implementation(document: Document) -> ClientImplementation:

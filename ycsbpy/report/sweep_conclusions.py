@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.export.comparison_formats import comparison_conclusions
+from ycsbpy.report.export.comparison_formats import WORSE_VERDICTS, comparison_conclusions
 from ycsbpy.report.sweep.comparability import find_equivalent_variants, may_come_from_load
-from ycsbpy.report.sweep.server_comparison import PROVEN_VERDICTS
 from ycsbpy.report.sweep.variants import variant_name
+from ycsbpy.statistics.comparison import PerformanceVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -39,6 +39,7 @@ def list_conclusions(pair: VariantPair) -> Iterator[ComparisonConclusion]:
 
 
 def list_proven_conclusions(pairs: Iterable[VariantPair]) -> list[ComparisonConclusion]:
-    """Return what has got slower in any of the pairs, and then what has got faster."""
+    """Return what has got slower or costs more in any of the pairs, and then what has got faster."""
     conclusions = [each for pair in pairs for each in list_conclusions(pair)]
-    return [each for verdict in PROVEN_VERDICTS for each in conclusions if each.verdict is verdict]
+    verdicts = (*WORSE_VERDICTS, PerformanceVerdict.FASTER)
+    return [each for verdict in verdicts for each in conclusions if each.verdict is verdict]

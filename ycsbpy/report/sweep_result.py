@@ -17,8 +17,9 @@ from ycsbpy.errors import UsageError
 from ycsbpy.measure import notebook
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.report.document import read_document
-from ycsbpy.report.export.comparison_formats import describe_regression_checks
+from ycsbpy.report.export.comparison_formats import cost_markdown, describe_regression_checks, escape_markdown
 from ycsbpy.report.export.sweep_markdown import markdown_list, markdown_table
+from ycsbpy.report.formatting.cost import format_cost_changes
 from ycsbpy.report.formatting.spreadsheet import format_csv
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.report.run_extract import extract_run
@@ -70,6 +71,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
+    from ycsbpy.comparison.cost_result import CostComparison
     from ycsbpy.comparison.estimators import Pairs
     from ycsbpy.comparison.result import Comparison
     from ycsbpy.report.document import Document
@@ -162,9 +164,18 @@ class SweepResult:
         above = [*self._list_marked_problems(), *self.verdicts, *(text for text, _ in self._describe_gates())]
         below = [each.text for each in self._conclusions_of_rows]
         below += [describe_means(self.rows, "value"), *self._describe_relevant_builds(), *self.notes]
-        return "\n\n".join(
-            filter(None, [markdown_list(above), markdown_table(self.rows, self._server_changes), markdown_list(below)])
-        )
+        parts = [markdown_list(above), markdown_table(self.rows, self._server_changes)]
+        for title, cost in self._list_cost_changes():
+            parts += [f"### {escape_markdown(title)}", "\n".join(cost_markdown(cost))]
+        return "\n\n".join(filter(None, [*parts, markdown_list(below)]))
+
+    def _list_cost_changes(self) -> list[tuple[str, CostComparison]]:
+        """Return a title and the costs of each pair of servers in which the cost of a statement has changed."""
+        return [
+            (f"Cost with {new.name} (new) against {old.name} (old)", comparison.cost)
+            for old, new, comparison in self._pairs
+            if comparison.cost and comparison.cost.changes
+        ]
 
     def _list_marked_problems(self) -> list[str]:
         return [f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems]
@@ -313,6 +324,7 @@ class SweepResult:
             table = format_text_table(server_comparison_table(changes), numeric_columns=(1, 2, 3))
             parts.append([*wrap_text(server_comparison_title(changes)), *table])
             parts.append([line for each in self._conclusions_of_rows for line in wrap_text(each.text)])
+        parts += [[*wrap_text(title), *format_cost_changes(cost)] for title, cost in self._list_cost_changes()]
         compared = {side.name for pair in self._pairs for side in (pair.old, pair.new)}
         if others := [row for row in self.rows if row.name not in compared]:
             tables = [[[*cells[:-1], printable(cells[-1], 30)] for cells in narrow_variant_table(others)]]

@@ -115,6 +115,8 @@ class PerformanceVerdict(Enum):
     large."""
     DIFFERENT_WORK = "different work"
     """The runs did not do the same work, so neither side is faster."""
+    COSTS_MORE = "costs more"
+    """The server counted more pages, rows or log for each call. That says nothing of times."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,9 @@ Counters for the whole server:
 
 - ``uptime_s``: the time since the server started.
 - ``requests``, ``writes``: data requests from all clients, and the writes among them.
+- ``questions``: all that clients have sent, with transaction control, but without what triggers and procedures do.
+- ``cost:pages``, and likewise for each other count of ``measure/cost.py``: the work that gates judge.
+- ``vacuums``: finished runs of autovacuum, whose work is in the cost.
 - ``syncs``, ``sync_s``: the number and duration of log fsyncs.
 - ``most_syncs``: an upper bound for the fsyncs, if their number is unknown.
 - ``pages``, ``misses``, ``miss_s``: page requests, cache misses, and the time spent on misses.
@@ -115,6 +118,7 @@ class ServerStatsSnapshot:
     - ``counter_lag_s``: the server's delay in updating its counters.
     - ``max_requests_by_operation``: for example, ``{"INSERT": 2}`` if inserting a record takes up to two requests.
     - ``get_confirmed_durability``: a callback that checks the configured durability against the counters.
+    - ``cost_basis``: the kind of server and its page size, if it counts a cost.
     - ``sampler``: polls the server's sessions during the phase.
     - ``extra_stats_collectors``: gather further statistics during the phase. Each key is a label for warnings.
 
@@ -131,6 +135,7 @@ class ServerStatsSnapshot:
     sampler: SessionActivitySampler | None = None
     extra_stats_collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
+    cost_basis: str = ""
     unresponsive_server: str = ""
     """The address of a server that did not respond to the request for statistics, or an empty string. It prevents a
     second warning about that server."""
@@ -388,5 +393,6 @@ def _counter_deltas(first: _TimestampedServerStats, last: _TimestampedServerStat
         requests_per_record=requests,
         cache_setting=reading.cache_size_setting_name,
         is_tidb=reading.is_tidb,
+        cost_basis=reading.cost_basis,
     )
     return counters, gap

@@ -40,6 +40,13 @@ _COUNTER_BY_STATUS_FIELD: CounterConversionTable = {
         for mode in "rw"
     },
 }
+_COST_BY_STATUS_FIELD: CounterConversionTable = {
+    "wiredTiger.cache.pages requested from the cache": ("cost:pages", 1),
+    **{f"metrics.queryExecutor.{name}": ("cost:rows", 1) for name in ("scanned", "scannedObjects")},
+    "wiredTiger.log.log bytes of payload data": ("cost:log_bytes", 1),
+    "network.numRequests": ("questions", 1),
+    "opcounters.getmore": ("questions", -1),  # the further batches of one call
+}
 
 
 async def read_mongodb_stats(
@@ -65,6 +72,7 @@ async def read_mongodb_stats(
             gap = "the server's counters and the replica set's settings (they need the role clusterMonitor)"
         return ServerStatsSnapshot(server_settings=setup, missing_data_reason=gap)
     counters = normalize_server_counters(_COUNTER_BY_STATUS_FIELD, status)
+    counters |= normalize_server_counters(_COST_BY_STATUS_FIELD, status)
     if "scanned_rows:" in counters:  # it includes the documents that were found by an index
         counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
     if "locks.Global.acquireCount.r" in status:  # the wait counters appear only after the first wait
@@ -77,6 +85,7 @@ async def read_mongodb_stats(
         gap,
         max_requests_by_operation={"INSERT": 2},
         cache_size_setting_name=_CACHE_SIZE_SETTING,
+        cost_basis="" if is_mongos(hello) else "MongoDB",
     )
 
 

@@ -30,6 +30,7 @@ class MongoDatabase(Database):
     driver: MongoDriver
     supported_query_apis = frozenset({"command"})
     has_scenario_tables = True
+    counts_cost = True
     skips_noop_updates = True
 
     def is_login_refusal(self, error: BaseException) -> bool:

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 _COUNTER_BY_STATUS_VARIABLE: CounterConversionTable = {
     "Uptime": ("uptime_s", 1),
     **{f"Com_{name}": ("requests", 1) for name in ("select", "insert", "replace", "update", "delete")},
+    "Questions": ("questions", 1),
     "Innodb_buffer_pool_read_requests": ("pages", 1),
     "Innodb_buffer_pool_reads": ("misses", 1),
     "Innodb_row_lock_waits": ("lock_waits", 1),
@@ -39,6 +40,13 @@ _COUNTER_BY_STATUS_VARIABLE: CounterConversionTable = {
     "innodb_log_file.sync_time": ("sync_s", 1e-12),
     "innodb_data_file.read_time": ("miss_s", 1e-12),
 }
+_COST_BY_STATUS_VARIABLE: CounterConversionTable = {
+    "Innodb_buffer_pool_read_requests": ("cost:pages", 1),
+    # MySQL's and MariaDB's. Unlike the handlers' counters, they leave out the temporary tables of our samples.
+    **dict.fromkeys(("Innodb_rows_read", "Rows_read"), ("cost:rows", 1)),
+    # The bytes that were written to the log's file would depend on how many commits share a block.
+    **dict.fromkeys(("Innodb_redo_log_current_lsn", "Innodb_lsn_current"), ("cost:log_bytes", 1)),
+}
 _FILE_IO_QUERY = (
     "SELECT SUBSTRING_INDEX(event_name, '/', -1), count_misc, sum_timer_misc, sum_timer_read "
     "FROM performance_schema.file_summary_by_event_name "
@@ -51,11 +59,12 @@ _SYSTEM_VARIABLES_TO_FETCH = (
     *_REPORTED_SETTINGS,
     *mysql_writes.DURABILITY_VARIABLES,
     "performance_schema",
+    "innodb_page_size",
     "hostname",
     "port",
     "version",
 )
-_STATUS_VARIABLES = (*_COUNTER_BY_STATUS_VARIABLE, *mysql_writes.STATUS_VARIABLES)
+_STATUS_VARIABLES = (*_COUNTER_BY_STATUS_VARIABLE, *_COST_BY_STATUS_VARIABLE, *mysql_writes.STATUS_VARIABLES)
 
 
 async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> ServerStatsSnapshot:
@@ -82,16 +91,19 @@ async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> S
     if storage_engine in ("InnoDB", ""):
         files = await _fetch_file_io_counters(query) if variables.get("performance_schema") == "ON" else {}
         counters, gap = normalize_server_counters(_COUNTER_BY_STATUS_VARIABLE, status | files), ""
+        counters |= normalize_server_counters(_COST_BY_STATUS_VARIABLE, status)
         if "deadlocks" not in counters:  # MySQL does not count them, but its only conflicts are deadlocks
             counters["serialization_failures"] = 0.0
         counters["untimed_misses"] = counters.get("misses", 0.0)
     sample = CounterSample(counters | normalize_server_counters(mysql_writes.DURABILITY_COUNTERS, status), identity)
+    product = "MariaDB" if "MariaDB" in variables.get("version", "") else "MySQL"
     return ServerStatsSnapshot(
         {address: sample},
         setup,
         gap,
         cache_size_setting_name=_CACHE_SIZE_VARIABLE,
         get_confirmed_durability=writes.drop_unconfirmed_guarantees,
+        cost_basis=f"{product} with pages of {variables.get('innodb_page_size')} bytes",
     )
 
 

@@ -38,9 +38,11 @@ from ycsbpy.databases.mysql.session_setup import (
     set_up_session,
     sql_to_reset_session_variables,
 )
+from ycsbpy.databases.mysql.statement_costs import MysqlStatementTable
 from ycsbpy.databases.mysql.table_design import OWNER_CLAUSE, parse_table_ddl_options
 from ycsbpy.databases.mysql.variables import session_variables, set_and_verify_variable
 from ycsbpy.databases.mysql.waits import create_mysql_wait_sampler
+from ycsbpy.databases.sql import statement_costs
 from ycsbpy.databases.sql.dialect import (
     NO_PRIVILEGE_ERROR,
     NO_TABLE_ERROR,
@@ -757,4 +759,7 @@ class MysqlDriver(SqlDriver):
         )
         if reading.server_settings is None:  # it is neither MySQL nor MariaDB
             return reading
+        if reading.cost_basis.startswith("MySQL"):  # MariaDB cannot say which digest a text has
+            statements = MysqlStatementTable(self.dialect.sent_statements, query)
+            reading = replace(reading, extra_stats_collectors={statement_costs.TOPIC: statements})
         return replace(reading, sampler=create_mysql_wait_sampler(self._calls, self._admin_pool))

@@ -42,12 +42,16 @@ _COUNTER_BY_STATS_COLUMN: CounterConversionTable = {
     "temp_bytes": ("temporary_bytes", 1),
     "wal_sync": ("syncs", 1),
     "wal_sync_time": ("sync_s", 1e-3),
+    "wal_records": ("cost:log_records", 1),
+    "user_pages": ("cost:pages", 1),
+    "user_rows": ("cost:rows", 1),
+    "vacuums": ("vacuums", 1),
 }
 _CACHE_SIZE_SETTING = "shared_buffers"
 _REPORTED_SETTINGS = (_CACHE_SIZE_SETTING, "max_wal_size", "wal_level", "full_page_writes", "autovacuum")
 _DURABILITY_AND_STATS_SETTINGS = (
     *("fsync", "synchronous_commit", "synchronous_standby_names", "max_wal_senders", "server_version_num"),
-    *("track_io_timing", "track_wal_io_timing"),
+    *("track_io_timing", "track_wal_io_timing", "block_size"),
 )
 _SETTINGS_QUERY = (
     "SELECT name, current_setting(name) FROM pg_catalog.pg_settings WHERE name = ANY(string_to_array($1, ' '))"
@@ -83,10 +87,14 @@ GROUP BY 1 ORDER BY max(relpages) DESC, 1 LIMIT 2000"""
 """The query for the full scan counts of the largest user tables."""
 _INDEX_STATS_QUERY = """SELECT sum(pg_stat_get_tuples_returned(indexrelid)) AS indexed_rows FROM pg_catalog.pg_index
 WHERE indexrelid >= 16384"""
-_WAL_STATS_QUERY = "SELECT wal_sync, wal_sync_time FROM pg_catalog.pg_stat_wal"
-_WAL_STATS_QUERY_SINCE_18 = (
-    "SELECT sum(fsyncs) AS wal_sync, sum(fsync_time) AS wal_sync_time FROM pg_catalog.pg_stat_io WHERE object = 'wal'"
-)
+_COST_QUERY = """SELECT sum(pg_stat_get_blocks_fetched(oid)) AS user_pages,
+sum(pg_stat_get_tuples_returned(oid)) AS user_rows,
+sum(pg_stat_get_autovacuum_count(oid) + pg_stat_get_autoanalyze_count(oid)) AS vacuums
+FROM pg_catalog.pg_class WHERE relkind IN ('r', 'm', 't', 'i') AND oid >= 16384"""
+"""Unlike the database's counters, these leave out the catalog, which each new session reads."""
+_WAL_STATS_QUERY = "SELECT wal_sync, wal_sync_time, wal_records FROM pg_catalog.pg_stat_wal"
+_WAL_STATS_QUERY_SINCE_18 = """SELECT sum(fsyncs) AS wal_sync, sum(fsync_time) AS wal_sync_time,
+(SELECT wal_records FROM pg_catalog.pg_stat_wal) FROM pg_catalog.pg_stat_io WHERE object = 'wal'"""
 _STATS_LAG_S = 1.0
 
 
@@ -112,6 +120,7 @@ async def read_postgres_stats(
     setup = _summarize_server_setup(settings, set(storage or ()))
     if "track_wal_io_timing" in settings:  # since 14
         values |= await _fetch_row(query, _WAL_STATS_QUERY if version < 18 else _WAL_STATS_QUERY_SINCE_18)
+    values |= await _fetch_row(query, _COST_QUERY)
     counters = normalize_server_counters(_COUNTER_BY_STATS_COLUMN, values | await _fetch_row(query, _INDEX_STATS_QUERY))
     for name, scans, rows in await query(_FULL_SCANS_QUERY):
         shown = name.decode(errors="replace")
@@ -125,7 +134,12 @@ async def read_postgres_stats(
     helpers = (await _fetch_row(query, _BACKGROUND_PIDS_QUERY)).get("helpers") or ()
     sample = CounterSample(counters, str(values.get("place")), background_pids=frozenset(helpers))
     return ServerStatsSnapshot(
-        {address: sample}, setup, gap, counter_lag_s=_STATS_LAG_S, cache_size_setting_name=_CACHE_SIZE_SETTING
+        {address: sample},
+        setup,
+        gap,
+        counter_lag_s=_STATS_LAG_S,
+        cache_size_setting_name=_CACHE_SIZE_SETTING,
+        cost_basis=f"PostgreSQL with pages of {settings.get('block_size')} bytes",
     )
 
 

@@ -28,8 +28,10 @@ from ycsbpy.databases.postgres.properties import PROPERTIES
 from ycsbpy.databases.postgres.replication import ReplicationGuard
 from ycsbpy.databases.postgres.session_timeouts import describe_timeouts, disable_timeouts
 from ycsbpy.databases.postgres.settings import PostgresSettings
+from ycsbpy.databases.postgres.statement_costs import PostgresStatementTable
 from ycsbpy.databases.postgres.table_design import read_table_ddl_options
 from ycsbpy.databases.postgres.waits import create_postgres_wait_sampler
+from ycsbpy.databases.sql import statement_costs
 from ycsbpy.databases.sql.dialect import (
     NO_PRIVILEGE_ERROR,
     NO_TABLE_ERROR,
@@ -546,9 +548,10 @@ class PostgresDriver(SqlDriver):
         if reading.server_settings is not None:
             markers = [name.decode(errors="replace") for (name,) in await query(HOSTED_SERVICE_QUERY)]
             reading = replace(reading, server_settings=adjust_for_hosted_service(reading.server_settings, markers))
-        return replace(
-            reading, sampler=create_postgres_wait_sampler(self._calls, self._admin_pool, has_pooler=has_pooler)
-        )
+        sampler = create_postgres_wait_sampler(self._calls, self._admin_pool, has_pooler=has_pooler)
+        run = partial(self._query_or_empty, self._admin_pool)
+        statements = PostgresStatementTable(dialect.sent_statements, self._types, run)
+        return replace(reading, sampler=sampler, extra_stats_collectors={statement_costs.TOPIC: statements})
 
     async def _flush_stats(self) -> None:
         """Make the clients' idle sessions flush their pending statistics."""

@@ -22,6 +22,7 @@ class SqlDatabase(Database):
     driver: SqlDriver
     supported_query_apis = frozenset({"keys", "sql"})
     has_scenario_tables = True
+    counts_cost = True
 
     def driver_config(self) -> Config:
         return self.driver.config

@@ -17,6 +17,7 @@ from ycsbpy.databases.common.cancellations import CallCanceller
 from ycsbpy.databases.common.connections import Connector, one_line_message
 from ycsbpy.databases.common.settings import format_address
 from ycsbpy.databases.common.tls import describe_tls_failure, is_name_mismatch
+from ycsbpy.databases.sql.sent_statements import SentStatements
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError
@@ -183,6 +184,7 @@ class Dialect(Connector[SqlConnection]):
         self.set_display_name(name)
         self.connect_timeout_s = min(self.connect_timeout_s, login.statement_timeout_s)
         self.cancellations = CallCanceller()
+        self.sent_statements = SentStatements(self.syntax)
         self.assign_servers_to_connections(range(0))
         self._is_tls_settled = login.needs_tls
         self._sslmode_property = f"{name}.sslmode"

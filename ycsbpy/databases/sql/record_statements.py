@@ -8,6 +8,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.sql.layout import TableLayout, TableName
+from ycsbpy.databases.sql.sent_statements import SentText
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
 
 if TYPE_CHECKING:
@@ -72,19 +73,20 @@ class YcsbSqlBuilder:
     def _build_read_sql(self, table: str, fields: FieldNames | None) -> tuple[str, FieldNames]:
         """Build the SELECT for one record. Its parameter is the key."""
         select, names = self._build_select_from(table, fields, with_key=fields == ())
-        return f"{select} WHERE {KEY_COLUMN} = {self._dialect.placeholder(1)}", names
+        return self._note("READ", f"{select} WHERE {KEY_COLUMN} = {self._dialect.placeholder(1)}"), names
 
     def _build_read_many_sql(self, table: str, fields: FieldNames | None, count: int) -> tuple[str, FieldNames]:
         """Build the SELECT for ``count`` keys, which are its parameters. The last result column is the key."""
         select, names = self._build_select_from(table, fields, with_key=True)
-        return f"{select} WHERE {KEY_COLUMN} IN ({self._dialect.placeholders(count)})", names
+        return self._note("READ", f"{select} WHERE {KEY_COLUMN} IN ({self._dialect.placeholders(count)})"), names
 
     def _build_scan_sql(self, table: str, fields: FieldNames | None) -> tuple[str, FieldNames]:
         """Build the SELECT for a scan. Its parameters are the start key and the row limit. The last result column is
         the key."""
         select, names = self._build_select_from(table, fields, with_key=True)
         placeholder = self._dialect.placeholder
-        return f"{select} WHERE {KEY_COLUMN} >= {placeholder(1)} ORDER BY {KEY_COLUMN} LIMIT {placeholder(2)}", names
+        scan = f"{select} WHERE {KEY_COLUMN} >= {placeholder(1)} ORDER BY {KEY_COLUMN} LIMIT {placeholder(2)}"
+        return self._note("SCAN", scan), names
 
     def insert_sql_without_upsert(self, table: str, fields: FieldNames, count: int) -> str:
         """Build an INSERT without an upsert clause, which fails if a record exists."""
@@ -99,24 +101,30 @@ class YcsbSqlBuilder:
         """Build an INSERT for ``count`` rows, as an upsert if possible. Its parameters are each row's key and
         fields."""
         dialect, insert = self._dialect, self.insert_sql_without_upsert(table, fields, count)
-        if not self.layout(table).can_upsert:
-            return insert
-        return f"{insert} {dialect.upsert_clause([KEY_COLUMN], [dialect.quoted(name) for name in fields])}"
+        if self.layout(table).can_upsert:
+            insert += f" {dialect.upsert_clause([KEY_COLUMN], [dialect.quoted(name) for name in fields])}"
+        return self._note("INSERT", insert)
 
     def _build_update_sql(self, table: str, fields: FieldNames) -> str:
         """Build the UPDATE for one record. Its parameters are the fields, then the key."""
         quoted, placeholder = self._dialect.quoted, self._dialect.placeholder
         changes = ", ".join(f"{quoted(name)} = {placeholder(number)}" for number, name in enumerate(fields, 1))
-        return (
+        update = (
             f"UPDATE {self._qualified_name(table)} SET {changes or f'{KEY_COLUMN} = {KEY_COLUMN}'} "
             f"WHERE {KEY_COLUMN} = {placeholder(len(fields) + 1)}"
         )
+        return self._note("UPDATE", update)
 
     def _build_delete_sql(self, table: str, count: int) -> str:
         """Build the DELETE for ``count`` keys, which are its parameters."""
         placeholders = self._dialect.placeholders(count)
         condition = f"= {placeholders}" if count == 1 else f"IN ({placeholders})"
-        return f"DELETE FROM {self._qualified_name(table)} WHERE {KEY_COLUMN} {condition}"
+        return self._note("DELETE", f"DELETE FROM {self._qualified_name(table)} WHERE {KEY_COLUMN} {condition}")
+
+    def _note(self, operation: str, text: str) -> str:
+        """Remember a text as one of an operation's, and return it."""
+        self._dialect.sent_statements.add(operation, SentText(text))
+        return text
 
     def _build_select_from(self, table: str, fields: FieldNames | None, *, with_key: bool) -> tuple[str, FieldNames]:
         dialect, layout = self._dialect, self.layout(table)

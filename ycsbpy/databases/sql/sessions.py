@@ -10,11 +10,13 @@ import asyncio
 import copy
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Any, Self, cast
 
 from ycsbpy._native.channels import PerStatementStats, SqlSender, SqlStatement, SqlTransactionBase
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
+from ycsbpy.databases.sql.sent_statements import SentText
 from ycsbpy.databases.sql.statements.builder import StatementBuilder, parse_call
 from ycsbpy.databases.sql.statements.literal_texts import LiteralTextBuilder
 from ycsbpy.databases.sql.statements.mysql_literals import (
@@ -41,7 +43,6 @@ from ycsbpy.drivers.sessions import (
     StatementError,
 )
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
-from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -250,7 +251,8 @@ class SqlSessionFactory(SessionFactory):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")
         syntax = self.dialect.syntax
         parsed = parse(text, syntax)
-        counts = self._admit(statement, parsed, report_label)
+        name = self._admit(statement, parsed, report_label)
+        counts = self.statement_counters[name]
         if len(self.known) >= max_cached_statements(text):
             self.known.clear()
             self.mergeable_inserts.clear()
@@ -258,7 +260,11 @@ class SqlSessionFactory(SessionFactory):
             self.parameter_types.clear()
         if not is_key_value:
             builder = StatementBuilder(
-                syntax, counts, self.parameter_types, prepares_begin_and_commit=self.prepares_begin_and_commit
+                syntax,
+                counts,
+                self.parameter_types,
+                prepares_begin_and_commit=self.prepares_begin_and_commit,
+                on_rewrite=partial(self.dialect.sent_statements.add, name),
             )
             built = self.known[statement] = builder.build_from_sql(text)
             built.unread_row = self.unread_row
@@ -280,13 +286,13 @@ class SqlSessionFactory(SessionFactory):
         if builder is None:
             if len(self._literal_texts) >= max_cached_statements(statement.text):
                 self._literal_texts.clear()
-            counts = self._admit(statement, parse_call(statement, self.dialect.syntax))
+            counts = self.statement_counters[self._admit(statement, parse_call(statement, self.dialect.syntax))]
             builder = LiteralTextBuilder(statement.text, self.dialect.syntax, counts, self.unread_row)
             self._literal_texts[statement.name] = builder
         return builder
 
-    def _admit(self, statement: str | NamedText, parsed: ParsedStatement, report_label: str = "") -> PerStatementStats:
-        """Refuse a new statement that these sessions must not send. Otherwise note it, and return its counters."""
+    def _admit(self, statement: str | NamedText, parsed: ParsedStatement, report_label: str = "") -> str:
+        """Refuse a new statement that these sessions must not send. Otherwise note it, and return its name."""
         text, syntax = text_of(statement), self.dialect.syntax
         if self.takes_scripts and isinstance(statement, NamedText):  # it would bypass the checks of DROP and the like
             raise UsageError("db.sql_as is for operations; write db.sql here")
@@ -299,19 +305,15 @@ class SqlSessionFactory(SessionFactory):
         if not self.first_session_change and modifies_session_state(text, syntax):
             self.first_session_change = name_of(statement)
         name = self.statement_counters.add_statement(report_label or name_of(statement))
-        self.note_statement(name, statement)
-        return self.statement_counters[name]
+        if not report_label:  # the key-value API leaves its types to the engine, so the server cannot be asked
+            self.note_statement(name, statement)
+        return name
 
     def note_statement(self, name: str, statement: str | NamedText) -> None:
-        if name != OTHER_STATEMENTS:
-            self.sent_texts.setdefault(name, text_of(statement))
+        is_literal = isinstance(statement, NamedText) and not statement.is_prepared
+        self.dialect.sent_statements.add(name, SentText(text_of(statement), is_literal))
         if isinstance(statement, NamedText) and statement.is_secret:
             self._channel_connector.hides_error_messages = True
-
-    @property
-    def sent_texts(self) -> dict[str, str]:
-        """The first text of each statement, by its name in results. Texts may hold secrets, so never store them."""
-        return self._channel_connector.sent_texts
 
 
 class SqlSession(SqlSender, Session):

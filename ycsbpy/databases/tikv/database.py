@@ -184,6 +184,10 @@ class TikvDatabase(Database):
         return ClusterSafetyChecker(self._cluster(), lambda problem: notify(WarningLine(str(problem))), notify=notify)
 
     @property
+    def counts_cost(self) -> bool:
+        return not self._cluster().is_tikv_emulator
+
+    @property
     def may_ingest_files(self) -> bool:
         return not self._cluster().is_tikv_emulator
 

@@ -7,7 +7,7 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.comparison.result import runs_of
+from ycsbpy.comparison.result import explain_cost_result, runs_of
 from ycsbpy.comparison.rows import (
     WRITTEN_METRIC_NAME,
     PeriodRow,
@@ -19,8 +19,15 @@ from ycsbpy.comparison.rows import (
     format_value_of_row,
 )
 from ycsbpy.config.values import printable
-from ycsbpy.measure.dataclass_json import to_json_value
+from ycsbpy.measure.dataclass_json import dataclass_to_json, to_json_value
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
+from ycsbpy.report.formatting.cost import (
+    COST_COLUMNS,
+    MAX_CHANGES_IN_TEXT,
+    format_cost_changes,
+    list_cost_blocks,
+    list_cost_remarks,
+)
 from ycsbpy.report.formatting.store_cost import describe_store_cost_change, mean_store_cost
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
@@ -29,11 +36,13 @@ from ycsbpy.wording import format_truncated_list
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from ycsbpy.comparison.cost_result import CostComparison
     from ycsbpy.comparison.result import Comparison
     from ycsbpy.comparison.rows import ComparisonRow
 
+WORSE_VERDICTS = (PerformanceVerdict.SLOWER, PerformanceVerdict.COSTS_MORE)
 WORST_VERDICT_FIRST = (
-    PerformanceVerdict.SLOWER,
+    *WORSE_VERDICTS,
     PerformanceVerdict.DIFFERENT_WORK,
     PerformanceVerdict.UNKNOWN,
     PerformanceVerdict.FASTER,
@@ -104,6 +113,8 @@ def format_comparison_text(comparison: Comparison) -> list[str]:
         comparison = replace(comparison, labels=("", ""))
     rows = [comparison_column_titles(comparison), *map(format_comparison_row, comparison_rows(comparison))]
     lines = [line for text in above for line in wrap_text(text)]
+    if costs := format_cost_changes(comparison.cost):
+        lines += ["", *costs]
     if comparison.rows:
         lines += ["", *format_text_table(rows, numeric_columns=(1, 2, 3))]
     if below:
@@ -128,8 +139,24 @@ def comparison_markdown(comparison: Comparison) -> str:
     warnings = [f"- {escape_markdown(text)}" for text in above]
     notes = [f"- {escape_markdown(text)}" for text in comparison_notes(comparison)]
     sentences = escape_markdown("; ".join(headline.text for headline in comparison_conclusions(comparison)))
-    paragraphs = [[f"**{sentences}**"], warnings, rows if comparison.rows else [], notes]
+    costs = cost_markdown(comparison.cost)
+    paragraphs = [[f"**{sentences}**"], warnings, costs, rows if comparison.rows else [], notes]
     return "\n\n".join("\n".join(lines) for lines in paragraphs if lines)
+
+
+def cost_markdown(cost: CostComparison | None) -> list[str]:
+    """Return the lines of Markdown for the statements whose cost has changed."""
+    lines: list[str] = []
+    for block in list_cost_blocks(cost, MAX_CHANGES_IN_TEXT):
+        lines += ["", f"**{escape_markdown(block.statement)}**"]
+        if block.finding:
+            lines += ["", escape_markdown(block.finding)]
+        if block.rows:
+            table = [COST_COLUMNS, ("---", "---:", "---:", "---:", "---"), *block.rows]
+            lines += ["", *(f"| {' | '.join(cells)} |" for cells in table)]
+    for remark in list_cost_remarks(cost, MAX_CHANGES_IN_TEXT):
+        lines += ["", f"Note: {escape_markdown(remark)}"]
+    return lines[1:]
 
 
 def comparison_json(comparison: Comparison) -> dict[str, Any]:
@@ -148,6 +175,7 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
         "overall": [_metric_change_to_json(row) for row in comparison.overall],
         "periods": [_metric_change_to_json(row) for row in comparison.periods],
         "store_cost": _store_costs(comparison),
+        "cost": comparison.cost and _cost_to_json(comparison.cost),
         "gates": {str(condition): comparison.result_of(condition) for condition in comparison.conditions},
         "checks": [
             {"condition": str(check.condition), "figure": check.row.name, "result": check.result}
@@ -158,6 +186,17 @@ def comparison_json(comparison: Comparison) -> dict[str, Any]:
         "notes": comparison_notes(comparison),
         "workloads": {name: comparison_json(part) for name, part in comparison.workloads.items()},
     }
+
+
+def _cost_to_json(cost: CostComparison) -> dict[str, Any]:
+    statements = []
+    for change in cost.statements:
+        counts = {
+            count.name: {"old": count.old, "new": count.new, "verdict": "" if change.doubt else cost.verdict_of(count)}
+            for count in change.counts
+        }
+        statements.append(dataclass_to_json(change, counts=counts, is_rare=change.is_rare))
+    return dataclass_to_json(cost, statements=statements)
 
 
 def _metric_change_to_json(row: ComparisonRow) -> dict[str, Any]:
@@ -196,12 +235,14 @@ def comparison_conclusions(comparison: Comparison) -> Iterator[ComparisonConclus
     if rows[unranked := PerformanceVerdict.DIFFERENT_WORK]:
         yield ComparisonConclusion(f"{names}: different work, so neither side is faster", unranked)
         return
+    changed = {PerformanceVerdict.COSTS_MORE: comparison.cost.describe_rises() if comparison.cost else ""}
     for speed in (PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER):
-        if not rows[speed]:  # otherwise the overall rows would only repeat the change
-            rows[speed] = [row for row in comparison.overall if row.change.speed is speed]
-        if metrics := format_truncated_list((f"{row.name} {format_row_change(row)}" for row in rows[speed]), 12):
-            yield ComparisonConclusion(f"{names}: {speed.value}", speed, metrics)
-    if worse or periods or rows[PerformanceVerdict.SLOWER] or rows[PerformanceVerdict.FASTER]:
+        # The overall rows would otherwise only repeat the change.
+        shown = rows[speed] or [row for row in comparison.overall if row.change.speed is speed]
+        changed[speed] = format_truncated_list((f"{row.name} {format_row_change(row)}" for row in shown), 12)
+    for verdict in filter(changed.get, WORST_VERDICT_FIRST):
+        yield ComparisonConclusion(f"{names}: {verdict.value}", verdict, changed[verdict])
+    if worse or periods or any(changed.values()):
         return
     if rows[PerformanceVerdict.UNKNOWN]:
         word = "within the limits" if comparison.conditions and not comparison.problems else "inconclusive"
@@ -231,7 +272,8 @@ def describe_regression_checks(comparison: Comparison) -> Iterator[tuple[str, st
     """
     for condition in comparison.conditions:
         result = comparison.result_of(condition)
-        yield f"gate '{condition}': {result}", result
+        judged = explain_cost_result(comparison, condition) if condition.is_of_cost and result == "passed" else ""
+        yield f"gate '{condition}': {result}" + (judged and f" ({judged})"), result
 
 
 def comparison_column_titles(comparison: Comparison) -> Sequence[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Literal, NamedTuple
 from xml.etree import ElementTree as ET
 
+from ycsbpy.comparison.result import cost_verdict_of
 from ycsbpy.comparison.rows import CLIENT_LIMITED, format_row_verdict
 from ycsbpy.config.values import printable
 from ycsbpy.measure.problems import ProblemKind
@@ -68,6 +69,7 @@ def comparison_junit(comparison: Comparison) -> str:
 def _problems_beside_metrics(comparison: Comparison) -> list[Problem]:
     problems = [*comparison.failed, *comparison.behind, *(comparison.obstacles if comparison.conditions else ())]
     has_check = {check.condition for check in comparison.checks}
+    has_check |= {condition for condition in comparison.conditions if cost_verdict_of(comparison, condition)}
     return problems if problems or has_check == set(comparison.conditions) else list(comparison.problems)
 
 
@@ -104,6 +106,10 @@ def _metrics_to_test_cases(comparison: Comparison) -> list[_JunitCase]:
         if result == "inconclusive":
             text += advice
         cases.append(_JunitCase(name, text, outcomes.get(result, "")))
+    for condition in comparison.conditions:
+        if verdict := cost_verdict_of(comparison, condition):
+            text = f"{verdict.result}: {verdict.reason}"
+            cases.append(_JunitCase(str(condition), text, outcomes.get(verdict.result, "")))
     return cases
 
 

@@ -34,6 +34,7 @@ def brief_phase_details(summary: Summary, show: Latency) -> list[tuple[str, str]
         "Latency": summary.target is None,
         "Stores": True,
         "Regions": not summary.impacts,
+        "Cost": True,
         "Store cost": summary.phase != "load",
         "Client": not (client_bottleneck_of(summary) or _is_client_busy(summary) or summary.is_store_size_assumed),
     }

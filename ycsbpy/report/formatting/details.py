@@ -25,6 +25,7 @@ from ycsbpy.measure.verdict_lines import stop_reason
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.document import ADDRESS_AT_END, is_table_ingested
 from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes, describe_hit_ratios_and_data_rates
+from ycsbpy.report.formatting.cost import describe_cost
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.durability import (
@@ -88,6 +89,7 @@ def phase_details(
         lines.append(("Layout", layout))
     lines += describe_regions_per_store(summary)
     lines += describe_plan_cache_misses(summary)
+    lines += describe_cost(summary)
     lines += describe_store_cost(summary)
     if client := _describe_client_cpu_usage(summary):
         lines.append(("Client", client))

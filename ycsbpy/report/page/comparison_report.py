@@ -22,6 +22,7 @@ from ycsbpy.report.export.comparison_formats import (
 )
 from ycsbpy.report.formatting.report_title import format_report_title
 from ycsbpy.report.page.capacity_chart import render_capacity_curves
+from ycsbpy.report.page.cost_section import render_cost_changes
 from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.spectrum_chart import percentile_points
 from ycsbpy.report.page.template import render_standalone_page
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
 
 _CSS_CLASS_BY_VERDICT = {
     PerformanceVerdict.SLOWER: "bad",
+    PerformanceVerdict.COSTS_MORE: "bad",
     PerformanceVerdict.FASTER: "good",
     PerformanceVerdict.DIFFERENT_WORK: "bad",
 }
@@ -81,6 +83,8 @@ def comparison_report(comparison: Comparison) -> str:
 
 
 def _render_metrics(comparison: Comparison, id_suffix: str, heading: str) -> Iterator[str]:
+    if costs := render_cost_changes(comparison.cost):
+        yield f"<{heading}>Cost to the server</{heading}>\n{costs}\n<{heading}>Times</{heading}>"
     yield render_comparison_table(comparison)
     yield from (f'<p class="soft">{escape(note)}</p>' for note in comparison_notes(comparison))
     if chart := _render_latency_chart(comparison, f"curves{id_suffix}"):

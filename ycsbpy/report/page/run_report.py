@@ -29,6 +29,7 @@ from ycsbpy.report.formatting.impacts import describe_first_recovery, describe_p
 from ycsbpy.report.formatting.report_title import describe_subject, format_report_title
 from ycsbpy.report.formatting.stages import build_rate_stage_table
 from ycsbpy.report.page.capacity_chart import render_capacity_section
+from ycsbpy.report.page.cost_section import render_statement_costs
 from ycsbpy.report.page.diagnosis_sections import (
     render_diagnosis_section,
     render_key_heat_map_section,
@@ -249,6 +250,7 @@ def _render_database_calls_section(summary: Summary) -> str:
     ]
     parts = [
         *_render_statements_section(summary),
+        render_statement_costs(summary),
         "<h2>Database calls</h2>",
         *remarks,
         render_table(head, rows, css_class="operations"),

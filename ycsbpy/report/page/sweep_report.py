@@ -12,6 +12,7 @@ from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.server_info import DatabaseSetup
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.chart import BARS_WIDTH, ChartLine, ChartPanel, render_chart
+from ycsbpy.report.export.comparison_formats import WORSE_VERDICTS
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.durability import (
     describe_durability,
@@ -22,6 +23,7 @@ from ycsbpy.report.formatting.durability import (
 from ycsbpy.report.formatting.report_title import format_report_title, join_names
 from ycsbpy.report.page.capacity_chart import render_capacity_curves
 from ycsbpy.report.page.comparison_report import CSS_CLASS_BY_RESULT
+from ycsbpy.report.page.cost_section import render_cost_changes
 from ycsbpy.report.page.curves_figure import LINE_COLOURS, render_latency_figure
 from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.setup_section import setup_section
@@ -46,7 +48,7 @@ from ycsbpy.report.sweep.variants import (
 )
 from ycsbpy.report.sweep.winner import ranking_metric
 from ycsbpy.report.sweep_result import with_names_for_people
-from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -64,7 +66,7 @@ _CONFIDENCE_INTERVALS_CAPTION = (
 _JOINT_WEIGHTS_CAPTION = (
     "A comparison weights the runs by the noise of both sides, so its means can differ from those of each variant."
 )
-_KINDS_OF_GATES = (ProblemKind.GOT_SLOWER, ProblemKind.INCONCLUSIVE)
+_KINDS_OF_GATES = (ProblemKind.GOT_SLOWER, ProblemKind.COSTS_MORE, ProblemKind.INCONCLUSIVE)
 _MAX_OPEN_PARAGRAPHS = 6
 _UNKNOWN_DURABILITY_TEXT = "not known"
 _MAX_COMMANDS_SHOWN = 5
@@ -155,6 +157,8 @@ def _render_server_comparison(result: SweepResult) -> str:
         _render_text_table(server_comparison_table(changes), "comparison"),
         *(f"<p>{escape(each.text)}</p>" for each in result._conclusions_of_rows),  # noqa: SLF001  ours
     ]
+    for title, cost in result._list_cost_changes():  # noqa: SLF001  ours
+        parts += [f"<h2>{escape(title)}</h2>", render_cost_changes(cost)]
     return "\n".join(filter(None, parts))
 
 
@@ -189,7 +193,7 @@ def _choose_heading_class(result: SweepResult) -> str:
     if result.exit_code:
         return "bad"
     conclusion = _find_conclusion_for_headline(result)
-    is_slower = conclusion is not None and conclusion.verdict is PerformanceVerdict.SLOWER
+    is_slower = conclusion is not None and conclusion.verdict in WORSE_VERDICTS
     return "warn" if is_slower or has_problem(result.problems, ProblemKind.INCONCLUSIVE) else "good"
 
 

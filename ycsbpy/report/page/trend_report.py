@@ -10,6 +10,7 @@ from ycsbpy.comparison.rows import format_percent_change
 from ycsbpy.report.chart import COLOUR_COUNT, ChartLine, ChartPanel, EventMarker, render_chart
 from ycsbpy.report.formatting.report_title import format_report_title
 from ycsbpy.report.page.comparison_report import render_comparison_table
+from ycsbpy.report.page.cost_section import render_cost_changes
 from ycsbpy.report.page.elements import format_browser_tab_title, render_heading, render_table, render_verdict_list
 from ycsbpy.report.page.sweep_report import render_environment_section
 from ycsbpy.report.page.template import render_standalone_page
@@ -119,6 +120,7 @@ def _render_series(trend: Trend, series: RunSeries, chart_id: str) -> str:
             parts.append('<p class="soft">A hollow dot or a gap is a failed run.</p>')
     if comparison := trend.newest.get(series.name):
         parts += ["<h3>The newest run against those before it</h3>", render_comparison_table(comparison)]
+        parts += filter(None, [render_cost_changes(comparison.cost)])
         parts += [f'<p class="soft">{escape(note)}</p>' for note in comparison.notes]
     parts.append(f"<details><summary>Each run</summary>{_render_runs(series)}</details>")
     return "\n".join(parts)
@@ -130,7 +132,7 @@ def _build_panels(trend: Trend, series: RunSeries) -> Iterator[ChartPanel]:
     title = "Records per second" if is_in_records else "Operations per second"
     yield ChartPanel(title, [_build_line(series, THROUGHPUT_METRIC_KEY, "rate", 0)], show_point_markers=has_dots)
     # The kinds of operation that have a step come first, because there are only so many colours.
-    changed = [step.metric for step in reversed(trend.steps) if step.series == series.name]
+    changed = [step.metric for step in reversed(trend.steps) if step.series == series.name and not step.is_of_cost]
     latencies = [metric for metric in (*changed, *list_metrics(series.runs)) if metric != THROUGHPUT_METRIC_KEY]
     kinds = sorted(list(dict.fromkeys(metric.rpartition(".")[0] for metric in latencies))[: COLOUR_COUNT - 1])
     for percentile in PERCENTILES if kinds else ():

@@ -17,7 +17,7 @@ from ycsbpy.report.trend.sentences import (
     fit_lines,
 )
 from ycsbpy.report.trend.series import split_into_series
-from ycsbpy.report.trend.steps import find_all_steps, find_breaks
+from ycsbpy.report.trend.steps import find_all_steps, find_breaks, find_cost_steps
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -67,7 +67,7 @@ def find_trend(runs: Sequence[Run]) -> Trend:
     runs = without_copies(runs)
     order = {run.file: position for position, run in enumerate(runs)}
     all_series = split_into_series(runs)
-    steps = sorted(find_all_steps(all_series), key=lambda step: order[step.file])
+    steps = sorted([*find_all_steps(all_series), *find_cost_steps(all_series)], key=lambda step: order[step.file])
     breaks = (each for series in all_series for each in find_breaks(series))
     first_of_levels = {step.file for step in steps}
     newest = {}

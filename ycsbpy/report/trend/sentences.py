@@ -8,9 +8,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from ycsbpy.comparison.rows import format_percent_change
-from ycsbpy.report.export.comparison_formats import comparison_conclusions
+from ycsbpy.report.export.comparison_formats import WORSE_VERDICTS, comparison_conclusions
 from ycsbpy.report.formatting.text_table import wrap_text
-from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY, PerformanceVerdict
+from ycsbpy.statistics.comparison import THROUGHPUT_METRIC_KEY
 from ycsbpy.statistics.steps import MIN_RUNS_PER_LEVEL
 from ycsbpy.wording import format_count
 
@@ -80,11 +80,11 @@ def describe_steps(steps: Sequence[Step], all_series: Sequence[RunSeries]) -> li
     )
     sentences = []
     for first, *others in groups:
-        also = _join_first(f"{step.metric} {format_percent_change(step.change)}" for step in others)
+        also = _join_first(f"{step.title} {format_percent_change(step.change)}" for step in others)
         sentence = Sentence("good", f"{_prefix(first.series, all_series)}{first}", also and f"also {also}")
-        if first.work_difference or any(step.is_slower for step in others):
+        if first.work_difference or any(step.is_worse for step in others):
             sentence = sentence._replace(level="warn")
-        sentences.append(sentence._replace(level="bad") if first.is_slower else sentence)
+        sentences.append(sentence._replace(level="bad") if first.is_worse else sentence)
     return sentences or [_describe_absence_of_steps(all_series)]
 
 
@@ -126,7 +126,7 @@ def _judge_newest_run(series: RunSeries, comparison: Comparison | None, prefix: 
             baseline = f"{len(comparison.old)} runs since {baseline}"
         named = replace(comparison, labels=("", f"{subject} against {baseline}"), failed=())  # failures come earlier
         for conclusion in comparison_conclusions(named):
-            yield Sentence("bad" if conclusion.verdict is PerformanceVerdict.SLOWER else "plain", conclusion.text)
+            yield Sentence("bad" if conclusion.verdict in WORSE_VERDICTS else "plain", conclusion.text)
 
 
 def describe_caveats(newest: Mapping[str, Comparison], all_series: Sequence[RunSeries]) -> list[Sentence]:

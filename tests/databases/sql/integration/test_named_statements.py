@@ -32,7 +32,7 @@ def test_texts_that_all_differ_are_counted_under_one_name(server, options):
     assert (counts["SELECT :n"], counts["SELECT :m"]) == (300, 300)
     assert answers == [row for number in range(300) for row in ((number, "$1"), (number + 1, "x"))]
     assert len(sessions[0].known) < 5
-    assert sessions[0].sent_texts["SELECT :n"] == "SELECT 0, '$1'"
+    assert [sent.text for sent in sessions[0].dialect.sent_statements.texts_of("SELECT :n")] == ["SELECT 0, '$1'"]
 
 
 @pytest.mark.parametrize("secret", [False, True])

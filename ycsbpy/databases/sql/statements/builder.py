@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement
+from ycsbpy.databases.sql.sent_statements import SentText
 from ycsbpy.databases.sql.statements.literal_texts import parse_literal_text
 from ycsbpy.databases.sql.statements.parsing import (
     TRANSACTION_STATEMENT_IDS,
@@ -20,7 +21,7 @@ from ycsbpy.drivers.named_text import NamedText, text_of
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ycsbpy._native.channels import PerStatementStats
     from ycsbpy.databases.sql.statements.parsing import ParsedStatement, Syntax
@@ -70,15 +71,18 @@ class StatementBuilder:
         *,
         is_insert_only: bool = False,
         prepares_begin_and_commit: bool = False,
+        on_rewrite: Callable[[SentText], None] | None = None,
     ) -> None:
         """Set up the building of ``SqlStatement`` objects for one SQL dialect.
 
         ``types`` is a shared cache of PostgreSQL parameter types. Pass ``is_insert_only`` for a plain ``INSERT …
-        VALUES``, so that parameters can take the types of their columns.
+        VALUES``, so that parameters can take the types of their columns. ``on_rewrite`` gets each further form of a
+        statement, such as that for a longer ``IN`` list.
         """
         self._known_types = {} if types is None else types
         self._syntax, self._counts, self._is_insert_only = syntax, counts, is_insert_only
         self._prepares_begin_and_commit = prepares_begin_and_commit
+        self._on_rewrite = on_rewrite
 
     def build_from_sql(self, text: str) -> SqlStatement:
         return self._build_statement(text, self._parameter_types(text), (), self._make_rewriter(text))
@@ -86,12 +90,11 @@ class StatementBuilder:
     def _build_rewritten_statement(
         self, text: str, copy_types_from: SqlStatement | None, source_parameter_indexes: Sequence[int]
     ) -> SqlStatement:
-        return self._build_statement(
-            text,
-            self._parameter_types(text) if copy_types_from is None else copy_types_from.parameter_types,
-            source_parameter_indexes,
-            None,
-        )
+        types = self._parameter_types(text) if copy_types_from is None else copy_types_from.parameter_types
+        if self._on_rewrite is not None:
+            typed_as = "" if types is None else types.text.decode()
+            self._on_rewrite(SentText(text, typed_as=typed_as, origins=tuple(source_parameter_indexes)))
+        return self._build_statement(text, types, source_parameter_indexes, None)
 
     def _build_statement(
         self,

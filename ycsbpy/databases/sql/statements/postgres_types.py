@@ -158,6 +158,10 @@ class ParameterTypes:
         if is_in_transaction:
             yield TypeLookupRequest(b"RELEASE SAVEPOINT " + _SAVEPOINT_NAME)
 
+    def types_of_parameter(self, index: int) -> list[int]:
+        """Return the types that have been chosen for a parameter, for any kind of value."""
+        return sorted(set(self.chosen[index * len(ValueKind) : (index + 1) * len(ValueKind)]) - {_UNRESOLVED_TYPE_OID})
+
     @staticmethod
     def encode_list_parameter(items: Sequence[object], type_oid: int) -> str | None:
         """Encode a list for a parameter type that needs a special format, such as JSON. Return ``None`` if the default
