@@ -27,8 +27,8 @@ def _files():
 
 def answers(name):
     """What TiDB has answered: two ``answers``, the ``plans``, and none or two ``metrics``."""
-    raw, of_plan_cache = _files()[f"{name}.raw"], [None] * 3  # these columns were not recorded
-    return {**raw, "answers": [[[*row, *of_plan_cache] for row in rows] for rows in raw["answers"]]}
+    raw, later_columns = _files()[f"{name}.raw"], [None] * 5  # these columns were not recorded
+    return {**raw, "answers": [[[*row, *later_columns] for row in rows] for rows in raw["answers"]]}
 
 
 def statement_counters(name, statements):

@@ -69,7 +69,7 @@ def _compare_statements(old: Sequence[Run], new: Sequence[Run]) -> list[CostChan
     counted = {count.name for change in changes for count in change.counts}
     before, after = (_pool([cost.operation for cost in side]) for side in sides)
     whole = _compare("", before, after, without=counted, mix_factor=_find_mix_factor(old, new))
-    return sorted([*changes, whole], key=_effect_of, reverse=True)
+    return [*sorted(changes, key=_effect_of, reverse=True), whole]
 
 
 def _pool(costs: Sequence[CallCost]) -> CallCost:
@@ -81,20 +81,21 @@ def _pool(costs: Sequence[CallCost]) -> CallCost:
     names = [name for name in COUNTS if all(name in cost.counts for cost in costs)]
     counts = {name: sum(cost.counts[name] * cost.calls for cost in costs) / calls for name in names}
     time_ns = sum(cost.time_ns * cost.calls for cost in costs) / calls
-    return CallCost(calls, counts, time_ns, costs[-1].places, costs[-1].doubt)
+    return CallCost(calls, counts, time_ns, costs[-1].places, costs[-1].doubt, max(cost.rounding for cost in costs))
 
 
 def _compare(
     text: str, old: CallCost, new: CallCost, *, without: Collection[str] = (), mix_factor: float = 1.0
 ) -> CostChange:
     chance = mix_factor * math.exp(_STANDARD_ERRORS * math.sqrt(1 / max(1, old.calls) + 1 / max(1, new.calls)))
+    rounding = old.rounding + new.rounding
     names = [name for name in old.counts if name in new.counts and name not in without]
     return CostChange(
         text,
         new.places or old.places,
         old.calls,
         new.calls,
-        tuple(CountChange(name, old.counts[name], new.counts[name], chance) for name in names),
+        tuple(CountChange(name, old.counts[name], new.counts[name], chance, rounding) for name in names),
         old.time_ns,
         new.time_ns,
         new.doubt or old.doubt,

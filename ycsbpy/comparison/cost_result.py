@@ -22,12 +22,14 @@ class CountChange:
     """One count of a statement, such as ``pages``, for each call in the old and in the new runs.
 
     ``chance`` is the factor by which the two may differ only because of the values and operations that were drawn.
+    ``rounding`` is the difference that can come from a server's rounded means.
     """
 
     name: str
     old: float
     new: float
-    chance: float
+    chance: float = 1.0
+    rounding: float = 0.0
 
     def has_risen(self, share: float, *, provably: bool = True) -> bool:
         """Whether the count has risen by more than a share, such as 0.2, and by an amount that matters."""
@@ -38,7 +40,7 @@ class CountChange:
         return self._exceeds(self.old, self.new, (1 + share) * self.chance)
 
     def _exceeds(self, larger: float, smaller: float, factor: float) -> bool:
-        return larger > factor * smaller and larger - smaller >= COUNTS[self.name].min_change
+        return larger > factor * smaller and larger - smaller >= COUNTS[self.name].min_change + self.rounding
 
     def __str__(self) -> str:
         change = format_percent_change(self.new / self.old - 1) if self.old else f"from 0 to {format_rate(self.new)}"
@@ -96,8 +98,8 @@ class CostVerdict(NamedTuple):
 class CostComparison:
     """The costs of old and new runs.
 
-    - ``statements``: each statement, largest effect first. One without a text has the counts that are known only for
-      all operations together.
+    - ``statements``: each statement, largest effect first. One without a text follows them, with the counts that are
+      known only for all operations together.
     - ``obstacle``: why no counts can be compared; empty if they can.
     - ``hint``: the extension, right or setting with which the server would say more.
     - ``caveat``: why a change may come from the data rather than from the build.
@@ -192,4 +194,6 @@ def _describe_judged(judged: Sequence[tuple[CostChange, Sequence[CountChange]]])
         group = [counts for each, counts in judged if bool(each.statement) == is_statement]
         if titles := " and ".join(dict.fromkeys(COUNTS[count.name].title for counts in group for count in counts)):
             parts.append(f"{titles} of {format_count(len(group), 'statement') if is_statement else 'each operation'}")
-    return f"judged {', and '.join(parts)}"
+    rounding = max(count.rounding for _, counts in judged for count in counts)
+    blur = f"; the server rounds its means, which can hide {format_rate(rounding)} rows" if rounding else ""
+    return f"judged {', and '.join(parts)}{blur}"

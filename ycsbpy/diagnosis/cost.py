@@ -4,7 +4,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import StatementCounts, first_attempts
-from ycsbpy.measure.cost import CALLS, COUNTS, TIME_NS, CallCost, Cost
+from ycsbpy.measure.cost import CALLS, COUNTS, OTHERS_TRAFFIC, ROUNDING, TIME_NS, CallCost, Cost
 from ycsbpy.measure.statement_groups import group_ignoring_table_numbers
 from ycsbpy.measure.windows import added
 
@@ -15,7 +15,6 @@ if TYPE_CHECKING:
     from ycsbpy.measure.cost import StatementTotals
     from ycsbpy.measure.summary import Summary
 
-OTHERS_TRAFFIC = "the counts include others' traffic"
 _NOT_IN_TABLE = "the server's table of statements lacks its calls"
 _STATEMENT_TOLERANCE = 0.1
 """By how much the server's calls of a statement may differ from ours. Workers begin and end at different times."""
@@ -72,7 +71,9 @@ def _statement_cost(ours: StatementCounts, totals: Mapping[str, float], summary:
         return CallCost(ours.count, places=ours.places, doubt=_NOT_IN_TABLE)
     is_shared = calls > (1 + _STATEMENT_TOLERANCE) * ours.count + summary.clients
     time_ns = round(totals.get(TIME_NS, 0) / calls)
-    return CallCost(ours.count, _per_call(totals, calls), time_ns, ours.places, OTHERS_TRAFFIC if is_shared else "")
+    doubt = OTHERS_TRAFFIC if is_shared else ""
+    rounding = round(totals.get(ROUNDING, 0) / calls, 1)
+    return CallCost(ours.count, _per_call(totals, calls), time_ns, ours.places, doubt, rounding)
 
 
 def _doubt_whole_run(server: ServerMetrics) -> str:

@@ -27,9 +27,10 @@ COUNTS = {
 }
 ANY_COST = "cost"
 COST_GATES = (ANY_COST, *dict.fromkeys(count.gate for count in COUNTS.values()))
-CALLS, TIME_NS = "calls", "time_ns"
+CALLS, TIME_NS, ROUNDING = "calls", "time_ns", "rounding"
 """The other keys of the totals that a server keeps for a statement."""
 MIN_CALLS_TO_JUDGE = 50
+OTHERS_TRAFFIC = "the counts include others' traffic"
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +57,7 @@ class CallCost:
     - ``time_ns``: the time in the server; 0 if unknown.
     - ``places``: where the scenario sends the statement, such as ``shop.py:12``.
     - ``doubt``: why the counts are missing or cannot be trusted, such as others' traffic; empty if they can.
+    - ``rounding``: by how much a count may be off, because the server shows only rounded means.
     """
 
     calls: int
@@ -63,6 +65,7 @@ class CallCost:
     time_ns: float = 0.0
     places: tuple[str, ...] = ()
     doubt: str = ""
+    rounding: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)

@@ -753,7 +753,8 @@ class MysqlDriver(SqlDriver):
 
             table = self.statements.layout(self._table).name.name
             samples = MonitoringConnection(self._calls, self._admin_pool)
-            return await read_tidb_stats(query, strict_query, self.dialect.address, table, samples)
+            sent = self.dialect.sent_statements
+            return await read_tidb_stats(query, strict_query, self.dialect.address, table, samples, sent)
         reading = await read_mysql_stats(
             query, self.dialect.address, (await self._fetch_workload_table_layout()).ddl_options.storage_engine
         )

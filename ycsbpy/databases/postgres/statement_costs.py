@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import asyncpg
 
-from ycsbpy.databases.sql.statement_costs import StatementTable
+from ycsbpy.databases.sql.statement_costs import CumulativeStatementTable
 from ycsbpy.databases.sql.statements.parsing import POSTGRES_SYNTAX, SqlStatementCategory
 from ycsbpy.measure.cost import CALLS, LOG_RECORDS, PAGES, TIME_NS
 
@@ -43,7 +43,7 @@ _MAX_TYPE_COMBINATIONS = 8
 _UNSPECIFIED_TYPE = 0
 
 
-class PostgresStatementTable(StatementTable):
+class PostgresStatementTable(CumulativeStatementTable):
     hint = "the extension pg_stat_statements gives the cost of each statement"
 
     def __init__(self, sent: SentStatements, types: Mapping[str, ParameterTypes], run: RunOrEmpty) -> None:
@@ -55,14 +55,13 @@ class PostgresStatementTable(StatementTable):
     async def _query(self, sql: str, *parameters: str) -> Rows:
         return await self._run(lambda connection: connection.fetch_rows(sql, parameters))
 
-    async def read_entries(self) -> Entries | None:
+    async def read_entries(self) -> Entries:
         if not (schemas := await self._query(_SCHEMA_QUERY, "pg_stat_statements")):
-            return None
+            return {}
         self._function = f"{schemas[0][0].decode()}.pg_stat_statements"
         columns = ", ".join(_TOTALS.values())
         rows = await self._query(f"SELECT queryid, {columns} FROM {self._function}(false) WHERE {_ARE_OURS}")  # noqa: S608  the server has quoted the schema
-        # It would at least have the query before.
-        return {key: dict(zip(_TOTALS, totals, strict=True)) for key, *totals in rows} or None
+        return {key: dict(zip(_TOTALS, totals, strict=True)) for key, *totals in rows}
 
     async def identify(self, texts: Sequence[SentText]) -> Mapping[SentText, Collection[Hashable]]:
         keys: dict[SentText, list[int]] = {sent: [] for sent in texts}

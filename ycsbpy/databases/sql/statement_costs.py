@@ -6,7 +6,7 @@ ours. The entries of other programs are forgotten.
 
 from abc import ABC, abstractmethod
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ycsbpy.diagnosis.cost import count_sent_statements
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
-type Entries = Mapping[Hashable, Mapping[str, float]]
+type Entries = Mapping[Any, Mapping[str, float]]
 """The totals of each entry of the server's table, by the server's key."""
 
 TOPIC = "the cost of our statements"
@@ -28,44 +28,54 @@ _MAX_IDENTIFIED_STATEMENTS = 2000
 
 
 class StatementTable(ABC):
-    """The ``StatsCollector`` of a server's table of statements."""
+    """A server's table of statements."""
 
     hint = ""
     """What the table needs, if it turns out to be of no use."""
 
     def __init__(self, sent: SentStatements) -> None:
         self._sent = sent
-        self._first: Entries | None = None
-
-    @abstractmethod
-    async def read_entries(self) -> Entries | None:
-        """Read the table, or return ``None`` if the server keeps none that we may read."""
 
     @abstractmethod
     async def identify(self, texts: Sequence[SentText]) -> Mapping[SentText, Collection[Hashable]]:
         """Ask the server for the keys of the entries that count each text."""
 
-    async def read_baseline_stats(self) -> None:
-        self._first = await self.read_entries()
-
-    async def collect_phase_stats(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
+    async def add_statements(self, phase: Summary, counters: ServerCounters, grown: Entries) -> ServerCounters:
+        """Return the counters with the totals of our statements. ``grown`` is how the entries grew during the phase."""
         calls = count_sent_statements(phase)
         free = tuple(filter(self._sent.controls_transaction, calls))
         names = [name for name in calls if name not in free and self._sent.texts_of(name)]
         if not names or phase.phase == "load" or OTHER_STATEMENTS in calls:  # a load merges its statements
-            return counters, ""
-        if self._first is None or (last := await self.read_entries()) is None:
-            return replace(counters, cost_hint=self.hint), ""
+            return counters
+        if not grown:
+            return replace(counters, cost_hint=self.hint)
         names = sorted(names, key=lambda name: -calls[name].count)[:_MAX_IDENTIFIED_STATEMENTS]
         keys = await self.identify([text for name in names for text in self._sent.texts_of(name)])
         keys_by_name = {name: {key for text in self._sent.texts_of(name) for key in keys[text]} for name in names}
-        statements = assign_entries(keys_by_name, _subtract(last, self._first), free)
+        statements = assign_entries(keys_by_name, grown, free)
         found = sum(totals[CALLS] for totals in statements.totals.values())
         if 2 * found <= sum(calls[name].count for name in names):  # the whole run's counts then say more
-            return replace(counters, cost_hint=self.hint), ""
+            return replace(counters, cost_hint=self.hint)
         for name in filter(self._sent.only_reads, statements.totals):  # it logs if it happens to clean up a page
             statements.totals[name].pop(LOG_RECORDS, None)
-        return replace(counters, statements=statements), ""
+        return replace(counters, statements=statements)
+
+
+class CumulativeStatementTable(StatementTable):
+    """The ``StatsCollector`` of a table that has totals since the server's start."""
+
+    _first: Entries
+
+    @abstractmethod
+    async def read_entries(self) -> Entries:
+        """Read the table. It is empty if the server keeps none that we may read."""
+
+    async def read_baseline_stats(self) -> None:
+        self._first = await self.read_entries()
+
+    async def collect_phase_stats(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
+        grown = _subtract(await self.read_entries(), self._first) if self._first else {}
+        return await self.add_statements(phase, counters, grown), ""
 
 
 def assign_entries(

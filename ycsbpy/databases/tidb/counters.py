@@ -16,6 +16,7 @@ from ycsbpy.databases.common.watcher import (
     normalize_server_counters,
 )
 from ycsbpy.databases.mysql.counters import fetch_variables
+from ycsbpy.databases.mysql.statement_costs import TidbStatementTable
 from ycsbpy.databases.mysql.waits import SESSIONS_QUERY, SQL_TO_DETECT_BENCHMARK_SESSION, parse_activity_sample
 from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobCollector
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import StatsCollector
     from ycsbpy.databases.mysql.counters import Query
     from ycsbpy.databases.sql.sampler_connection import MonitoringConnection
+    from ycsbpy.databases.sql.sent_statements import SentStatements
     from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
@@ -49,7 +51,7 @@ _TRANSACTIONS_QUERY = "SELECT id, session_id FROM information_schema.cluster_tid
 
 
 async def read_tidb_stats(
-    query: Query, strict_query: Query, address: str, table: str, connection: MonitoringConnection
+    query: Query, strict_query: Query, address: str, table: str, connection: MonitoringConnection, sent: SentStatements
 ) -> ServerStatsSnapshot:
     """Read TiDB's settings and uptime, and set up the collection of statement times, lock waits and DDL jobs.
 
@@ -71,8 +73,9 @@ async def read_tidb_stats(
         syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings
     )
     sample = CounterSample(normalize_server_counters({"Uptime": ("uptime_s", 1)}, status))
+    digests = TidbStatementTable(sent, query)
     collectors: dict[str, StatsCollector] = {
-        "the times of our statements": _StatementSummaryCollector(strict_query, table.lower()),
+        "the times of our statements": _StatementSummaryCollector(strict_query, table.lower(), digests),
         "schema changes": DdlJobCollector(strict_query, table.lower()),
     }
     return ServerStatsSnapshot(
@@ -81,14 +84,16 @@ async def read_tidb_stats(
         sampler=_create_lock_wait_sampler(connection),
         extra_stats_collectors=collectors,
         is_tidb=True,
+        cost_basis="TiDB" if store == "tikv" else "",  # the other stores count no keys
     )
 
 
 class _StatementSummaryCollector:
     """Reads the statement summary before and after a phase."""
 
-    def __init__(self, query: Query, table: str) -> None:
+    def __init__(self, query: Query, table: str, digests: TidbStatementTable) -> None:
         self._query, self._table = query, table
+        self._digests = digests
         self._first: dict[str, statement_summary.SummaryRow] = {}
         self._began_s = 0.0
         self._columns: set[str] = set()
@@ -101,7 +106,11 @@ class _StatementSummaryCollector:
 
     async def collect_phase_stats(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         seconds = monotonic() - self._began_s + _EXTRA_HISTORY_LOOKBACK_S
-        rows = statement_summary.row_deltas(self._first, await self._fetch_summary_rows(seconds))
+        last = await self._fetch_summary_rows(seconds)
+        rows = statement_summary.row_deltas(self._first, last)
+        if counters.cost_basis:
+            costs = statement_summary.sum_costs_by_digest(self._first, last)
+            counters = await self._digests.add_statements(phase, counters, costs)
         scans = sorted(filter(statement_summary.reads_many_rows, rows), key=lambda row: -row.metric_totals["ns"])[
             :_MAX_PLANS_TO_FETCH
         ]

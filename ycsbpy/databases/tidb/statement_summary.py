@@ -19,6 +19,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
+from ycsbpy.measure.cost import CALLS, ROUNDING, ROWS, TIME_NS
 from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
 from ycsbpy.measure.waits import SessionActivity
 
@@ -38,6 +39,8 @@ _COLUMNS_WITH_AVERAGES = {
     "changed_rows": "avg_affected_rows",
     "written_keys": "avg_write_keys",
     "conflicts": "avg_txn_retry",
+    "written_bytes": "avg_write_size",
+    "most_rows": "max_processed_keys",
 }
 _COLUMNS_WITH_TOTALS = {
     "executions": "exec_count",
@@ -152,6 +155,22 @@ def row_deltas(first: Mapping[str, SummaryRow], last: Mapping[str, SummaryRow]) 
         for key, row in last.items()
     )
     return [row for row in rows if row.metric_totals["executions"]]
+
+
+def sum_costs_by_digest(first: Mapping[str, SummaryRow], last: Mapping[str, SummaryRow]) -> dict[str, Counter[str]]:
+    """Return what each statement of our database has cost between two readings.
+
+    TiDB rounds a row's mean down to whole keys, so its total may lack one for each execution, also of earlier runs.
+    """
+    costs: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    for key, row in last.items():
+        sums = row.metric_totals
+        grown = sums - first[key].metric_totals if key in first else sums
+        if row.is_in_our_database and grown["executions"]:
+            rounding = 0 if sums["read_rows"] == sums["most_rows"] else sums["executions"]
+            totals = {CALLS: grown["executions"], ROWS: grown["read_rows"], TIME_NS: grown["ns"], ROUNDING: rounding}
+            costs[row.digest].update(totals)
+    return costs
 
 
 def reads_many_rows(row: SummaryRow) -> bool:
@@ -270,6 +289,7 @@ def _add_row_to_counters(counters: defaultdict[str, float], statement_key: str, 
     if sums["writing_ns"]:
         counters["commits"] += sums["executions"]
         counters["written_keys"] += sums["written_keys"]
+        counters["cost:log_bytes"] += sums["written_bytes"]
     if row.first_keyword in _BEGIN_KEYWORDS or sums["timestamp_ns"]:
         counters["timestamps"] += sums["executions"]
     if sums["versions"] - sums["read_rows"] >= _MIN_ROWS_FOR_FULL_SCAN_CHECK * sums["executions"]:

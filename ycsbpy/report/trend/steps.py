@@ -160,7 +160,7 @@ def find_cost_steps(all_series: Sequence[RunSeries]) -> Iterator[Step]:
     for series, statement, count, samples in searches:
         positions, values = zip(*samples, strict=True)
         for shift in find_steps(values, _FALSE_COST_STEP_PROBABILITY / len(searches)):
-            change = CountChange(count, math.exp(shift.before), math.exp(shift.after), chance=1.0)
+            change = CountChange(count, math.exp(shift.before), math.exp(shift.after))
             if change.has_risen(EQUIVALENCE_MARGIN) or change.has_fallen(EQUIVALENCE_MARGIN):
                 yield replace(_describe_step(series, _COST_PREFIX + count, positions, shift), statement=statement)
 
@@ -181,6 +181,8 @@ def _list_counts(series: RunSeries, group: Sequence[int]) -> dict[tuple[str, str
         for statement, each in {**run.cost.statements, "": run.cost.operation}.items():
             names = each.counts if statement else each.counts.keys() - of_statements
             for name in sorted(names) if each.calls >= MIN_CALLS_TO_JUDGE and not each.doubt else ():
+                if each.rounding > EQUIVALENCE_MARGIN * each.counts[name]:
+                    continue
                 value = max(each.counts[name], COUNTS[name].min_change / 10)  # 0 has no logarithm
                 samples[run.cost.basis, statement, name].append((position, math.log(value)))
     return samples

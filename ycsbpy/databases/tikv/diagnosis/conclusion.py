@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.tikv.diagnosis.breakdown import compute_tikv_latency_breakdowns
 from ycsbpy.databases.tikv.diagnosis.cluster_metrics import ClusterMetrics
 from ycsbpy.databases.tikv.diagnosis.rules import find_tikv_bottlenecks
-from ycsbpy.databases.tikv.diagnosis.store_cost import compute_store_cost
+from ycsbpy.databases.tikv.diagnosis.store_cost import compute_store_cost, count_cost
 from ycsbpy.databases.tikv.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.diagnosis.breakdown import latency_breakdown_of
 from ycsbpy.diagnosis.client_waits import add_client_side_delays
@@ -66,6 +66,7 @@ def diagnose(
     if not has_latencies(summary):  # the rules for bottlenecks rest on latencies
         gap = problem or describe_unreachable_stores(stores)
         return replace(diagnosis, gap=gap, _store_cost=compute_store_cost(run, received=0.0, of_others=0.0))
+    diagnosis = replace(diagnosis, _cost=count_cost(run))
     if is_too_short_to_diagnose(run, few_slow_calls_are_enough=bool(summary.calls)):
         return replace(diagnosis, is_short=True, gap=problem or describe_unreachable_stores(stores))
     causes = find_tikv_bottlenecks(run)

@@ -8,6 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.databases.tikv.diagnosis.store_metrics import WRITE_REQUEST_TYPES
+from ycsbpy.measure.cost import LOG_BYTES, OTHERS_TRAFFIC, ROWS, CallCost, Cost
 from ycsbpy.measure.overview import has_latencies
 from ycsbpy.measure.store_info import CPU_PER_OPERATION, DATA_GROWTH, DISK_WRITE_RATE, WRITE_AMPLIFICATION
 from ycsbpy.measure.window_index import get_time_series_cache
@@ -24,6 +26,7 @@ _MIN_SCRAPED_FRACTION = 2 / 3
 """How much of the phase must lie between a store's first and last scrape, and the other way round."""
 _MAX_ERROR = 0.1
 """The largest tolerated fraction of a figure that is uncertain, or that is the work of other clients."""
+_MAX_SHARE_OF_OTHERS = 0.02
 _MIN_CORES_PER_STORE = 0.1
 """Below this, much of the CPU time is what a store also needs when it is idle."""
 _MIN_APPLIED_BYTES_PER_STORE = 256 << 20
@@ -54,6 +57,32 @@ def compute_store_cost(run: ClusterMetrics, received: float, of_others: float) -
     return {name: float(f"{value:.4g}") for name, value in cost.items() if value}
 
 
+def count_cost(run: ClusterMetrics) -> Cost | None:
+    """Return the keys that scans examined, and the bytes that the Raft log gave all stores to apply, per operation."""
+    summary, stores = run.summary, run.stores
+    if not stores or any(map(_is_embedded, stores)) or not run.has_successful_operations:
+        return None
+    records = summary.records + summary.accounting.not_found * summary.batch
+    if not _has_metrics_of_all_stores(summary, stores):
+        return Cost("TiKV", CallCost(records, doubt="the counts need the metrics of all stores, and a run of 5 s"))
+    counts = {}
+    operations = [_operations_between(summary, store.begin_s, store.begin_s + store.seconds) for store in stores]
+    has_writes = any(store.count(kind) for store in stores for kind in WRITE_REQUEST_TYPES)
+    if all(operations) and (_total(stores, "applied") or not has_writes):  # TiKV counts them since 8.0
+        applied = (store.figures.get("applied", 0.0) / count for store, count in zip(stores, operations, strict=True))
+        counts[LOG_BYTES] = round(sum(applied), 3)
+    scans = sum(times.get(f"{kind}.count", 0) for times in summary.times.values() for kind in ("raw_scan", "kv_scan"))
+    if scans and _total(stores, "scans"):
+        counts[ROWS] = round((1 + _total(stores, "scanned_keys") / _total(stores, "scans")) * scans / records, 3)
+    received, of_others = run.total_and_non_benchmark_qps
+    is_shared = not run.covers_all_shards or of_others > _MAX_SHARE_OF_OTHERS * received
+    return Cost("TiKV", CallCost(records, counts, doubt=OTHERS_TRAFFIC if is_shared else ""))
+
+
+def _is_embedded(store: Store) -> bool:
+    return "cpu.loop" in store.figures or "+ycsbpy" in store.version
+
+
 def _total(stores: Sequence[Store], name: str) -> float:
     return sum(store.figures.get(name, 0.0) for store in stores)
 
@@ -68,9 +97,9 @@ def _has_metrics_of_all_stores(summary: Summary, stores: Sequence[Store]) -> boo
     if not stores or not get_time_series_cache(summary.windows).stores.keys() <= {store.id for store in stores}:
         return False
     for store in stores:
-        is_embedded = "cpu.loop" in store.figures
         needed_s = max(_MIN_SCRAPED_S, _MIN_SCRAPED_FRACTION * max(summary.seconds, store.seconds))
-        if is_embedded or store.problem or "gaps" in store.figures or _seconds_in_phase(summary, store) < needed_s:
+        is_whole = not store.problem and "gaps" not in store.figures and _seconds_in_phase(summary, store) >= needed_s
+        if _is_embedded(store) or not is_whole:
             return False
     return True
 

@@ -100,6 +100,7 @@ _METRIC_BY_PROMETHEUS_NAME = {
     "tikv_threads_io_bytes_total": "io",  # the kernel's count for each thread, read at the scrape
     "tikv_raftstore_apply_key_size_sum": "applied",  # of each put, since TiKV 8.0
     "tikv_raftstore_apply_value_size_sum": "applied",
+    "tikv_scheduler_kv_scan_details": "scan_details",
     "tikv_engine_compaction_flow_bytes": "compacted",
     "tikv_engine_size_bytes": "data",  # SST files, Titan's blob files and memtables, measured every 10 s
 }
@@ -174,11 +175,26 @@ def _metric_name(name: str, labels: Mapping[str, str]) -> str:
         name = f"{pool}_{name}" if timer == "queue" and pool in ("read", "scheduler") else ""
     elif (name == "data" and kind == "raft") or (name == "compacted" and kind != "bytes_written"):
         name = ""
+    elif name == "scan_details":
+        name = _scan_metric_name(labels.get("req", ""), labels.get("cf", ""), labels.get("tag", ""))
     elif name == "quick_syncs":
         name = name if float(labels.get("le", "inf")) <= SLOW_FSYNC_THRESHOLD_S else ""
     elif name in ("cache", "block_read_us"):
         name = _METRIC_BY_TYPE_LABEL.get(kind, "")
     return name if labels.get("db", "kv") == "kv" else ""
+
+
+def _scan_metric_name(request: str, column_family: str, tag: str) -> str:
+    """Sort the steps of scans' iterators into the keys that they examined, and the number of scans.
+
+    Threads publish them late, so only their ratio is of use. A raw scan seeks once, and so does a transactional one
+    among the locks. Its other steps there, and among long values, depend on earlier transactions.
+    """
+    if request not in ("raw_scan", "scan") or not tag.startswith(("next", "prev", "seek", "raw_value")):
+        return ""
+    if tag in ("seek", "seek_for_prev") and (request == "raw_scan" or column_family == "lock"):
+        return "scans"
+    return "scanned_keys" if request == "raw_scan" or column_family == "write" else ""
 
 
 def _pool_of_thread(name: str) -> str:
