@@ -43,6 +43,7 @@ nav:
       - Find the capacity: guide/capacity.md
       - Sweep settings and servers: guide/sweep.md
       - Detect regressions: guide/compare.md
+      - Gate on the server's work: guide/cost.md
       - Find when it changed: guide/nightly.md
       - Find a slower commit: guide/regressions.md
       - Measure a failover: guide/failover.md
@@ -100,6 +101,7 @@ nav:
           - Diagnosis: reference/diagnosis.md
           - Errors and outages: reference/outages.md
           - Comparisons and sweeps: reference/comparisons.md
+          - The cost of a run: reference/cost.md
           - Output formats: reference/outputs.md
       - TiKV clusters:
           - Safety checks: reference/safety.md

@@ -35,6 +35,7 @@ _FEATURES: dict[str, Callable[[Database], object]] = {
     "[Diagnosis of the server](diagnosis.md)": lambda database: (
         _implements(database, "create_server_watcher") or database.needs_tikv
     ),
+    "[Gates on the cost](cost.md)": lambda database: database.needs_tikv or database.counts_cost,
     "Scenarios with [`db.sql`](custom-sql.md)": _has_api("sql"),
     "Scenarios with `db.command`": _has_api("command"),
     "Scenarios with [the key-value API](keys.md)": _has_api("keys"),

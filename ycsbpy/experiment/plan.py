@@ -35,7 +35,7 @@ from ycsbpy.experiment.plugins import check_isolated_jobs, describe_plugin_proce
 from ycsbpy.experiment.sides import can_give_sides, choose_sides
 from ycsbpy.experiment.store_rules import check_can_interleave, config_for_turns, has_own_store, store_variables
 from ycsbpy.fleet.launcher import make_launcher
-from ycsbpy.jobs.cost_checks import check_cost_can_be_counted
+from ycsbpy.jobs.cost_checks import NO_COST_IN_SEARCH, check_cost_can_be_counted
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import measurement_output_files
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
@@ -582,6 +582,8 @@ def _check_can_compare(cases: Sequence[SweepCase], options: SweepOptions, side: 
     operations = set.intersection(*(set(case.job.workload.operation_names(Phase.RUN)) for case in cases))
     if options.gate.conditions:
         check_gate_sees_all_servers([case.redacted_settings for case in cases], side)
+    if options.capacity:
+        options.gate.refuse_cost(NO_COST_IN_SEARCH)
     if options.interleave:
         options.gate.refuse_cost("counts need no turns, so leave out --interleave")
     for case in cases if options.gate.cost_conditions else ():

@@ -7,6 +7,8 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Job
 
+NO_COST_IN_SEARCH = "a search for the capacity has no counts; gate a run"
+
 
 def check_cost_can_be_counted(job: Job, database: Database, gate_of_sweep: Gate | None = None) -> None:
     """Raise ``UsageError`` if a gate limits the cost, and the job would have none.
@@ -17,7 +19,7 @@ def check_cost_can_be_counted(job: Job, database: Database, gate_of_sweep: Gate 
     if gate is None:
         return
     if job.capacity_search is not None:
-        gate.refuse_cost("a search for the capacity has no counts; gate a run")
+        gate.refuse_cost(NO_COST_IN_SEARCH)
     if not job.config.boolean("diagnosis"):
         gate.refuse_cost("the counts come with the diagnosis, so leave out diagnosis=false")
     if not database.counts_cost:

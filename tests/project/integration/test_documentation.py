@@ -97,6 +97,7 @@ ELSEWHERE = {
         "it needs database servers; tests/databases starts them",
     ),
     "docs/guide/regressions.md": "it needs two builds; test_own_stores.py has commands like these",
+    "docs/guide/cost.md": "test_statement_costs.py follows it to its failed gate",
     "docs/guide/scenarios.md": "test_sql_models.py runs the lesson",
     "docs/reference/keys.md": "test_scenario_commands.py runs its commands",
     "docs/coming-from/go-tpc.md": "it needs a TiDB; test_sql_models.py has commands like these",
@@ -128,6 +129,9 @@ NOT_RUN = {
     "ycsbpy run mystore:MyStore -P workloada --threads 4": "tests/drivers/test_user_drivers.py saves and runs the file",
 }  # fmt: skip
 """Lines that are left out."""
+
+WITH_OWN_TESTS = {"docs/guide/cost.md", "docs/guide/scenarios.md"}
+"""Pages of ``ELSEWHERE`` whose commands are not run although they have one of the ``URLS``."""
 
 IN_ONE = {"docs/guide/tikv-tutorial.md"}
 """Pages whose blocks go on from each other: they are run as one."""
@@ -249,7 +253,7 @@ def shorter(text):
     return text
 
 
-@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - {"docs/guide/scenarios.md"}))
+@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - WITH_OWN_TESTS))
 @pytest.mark.release
 def test_commands_on_database_servers(page, folder):
     script = shorter("".join(block.text for block in WITH_URLS if block.page == page))

@@ -91,7 +91,7 @@ class _SweepProgressPrinter(NullObserver):
     "--repeat",
     type=click.IntRange(1),
     metavar="N",
-    help="How often to run each variant. [default: 1, or 3 with --fail-on, or 20 with --interleave]",
+    help="How often to run each variant. [default: 1, or 3 with --fail-on for times, or 20 with --interleave]",
 )
 @click.option("--out", metavar="FOLDER", type=FILE_NAME_TYPE, help="Folder for the results. [default: a new one]")
 @click.option("--resume", is_flag=True, help="Use the runs that --out has, and make the missing ones.")

@@ -41,12 +41,12 @@ _COUNTER_BY_STATUS_VARIABLE: CounterConversionTable = {
     "innodb_data_file.read_time": ("miss_s", 1e-12),
 }
 _COST_BY_STATUS_VARIABLE: CounterConversionTable = {
-    "Innodb_buffer_pool_read_requests": ("cost:pages", 1),
     # MySQL's and MariaDB's. Unlike the handlers' counters, they leave out the temporary tables of our samples.
     **dict.fromkeys(("Innodb_rows_read", "Rows_read"), ("cost:rows", 1)),
     # The bytes that were written to the log's file would depend on how many commits share a block.
     **dict.fromkeys(("Innodb_redo_log_current_lsn", "Innodb_lsn_current"), ("cost:log_bytes", 1)),
 }
+"""Requests for pages are no part of the cost, because those of the purge threads vary too much."""
 _FILE_IO_QUERY = (
     "SELECT SUBSTRING_INDEX(event_name, '/', -1), count_misc, sum_timer_misc, sum_timer_read "
     "FROM performance_schema.file_summary_by_event_name "
@@ -59,7 +59,6 @@ _SYSTEM_VARIABLES_TO_FETCH = (
     *_REPORTED_SETTINGS,
     *mysql_writes.DURABILITY_VARIABLES,
     "performance_schema",
-    "innodb_page_size",
     "hostname",
     "port",
     "version",
@@ -103,7 +102,7 @@ async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> S
         gap,
         cache_size_setting_name=_CACHE_SIZE_VARIABLE,
         get_confirmed_durability=writes.drop_unconfirmed_guarantees,
-        cost_basis=f"{product} with pages of {variables.get('innodb_page_size')} bytes",
+        cost_basis=product,
     )
 
 

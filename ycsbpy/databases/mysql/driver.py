@@ -760,7 +760,7 @@ class MysqlDriver(SqlDriver):
         )
         if reading.server_settings is None:  # it is neither MySQL nor MariaDB
             return reading
-        if reading.cost_basis.startswith("MySQL"):  # MariaDB cannot say which digest a text has
+        if reading.cost_basis == "MySQL":  # MariaDB cannot say which digest a text has
             statements = MysqlStatementTable(self.dialect.sent_statements, query)
             reading = replace(reading, extra_stats_collectors={statement_costs.TOPIC: statements})
         return replace(reading, sampler=create_mysql_wait_sampler(self._calls, self._admin_pool))

@@ -50,5 +50,7 @@ class SentStatements:
     def only_reads(self, name: str) -> bool:
         return self._effect_of(name) is SqlStatementCategory.READS
 
-    def _effect_of(self, name: str) -> SqlStatementCategory | None:
-        return next((sent.parse(self._syntax).effect for sent in self.texts_of(name)), None)
+    def _effect_of(self, name: str) -> SqlStatementCategory:
+        # The engine begins and commits transactions without a word to Python.
+        [first, *_] = self.texts_of(name) or [SentText(name, is_literal=True)]
+        return first.parse(self._syntax).effect
