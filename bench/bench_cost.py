@@ -30,6 +30,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "support"))
 import planted_costs
 from mysql_family import MySQL
 from servers import MariaDB, MongoDB, PostgreSQL
+from tidb_cluster import TiDB
 
 import ycsbpy
 from ycsbpy.databases.sql.statement_costs import CumulativeStatementTable as StatementTable
@@ -63,12 +64,20 @@ class Subject(NamedTuple):
     has_statements: bool = False
 
 
+class _OneTiDB(TiDB):
+    nodes = 1
+
+
 def _migrate(migration: planted_costs.Migration) -> Change:
     return Change(migration.name, lambda server: server.sql(migration.sql), migration.statement)
 
 
 _POSTGRES = planted_costs.sql_shop(has_room_in_pages=True), [*map(_migrate, planted_costs.POSTGRES_MIGRATIONS)]
 _MYSQL = planted_costs.sql_shop(), [_migrate(planted_costs.MYSQL_LOST_INDEX)]
+_TOMBSTONES = Change("tombstones", partial(planted_costs.litter, "tombstones"))
+_OLD_VERSIONS = Change("old versions", partial(planted_costs.litter, "old_versions"))
+_LARGER_WRITES = Change("larger writes", workload=planted_costs.key_value_shop(order_bytes=500))
+_KEYS = planted_costs.key_value_shop()
 SUBJECTS = {
     "postgresql": Subject(planted_costs.CountingPostgreSQL, *_POSTGRES, has_statements=True),
     "postgresql-plain": Subject(PostgreSQL, *_POSTGRES),
@@ -78,6 +87,9 @@ SUBJECTS = {
     "mongodb": Subject(
         MongoDB, planted_costs.mongodb_shop(), [Change(planted_costs.LOST_INDEX, planted_costs.lose_mongodb_index)]
     ),
+    "tidb": Subject(_OneTiDB, *_MYSQL, has_statements=True),
+    "tikv-raw": Subject(partial(planted_costs.TiKV, "raw"), _KEYS, [_TOMBSTONES, _LARGER_WRITES]),
+    "tikv-txn": Subject(partial(planted_costs.TiKV, "txn"), _KEYS, [_TOMBSTONES, _OLD_VERSIONS, _LARGER_WRITES]),
 }
 
 
@@ -92,13 +104,16 @@ def busy_neighbours(count: int) -> Iterator[None]:
 
 def measure(server: Any, workload: Any, report: Path, seconds: float, change: Change | None = None) -> Path:
     """Load new data, plant the change, run, and return the report's path."""
+    if isinstance(server, planted_costs.TiKV):
+        server.use_new_table()
     where = {"database": server.database, "properties": server.properties | {"recordcount": 5000, "threadcount": 4}}
     workload = workload if change is None or change.workload is None else change.workload
     ycsbpy.load(workload, **where)
     if change is not None:
         change.plant(server)
     ycsbpy.run(workload, **where, duration=seconds, save=report)
-    ycsbpy.drop(workload, **where)
+    if not isinstance(server, planted_costs.TiKV):
+        ycsbpy.drop(workload, **where)
     return report
 
 

@@ -1,8 +1,13 @@
 """Servers that count their work, a shop for each kind, and changes that make one of its statements cost more."""
 
+from contextlib import ExitStack
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import NamedTuple
+from uuid import uuid4
 
 from mysql_family import MySQL
+from realcluster import RealCluster
 from servers import PostgreSQL
 
 import ycsbpy
@@ -127,3 +132,60 @@ def lose_mongodb_index(server):
 
     with pymongo.MongoClient(server.address) as client:
         client["ycsb"]["customer"].drop_index("by_mail")
+
+
+class TiKV:
+    """A real store, with the attributes of a server. Call ``use_new_table``, because dropped keys leave tombstones."""
+
+    database = "tikv"
+
+    def __init__(self, api):
+        self.properties = {"tikv.type": api}
+        self._exits = ExitStack()
+
+    def __enter__(self):
+        folder = Path(self._exits.enter_context(TemporaryDirectory()))
+        self.properties["tikv.pd"] = self._exits.enter_context(RealCluster(folder, stores=1)).pd_address
+        return self
+
+    def __exit__(self, *_):
+        self._exits.close()
+
+    def use_new_table(self):
+        self.properties["table"] = f"t{uuid4().hex[:8]}"
+
+
+def key_value_shop(order_bytes=300):
+    """The operations without a weight leave tombstones or old versions among the items."""
+    shop = ycsbpy.Scenario("shop", recordcount=5000)
+
+    @shop.load
+    async def add_item(db, draw):
+        await db.put(b"item/%06d" % draw.number, b"1")
+
+    @shop.operation(weight=50)
+    async def browse(db, draw, recordcount):
+        await db.scan(b"item/%06d" % draw.uniform(recordcount - 10), b"item0", limit=10)
+
+    @shop.operation(weight=50)
+    async def order(db, draw):
+        await db.put(b"order/" + draw.bytes(12), draw.bytes(order_bytes))
+
+    @shop.operation(weight=0)
+    async def tombstones(db, draw):
+        keys = [b"item/%06d/gone" % (100 * draw.number + item) for item in range(100)]
+        await db.put_many(dict.fromkeys(keys, b"1"))
+        await db.delete_many(keys)
+
+    @shop.operation(weight=0)
+    async def old_versions(db, draw):
+        await db.put_many({b"item/%06d" % (100 * draw.number + item): b"1" for item in range(100)})
+
+    return shop
+
+
+def litter(operation, server, recordcount=5000):
+    """Let one of those operations pass over all items."""
+    weights = {"weight.browse": 0, "weight.order": 0, f"weight.{operation}": 1}
+    properties = server.properties | weights | {"recordcount": recordcount, "operationcount": recordcount // 100}
+    assert not ycsbpy.run(key_value_shop(), properties=properties).accounting.failed

@@ -35,18 +35,14 @@ _COUNTER_BY_STATUS_VARIABLE: CounterConversionTable = {
     "Handler_read_rnd_next": ("scanned_rows:", 1),
     **dict.fromkeys(("Handler_read_next", "Handler_read_prev"), ("indexed_rows", 1)),
     **dict.fromkeys(("Handler_update", "Handler_delete"), ("changed_rows", 1)),
+    # MySQL's and MariaDB's. Unlike the handlers' counters, they leave out the temporary tables of our samples. Pages
+    # and the log are no part of the cost, because the share of InnoDB's purge threads in them varies too much.
+    **dict.fromkeys(("Innodb_rows_read", "Rows_read"), ("cost:rows", 1)),
     # These come from performance_schema, in picoseconds. MariaDB does not time its log.
     "innodb_log_file.syncs": ("syncs", 1),
     "innodb_log_file.sync_time": ("sync_s", 1e-12),
     "innodb_data_file.read_time": ("miss_s", 1e-12),
 }
-_COST_BY_STATUS_VARIABLE: CounterConversionTable = {
-    # MySQL's and MariaDB's. Unlike the handlers' counters, they leave out the temporary tables of our samples.
-    **dict.fromkeys(("Innodb_rows_read", "Rows_read"), ("cost:rows", 1)),
-    # The bytes that were written to the log's file would depend on how many commits share a block.
-    **dict.fromkeys(("Innodb_redo_log_current_lsn", "Innodb_lsn_current"), ("cost:log_bytes", 1)),
-}
-"""Requests for pages are no part of the cost, because those of the purge threads vary too much."""
 _FILE_IO_QUERY = (
     "SELECT SUBSTRING_INDEX(event_name, '/', -1), count_misc, sum_timer_misc, sum_timer_read "
     "FROM performance_schema.file_summary_by_event_name "
@@ -63,7 +59,7 @@ _SYSTEM_VARIABLES_TO_FETCH = (
     "port",
     "version",
 )
-_STATUS_VARIABLES = (*_COUNTER_BY_STATUS_VARIABLE, *_COST_BY_STATUS_VARIABLE, *mysql_writes.STATUS_VARIABLES)
+_STATUS_VARIABLES = (*_COUNTER_BY_STATUS_VARIABLE, *mysql_writes.STATUS_VARIABLES)
 
 
 async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> ServerStatsSnapshot:
@@ -90,7 +86,6 @@ async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> S
     if storage_engine in ("InnoDB", ""):
         files = await _fetch_file_io_counters(query) if variables.get("performance_schema") == "ON" else {}
         counters, gap = normalize_server_counters(_COUNTER_BY_STATUS_VARIABLE, status | files), ""
-        counters |= normalize_server_counters(_COST_BY_STATUS_VARIABLE, status)
         if "deadlocks" not in counters:  # MySQL does not count them, but its only conflicts are deadlocks
             counters["serialization_failures"] = 0.0
         counters["untimed_misses"] = counters.get("misses", 0.0)

@@ -18,7 +18,7 @@ from ycsbpy.measure.cost import OTHERS_TRAFFIC
 pytestmark = pytest.mark.long
 
 GUIDE = Path(__file__).parents[4] / "docs/guide/cost.md"
-RECORDS = 500
+RECORDS = 2000
 
 
 @pytest.fixture(scope="module")
@@ -39,7 +39,7 @@ def where(server):
     return {"database": server.database, "properties": {**server.properties, "threadcount": 2}}
 
 
-def measure(server, workload, plant=id, operations=2000, **more):
+def measure(server, workload, plant=id, operations=400, **more):
     table = {"table": more["table"]} if "table" in more else {}
     ycsbpy.load(workload, **where(server), **table, recordcount=RECORDS, dropdata=True)
     plant(server)
@@ -56,13 +56,14 @@ def test_a_lost_index_fails_the_gate_that_an_equal_build_passes(own_servers, kin
             return planted_costs.lose_mongodb_index(server)
         return server.sql("DROP INDEX by_mail" + ("" if kind is CountingPostgreSQL else " ON customer"))
 
-    old, new = (measure(server, shop, plant, seed=1) for plant in (id, lose_index))
-    assert ycsbpy.compare(old, measure(server, shop, seed=1), fail_on="cost +50%").exit_code == 0
+    mix = {"seed": 1, "weight.buy": 50, "weight.log_in": 50}
+    old, equal, new = (measure(server, shop, plant, **mix) for plant in (id, id, lose_index))
+    assert ycsbpy.compare(old, equal, fail_on="cost.rows +10%").exit_code == 0
     result = ycsbpy.compare(old, new, fail_on="cost +50%")
     assert [problem.kind for problem in result.problems] == ["costs_more"]
     # Each of these operations now examines all records instead of one.
     added_rows = new.cost.operation.counts["rows"] - old.cost.operation.counts["rows"]
-    assert added_rows == pytest.approx(new.by_kind["log_in"].done * RECORDS / 2000, rel=0.05)
+    assert added_rows == pytest.approx(new.by_kind["log_in"].done * RECORDS / 400, rel=0.05)
     if kind in (CountingPostgreSQL, CountingMySQL):
         assert BY_MAIL in (change.statement for change in result.cost.changes)
     if kind is CountingMySQL:
@@ -84,7 +85,7 @@ def test_the_server_identifies_each_form_of_a_statement(own_servers, kind, tmp_p
         if draw.number == 1:
             server.sql("SELECT spent AS of_another_program FROM customer")
 
-    summary = measure(server, shop, operations=400, save=tmp_path / "run.json")
+    summary = measure(server, shop, save=tmp_path / "run.json")
     statements = summary.cost.statements
     assert [text for text, cost in statements.items() if cost.doubt or not cost.counts] == []
     sent = summary.by_kind["forms"].done
@@ -99,7 +100,7 @@ def test_pages_are_those_of_explain_and_nothing_is_reset_or_executed(own_servers
     server = own_servers(CountingPostgreSQL)
     calls = "SELECT sum(calls) FROM pg_stat_statements WHERE query = 'SELECT pi()'"
     server.sql("SELECT pi()")
-    summary = measure(server, planted_costs.sql_shop(), lambda server: server.sql("DROP INDEX by_mail"), 500)
+    summary = measure(server, planted_costs.sql_shop(), lambda server: server.sql("DROP INDEX by_mail"))
     plan = server.sql("EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT id FROM customer WHERE mail = 1")
     pages = json.loads(plan)[0]["Plan"]["Shared Hit Blocks"]
     assert summary.cost.statements[BY_MAIL].counts["pages"] == pytest.approx(pages, abs=1)
@@ -126,9 +127,9 @@ def test_others_traffic_makes_the_gate_inconclusive(own_servers, kind):
         if is_shared and is_shared.pop():
             server.sql("SELECT name FROM customer WHERE mail = 7;" * 2000)
 
-    old = measure(server, shop, operations=400)
+    old = measure(server, shop)
     is_shared.append(True)
-    result = ycsbpy.compare(old, measure(server, shop, operations=400), fail_on="cost +1000%")
+    result = ycsbpy.compare(old, measure(server, shop), fail_on="cost +1000%")
     assert (result.exit_code, OTHERS_TRAFFIC in result.problems[0].text) == (6, True)
 
 
@@ -143,7 +144,7 @@ def test_the_guide_leads_from_a_migration_to_its_statement(own_servers, tmp_path
     block = re.search(r"```sh\n(.*?)```", GUIDE.read_text(), re.DOTALL)[1]
     exit_codes = []
     for line in block.replace("\\\n", "").replace("bench@db1/test", f"root@{server.address}/postgres").splitlines():
-        program, *words = shlex.split(line.replace("=5000", "=1000"))
+        program, *words = shlex.split(line.replace("=5000", "=300").replace("-P tpcb", "-P tpcb -p recordcount=1000"))
         if program == "psql":
             server.sql(words[-1])
         else:

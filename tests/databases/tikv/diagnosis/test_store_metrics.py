@@ -146,3 +146,19 @@ def test_keys_are_shown_as_harmless_text():
     samples = KeySamples()
     samples.add(1, 1, [("é\x1b".encode() + b"\xff", 1, 1)])
     assert samples.build_heatmap().hot_keys == ((r"é\x1b\xff", 1),)
+
+
+def test_the_steps_of_scans_are_told_from_their_number():
+    steps = {
+        ("raw_scan", "default"): {"seek": 2, "next": 18, "next_tombstone": 40, "processed_keys": 1000},
+        ("scan", "lock"): {"seek": 3, "seek_tombstone": 1000},
+        ("scan", "write"): {"seek": 3, "next": 100},
+        ("scan", "default"): {"next": 1000},
+        ("prewrite", "write"): {"seek": 1000},
+    }
+    lines = (
+        f'tikv_scheduler_kv_scan_details{{cf="{family}",req="{request}",tag="{tag}"}} {number}\n'.encode()
+        for (request, family), numbers in steps.items()
+        for tag, number in numbers.items()
+    )
+    assert parse_metrics(lines) == {"scans": 5, "scanned_keys": 161}
