@@ -83,6 +83,8 @@ cdef extern from "servers/sql/scenario_statements.hpp" namespace "ycsbpy::sql" n
         vector[Cell] cells
         string error_code
         string error_text
+        bool keeps_column_names
+        string column_names
         string_view data_of(const Cell&)
         size_t value_bytes()
         void clear() except +

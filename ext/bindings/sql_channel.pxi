@@ -34,6 +34,7 @@ cdef class Rows(list):
     cdef public size_t _bytes_written
     cdef readonly bint _is_query
     cdef readonly bint _has_warnings
+    cdef readonly bytes _column_names
 
 
 @cython.final
@@ -84,6 +85,8 @@ cdef Rows decode_result_rows(Reply* reply, unread_row=None):
     rows.changed = reply.changed
     rows._bytes_read = reply.value_bytes()
     rows._has_warnings = reply.has_warnings
+    if reply.keeps_column_names:
+        rows._column_names = reply.column_names
     return rows
 
 
@@ -224,6 +227,7 @@ cdef class NativeSqlConnection(NativeDbConnection):
         codec.parameters.swap(self.current.parameters)
         codec.only_prepares = self.current.only_prepares
         codec.is_uncached = statement.is_uncached
+        codec.reply.keeps_column_names = self.current.origin.keeps_column_names
         codec.send(statement.id, as_string_view(statement.text))
         if codec.reply.is_complete:  # the codec has rejected the statement, or has nothing to prepare
             self.loop.call_soon(self._complete_without_round_trip)

@@ -64,6 +64,7 @@ cdef class SqlStatement:
     cdef readonly object sql_text_rewriter
     cdef bint is_uncached
     cdef public bint restarts_transaction
+    cdef public bint keeps_column_names
     cdef public object unread_row
     cdef object loop  # cached, because asyncio makes a system call to find it
 

@@ -127,7 +127,8 @@ cdef class SqlTransactionBase(SqlSender):
         if self.has_ended or not self._has_begun:
             return self._commit_empty_or_key_value_txn()
         self.has_ended = True
-        cdef SqlRequest request = self.send(self.get_parsed_statement("COMMIT"), ())
+        text = "COMMIT" if isinstance(self.isolation, str) else self.isolation.end  # a TransactionTexts
+        cdef SqlRequest request = self.send(self.get_parsed_statement(text), ())
         request.commits = self
         return request
 

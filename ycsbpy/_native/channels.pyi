@@ -61,6 +61,8 @@ class Rows(list[tuple[Any, ...]]):
     changed: int
     _bytes_written: int
     _has_warnings: bool
+    _column_names: bytes | None
+    """Each name ends with a zero byte. They are there only if the statement ``keeps_column_names``."""
 
 @final
 class TransactionErrorState:
@@ -96,6 +98,7 @@ class SqlStatement:
 
     The server's reply cannot reveal such a commit, because its status is still "in a transaction".
     """
+    keeps_column_names: bool
     unread_row: object
     """If it is not ``None``, it stands for each row of a result, and no value is decoded."""
 

@@ -51,7 +51,7 @@ class SqlPlanRecorder:
     def start(self, number: int, kind: int, rollback: int, results: bytes) -> None:
         """Begin a plan. With the ``results`` of its first calls, a byte for each, only the later steps are recorded."""
 
-    def sql(self, text: str, /, *values: object) -> Any:
+    def sql(self, text: Any, /, *values: object) -> Any:
         """Record a call of ``db.sql``."""
 
     def add_statement(self, index: int, values: tuple[object, ...] = ()) -> None: ...

@@ -244,6 +244,12 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         const Column column(reader);
         if (_expected_message == ExpectedMessage::columns) {
             _columns.push_back(column);
+            if (reply.keeps_column_names) {
+                for (int field = 0; field < 4; ++field) {  // the catalog, the schema, and the table's two names
+                    reader.read_bytes(read_lenenc_int(reader));
+                }
+                reply.add_column_name(reader.read_bytes(read_lenenc_int(reader)));
+            }
         }
         --_definitions;
     }

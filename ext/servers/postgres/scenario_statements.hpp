@@ -344,8 +344,8 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     void on_row_description(Reader reader) {
         reply.columns = reader.read_big_endian(2);
         for (std::size_t column = 0; column < reply.columns; ++column) {
-            reader.read_c_string();  // the name
-            reader.read_bytes(6);    // table OID and column number
+            reply.add_column_name(reader.read_c_string());
+            reader.read_bytes(6);  // table OID and column number
             _types.push_back(static_cast<std::uint32_t>(reader.read_big_endian(4)));
             reader.read_bytes(6);  // the size and the modifier
             expect(reader.read_big_endian(2) == 0, "a column is not sent as text");

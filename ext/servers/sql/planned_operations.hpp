@@ -319,7 +319,10 @@ class PlannedOperationCodec final : public servers::Codec {
             }
             _is_waiting = true;
             _protocol->only_prepares = _call == nullptr;
-            _protocol->send(statement.id, statement.text);
+            const bool is_text_in_plan = statement.id == 0 && !_values.empty();  // of `db.sql_as`
+            const std::string_view text = is_text_in_plan ? _values.front().data : std::string_view(statement.text);
+            _text_bytes = text.size();
+            _protocol->send(statement.id, text);
         }
 
         // ---- replies
@@ -384,7 +387,7 @@ class PlannedOperationCodec final : public servers::Codec {
                 statement.returns_modified_rows && reply.rows != 0 ? reply.rows : reply.changed;
             if (changed != 0) {
                 _execution->rows_changed += changed;
-                _execution->bytes_written += statement.text.size();
+                _execution->bytes_written += _text_bytes;
                 for (const Parameter& parameter : _protocol->parameters) {
                     _execution->bytes_written += parameter.data.size();
                 }
@@ -448,6 +451,7 @@ class PlannedOperationCodec final : public servers::Codec {
         bool _is_waiting = false;  ///< for a reply
         PlanReader _to_prepare;
         std::vector<Parameter> _values;
+        std::size_t _text_bytes = 0;  ///< of the statement that was sent last
     };
 
     /// Return a call's progress, with `current` as the statement to send. Does nothing if the attempt has begun.

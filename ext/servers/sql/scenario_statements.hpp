@@ -67,6 +67,14 @@ class Reply {
     std::vector<Cell> cells;  ///< in row-major order
     std::string error_code;   ///< a number, a slash and the SQLSTATE; empty without an error
     std::string error_text;
+    bool keeps_column_names = false;
+    std::string column_names;  ///< each ends with a zero byte
+
+    void add_column_name(std::string_view name) {
+        if (keeps_column_names) {
+            column_names.append(name).push_back('\0');
+        }
+    }
 
     void clear() {
         static constexpr std::size_t kMaxRetainedBytes = 1 << 16;
@@ -77,6 +85,7 @@ class Reply {
         cells.clear();
         _data.clear();
         error_code.clear();
+        column_names.clear();
         is_complete = has_warnings = false;
         changed = columns = rows = _value_bytes = 0;
     }
