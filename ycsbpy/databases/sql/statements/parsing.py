@@ -9,6 +9,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.sql.statements.values import encode_mysql_parameter, encode_postgres_parameter
+from ycsbpy.drivers.sql_quotes import MYSQL_QUOTES_AND_COMMENTS, POSTGRES_QUOTES_AND_COMMENTS
 from ycsbpy.errors import NotSupportedError, UsageError
 
 if TYPE_CHECKING:
@@ -330,21 +331,5 @@ def _build_sql_dialect_syntax(*quote_and_comment_patterns: str, is_mysql: bool) 
     )
 
 
-def _nested_comment_pattern(depth: int) -> str:
-    """Build a regular expression for PostgreSQL block comments, nested up to ``depth`` levels."""
-    inner = f"|{_nested_comment_pattern(depth - 1)}" if depth > 1 else ""
-    return rf"/\*(?>[^/*]++|/(?!\*)|\*(?!/){inner})*+\*/"
-
-
-_ESCAPE_STRING_PATTERN = r"'(?>[^'\\]|\\.|'')*+'"
-POSTGRES_SYNTAX = _build_sql_dialect_syntax(
-    # an escape string can continue on the next line
-    rf"[Ee]{_ESCAPE_STRING_PATTERN}(?>[ \t]*+[\r\n]\s*+{_ESCAPE_STRING_PATTERN})*+",
-    *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment_pattern(10)),
-    r"(?P<quote>\$(?:(?![0-9])(?>\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
-    is_mysql=False,
-)
-MYSQL_SYNTAX = _build_sql_dialect_syntax(
-    *(r"'(?>[^'\\]|\\.)*+'", r'"(?>[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--(?=\s|\Z)|#)[^\n]*", r"/\*.*?\*/"),
-    is_mysql=True,
-)
+POSTGRES_SYNTAX = _build_sql_dialect_syntax(*POSTGRES_QUOTES_AND_COMMENTS, is_mysql=False)
+MYSQL_SYNTAX = _build_sql_dialect_syntax(*MYSQL_QUOTES_AND_COMMENTS, is_mysql=True)
