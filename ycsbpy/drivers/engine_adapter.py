@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import LoadGeneratorBase, OperationQueue
     from ycsbpy._native.recording import LatencySampleQueue
     from ycsbpy._native.workload import IntegrityChecker, OperationSource, Schedule
+    from ycsbpy.drivers.named_text import NamedText
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.ops import Operation
@@ -68,7 +69,7 @@ class RecordEncodingLimits:
 class PlannedStatement:
     """An SQL text that one of a scenario's operations sends, with its ``name`` in reports and its source lines."""
 
-    text: str
+    text: str | NamedText
     kind: int
     is_in_transaction: bool
     name: str

@@ -1,6 +1,6 @@
 """An SQL text that is sent under a statement's name, as ``db.sql_as`` hands it to a session."""
 
-from typing import NamedTuple
+from typing import NamedTuple, TypeGuard
 
 
 class NamedText(NamedTuple):
@@ -13,6 +13,19 @@ class NamedText(NamedTuple):
 
     def __repr__(self) -> str:
         return f"NamedText({self.name!r})"
+
+
+class TransactionTexts(NamedTuple):
+    """The statements with which a pgbench script begins and ends its transaction. They stand in place of an operation's
+    isolation level, and are sent in place of ``BEGIN`` and ``COMMIT``."""
+
+    begin: NamedText
+    end: NamedText
+
+
+def is_literal(statement: str | NamedText) -> TypeGuard[NamedText]:
+    """Whether a statement is sent exactly as it is, without placeholders and without preparing."""
+    return isinstance(statement, NamedText) and not statement.is_prepared
 
 
 def name_of(statement: str | NamedText) -> str:

@@ -214,7 +214,7 @@ class SessionFactory(ABC):
         """Return the SQL that begins a transaction. ``isolation`` is a level, or empty for the server's default."""
         raise NotImplementedError
 
-    def value_count_for_engine(self, text: str) -> int | None:
+    def value_count_for_engine(self, statement: str | NamedText) -> int | None:
         """Return how many values a statement takes, or ``None`` if the native engine cannot send it."""
         return None
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy._native.workload import DbHandleBase
 from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, aborted_transaction_error
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
-from ycsbpy.drivers.named_text import NamedText
+from ycsbpy.drivers.named_text import NamedText, TransactionTexts
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.scenario.expected import (
@@ -73,7 +73,7 @@ class TableHandle:
     """The names of the database errors that do not count as failures, as declared with
     ``@scenario.operation(expect=[…])``."""
 
-    def transaction_options(self, requested: bool | str) -> dict[str, object]:
+    def transaction_options(self, requested: bool | str | TransactionTexts) -> dict[str, object]:
         """Return the keyword arguments for beginning a transaction. ``requested`` is ``True``, ``"optimistic"``,
         ``"pessimistic"`` or an isolation level."""
         pessimistic = self.pessimistic if requested is True else requested == "pessimistic"

@@ -16,6 +16,7 @@ from ycsbpy.config.property_class import Property
 from ycsbpy.config.user_code import signature_of
 from ycsbpy.config.values import Kind, format_value
 from ycsbpy.drivers.access import ISOLATION_LEVELS
+from ycsbpy.drivers.named_text import TransactionTexts
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.expected import validate_expected_errors
@@ -54,7 +55,7 @@ class RegisteredFunction:
     name: str
     function: AsyncUserFunction
     arguments: tuple[inspect.Parameter, ...]
-    transaction: TransactionMode = False
+    transaction: TransactionMode | TransactionTexts = False
     weight: float = 1
     expected: frozenset[str] = frozenset()
     reads_values: bool = True
@@ -589,7 +590,8 @@ def _inspect_user_function(
 def validate_transaction_mode(transaction: object, name: str) -> TransactionMode:
     """Return a decorator's ``transaction=`` argument unchanged, or raise ``UsageError`` if it is not a bool, a locking
     mode or an isolation level."""
-    if transaction not in (False, True, "optimistic", "pessimistic", *ISOLATION_LEVELS):
+    is_of_pgbench = isinstance(transaction, TransactionTexts)
+    if not is_of_pgbench and transaction not in (False, True, "optimistic", "pessimistic", *ISOLATION_LEVELS):
         raise UsageError(
             f'{name}: transaction must be True, "optimistic", "pessimistic" or an isolation level such as '
             f'"serializable", not {transaction!r:.40}'

@@ -12,18 +12,23 @@ from typing import TYPE_CHECKING, NoReturn
 from ycsbpy._native.engine import NeedsPython, SqlPlanRecorder
 from ycsbpy.drivers.access import ISOLATION_LEVELS
 from ycsbpy.drivers.engine_adapter import PlannedStatement
+from ycsbpy.drivers.named_text import NamedText, TransactionTexts, name_of
 from ycsbpy.drivers.sessions import StatementCountersByText
+from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.scenario.db import Db
 from ycsbpy.scenario.fake_session import FakeSqlSession
 from ycsbpy.scenario.step_executor import exception_text, result_of_exception
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Sequence
     from types import CodeType
 
     from ycsbpy._native.workload import Draw
-    from ycsbpy.drivers.sessions import ExampleStatement, SessionFactory
+    from ycsbpy.drivers.sessions import SessionFactory
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction
+
+type PlannedCall = tuple[str | NamedText, tuple[object, ...]]
+"""A statement with its values."""
 
 FOUND_AND_CHANGED = 3
 """``kFoundRows | kChangedRows`` of ``ext/servers/sql/plan.hpp``."""
@@ -61,27 +66,35 @@ class PlannedOperation:
         self.function = function
         self.draw_of = draw_of
         self.table = table
-        self.known: dict[str, tuple[int, int]] = {}
+        self.known: dict[str | NamedText, tuple[int, int]] = {}
         """The index and the number of values of each text that the function has sent."""
+        self.first_literal_texts: dict[str, NamedText] = {}
+        """By name. Each stands for all unprepared texts of its name, which are planned as its only value."""
         self.events: set[str] = set()
         self._names = StatementCountersByText()
         self._begin_indexes: list[int] | None = None if step.transaction else []
         self.commit = _NO_STATEMENT
         self.rollback = _NO_STATEMENT
         if step.transaction:
-            self.commit = self._add_ending("COMMIT")
+            end = step.transaction.end if isinstance(step.transaction, TransactionTexts) else "COMMIT"
+            self.commit = self._add_ending(end)
             self.rollback = self._add_ending("ROLLBACK")
 
     def begin_indexes(self) -> list[int]:
         """Return the statements that begin the transaction. Their source line is that of the first call."""
         if self._begin_indexes is None:
-            isolation = "" if self.step.transaction is True else str(self.step.transaction)
-            if isolation and isolation not in ISOLATION_LEVELS:
-                raise NeedsPython("has a transaction of the key-value API")
-            self._begin_indexes = [self._add(text) for text in self.table.sessions.statements_to_begin(isolation)]
+            self._begin_indexes = [self._add(text) for text in self._statements_to_begin()]
         return self._begin_indexes
 
-    def add_call(self, text: str) -> tuple[int, int]:
+    def _statements_to_begin(self) -> Sequence[str | NamedText]:
+        if isinstance(self.step.transaction, TransactionTexts):
+            return [self.step.transaction.begin]
+        isolation = "" if self.step.transaction is True else str(self.step.transaction)
+        if isolation and isolation not in ISOLATION_LEVELS:
+            raise NeedsPython("has a transaction of the key-value API")
+        return self.table.sessions.statements_to_begin(isolation)
+
+    def add_call(self, text: str | NamedText) -> tuple[int, int]:
         if (value_count := self.table.sessions.value_count_for_engine(text)) is None:
             raise NeedsPython("sends a statement that is no plain query or write")
         if len(self.table.statements) >= _MAX_STATEMENTS:
@@ -89,13 +102,14 @@ class PlannedOperation:
         self.known[text] = self._add(text), value_count
         return self.known[text]
 
-    def _add_ending(self, text: str) -> int:
-        self.table.statements.append(PlannedStatement(text, self.kind, is_in_transaction=True, name=text, places=()))
+    def _add_ending(self, text: str | NamedText) -> int:
+        name = statement_name(name_of(text))
+        self.table.statements.append(PlannedStatement(text, self.kind, is_in_transaction=True, name=name, places=()))
         return len(self.table.statements) - 1
 
-    def _add(self, text: str) -> int:
+    def _add(self, text: str | NamedText) -> int:
         with self.table.lock:
-            name = self._names.add_statement(text)
+            name = self._names.add_statement(name_of(text))
             self.table.sessions.note_statement(name, text)
             places = tuple(sorted(self._names.call_sites[name]))
             self.table.statements.append(PlannedStatement(text, self.kind, bool(self.step.transaction), name, places))
@@ -109,7 +123,7 @@ class PlanRecorder(SqlPlanRecorder):
         super().__init__(operation.known, _SOME_ROWS)
         self.operation = operation
         self.db = _NoSession().make_db(_PlanningDb)
-        vars(self.db).update(sql=self.sql, on_event=self.on_event)
+        vars(self.db).update(sql=self.sql, _send_named_text=self._send_named_text, on_event=self.on_event)
 
     def record(self, number: int, results: bytes = b"") -> bytes:
         """Return the plan of an operation or, given the ``results`` of its first calls, the steps after them."""
@@ -147,12 +161,17 @@ class PlanRecorder(SqlPlanRecorder):
         self._fail(name, detail)
         return self.steps()
 
-    def record_statements(self, examples: Iterable[ExampleStatement]) -> bytes:
+    def record_statements(self, examples: Iterable[PlannedCall]) -> bytes:
         """Return a step for each of these calls, which the operation must have made."""
         self._start_without_header()
         for text, values in examples:
             self.add_statement(self.operation.known[text][0], values)
         return self.steps()
+
+    def _send_named_text(self, statement: NamedText, values: tuple[object, ...]) -> object:
+        if statement.is_prepared:
+            return self.sql(statement, *values)
+        return self.sql(self.operation.first_literal_texts.setdefault(statement.name, statement), statement.text)
 
     def _start_without_header(self) -> None:
         self.start(0, 0, 0, b"\0")
@@ -174,7 +193,7 @@ class PlanRecorder(SqlPlanRecorder):
         for index in self.operation.begin_indexes():
             self.add_statement(index)
 
-    def on_new_statement(self, text: str) -> tuple[int, int]:
+    def on_new_statement(self, text: str | NamedText) -> tuple[int, int]:
         return self.operation.add_call(text)
 
     def why_function_needs_python(self, code: CodeType) -> str:
@@ -231,9 +250,6 @@ class _PlanningDb(Db):
         self, work: Callable[..., object], /, *arguments: object, pessimistic: bool | None = None, isolation: str = ""
     ) -> NoReturn:
         raise NeedsPython("uses db.transaction")
-
-    def _send_named_text(self, statement: object, values: tuple[object, ...]) -> NoReturn:
-        raise NeedsPython("uses db.sql_as")
 
     def count(self, event: str, amount: int = 1) -> None:
         super().count(event, amount)  # only checks the arguments

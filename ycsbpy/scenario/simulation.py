@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.access import unsupported_call_error
 from ycsbpy.drivers.memory import MemoryDriver
+from ycsbpy.drivers.named_text import TransactionTexts
 from ycsbpy.drivers.sessions import NO_KEY_VALUE_API_MESSAGE
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Phase, Result, error_name_for_exception
@@ -27,7 +28,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
     from ycsbpy.config import Config
-    from ycsbpy.scenario.definition import RegisteredFunction, Scenario
+    from ycsbpy.scenario.db import Db
+    from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
@@ -148,6 +150,9 @@ class DryRunSimulator:
         self, step: RegisteredFunction, phase: Phase, numbers: Iterable[int], offset_ns: int
     ) -> list[SimulatedOperation]:
         function = bind_parameters(step, self._scenario, self._config)
+        if isinstance(step.transaction, TransactionTexts):
+            function = partial(_call_between, step.transaction, function)
+            step = replace(step, transaction=False)
         seed = self._scenario._step_seed(step, self._seed)  # noqa: SLF001  hidden from users
         is_batch = self._loads_in_transactions and step in self._scenario.load_steps
         table = replace(self._table, backend=replace(self._table.backend, is_in_load_batch=is_batch))
@@ -174,6 +179,13 @@ class DryRunSimulator:
             if result.outcome or size > _MAX_BYTES_WRITTEN_IN_DRY_RUN or time.monotonic() > deadline:
                 break
         return done
+
+
+async def _call_between(texts: TransactionTexts, function: AsyncUserFunction, db: Db, draw: object) -> None:
+    """Send a transaction's own first and last statement as calls, so that a dry run shows them."""
+    await db.sql_as(texts.begin.name, texts.begin.text)
+    await function(db, draw)
+    await db.sql_as(texts.end.name, texts.end.text)
 
 
 @dataclass

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.engine import NeedsPython
 from ycsbpy.drivers.engine_adapter import SqlPlanner, UnsupportedByNativeEngineError
+from ycsbpy.drivers.named_text import is_literal, text_of
 from ycsbpy.ops import error_name_for_exception
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.scenario.plan_recorder import FOUND_AND_CHANGED, PlannedOperation, PlanRecorder, StatementTable
@@ -24,10 +25,11 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy._native.workload import OperationChooser, OperationRngFactory
-    from ycsbpy.drivers.sessions import ExampleStatement
+    from ycsbpy.drivers.named_text import NamedText
     from ycsbpy.ops import Phase
     from ycsbpy.scenario.db import TableHandle
     from ycsbpy.scenario.definition import AsyncUserFunction, RegisteredFunction, Scenario
+    from ycsbpy.scenario.plan_recorder import PlannedCall
 
 _CALLS_PER_KNOWN_STATEMENT, _MAX_CALLS_WITHOUT_NEWS = 40, 100_000
 """The search for an operation's statements ends after so many calls without a new one. Any that it misses are prepared
@@ -76,7 +78,8 @@ class ScenarioPlanner(SqlPlanner):
             trials = [await asyncio.to_thread(_Trial, operation, has_ended) for operation in self._operations.values()]
         finally:
             has_ended.set()
-        self.examples = [example for trial in trials for example in trial.examples.values()]
+        calls = (call for trial in trials for call in trial.examples.values())
+        self.examples = [(text_of(text), values) for text, values in calls if not is_literal(text)]
         self.steps_to_prepare = b"".join(trial.steps_to_prepare for trial in trials)
         self.prepared_text_count = len({text for trial in trials for text in trial.prepared_texts})
 
@@ -123,15 +126,15 @@ class _Trial(PlanRecorder):
 
     def __init__(self, operation: PlannedOperation, is_cancelled: threading.Event) -> None:
         super().__init__(operation)
-        self.examples: dict[object, ExampleStatement] = {}
-        self._calls: list[ExampleStatement] = []
+        self.examples: dict[object, PlannedCall] = {}
+        self._calls: list[PlannedCall] = []
         self._is_cancelled = is_cancelled
         try:
             if operation.step.expected:
                 raise NeedsPython("has expect=")
             with detect_missing_awaits() as client:
                 client.db = self.db
-                usual = self._find_statements()
+                usual = [(text, values) for text, values in self._find_statements() if not is_literal(text)]
                 self._try_empty_results()
             if self.db._pending_script_error is not None:  # noqa: SLF001  hidden from users
                 raise NeedsPython("does not await a call")
@@ -140,9 +143,9 @@ class _Trial(PlanRecorder):
         self.prepared_texts = {text for text, _ in usual}
         self.steps_to_prepare = self.record_statements(usual)
 
-    def _find_statements(self) -> list[ExampleStatement]:
+    def _find_statements(self) -> list[PlannedCall]:
         """Return the statements that the operation sends if it finds its rows."""
-        usual: dict[object, ExampleStatement] = {}
+        usual: dict[object, PlannedCall] = {}
         number = calls_without_news = 0
         while calls_without_news <= min(_CALLS_PER_KNOWN_STATEMENT * len(usual), _MAX_CALLS_WITHOUT_NEWS):
             plan = self.record(number)
@@ -176,13 +179,13 @@ class _Trial(PlanRecorder):
         self._calls = []
         return super().record(number, results)
 
-    def sql(self, text: str, /, *values: object) -> Any:
+    def sql(self, text: str | NamedText, /, *values: object) -> Any:
         result = super().sql(text, *values)
         self.examples.setdefault(_shape((text, values)), (text, values))
         self._calls.append((text, values))
         return result
 
 
-def _shape(call: ExampleStatement) -> object:
+def _shape(call: PlannedCall) -> object:
     text, values = call
     return text, *map(type, values)

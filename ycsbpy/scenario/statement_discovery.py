@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import Rows
 from ycsbpy._native.workload import OperationRngFactory
-from ycsbpy.drivers.named_text import NamedText, text_of
+from ycsbpy.drivers.named_text import NamedText, is_literal, text_of
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.db import Db
 from ycsbpy.scenario.expected import Rollback
@@ -80,8 +80,7 @@ class _RecordingSession(FakeSqlSession):
         text = text_of(statement)
         if self.calls_since_new_statement > _MAX_SIMULATED_SQL_CALLS or len(self.examples) == _MAX_STATEMENTS:
             raise OverflowError("the search for statements has ended")
-        is_prepared = isinstance(statement, str) or statement.is_prepared
-        if is_prepared and (key := (text, *map(_bind_value_shape, values))) not in self.examples:
+        if not is_literal(statement) and (key := (text, *map(_bind_value_shape, values))) not in self.examples:
             self.examples[key], self.calls_since_new_statement = (text, values), 0
         rows = Rows()
         if text.lstrip().upper().startswith("SELECT"):

@@ -11,10 +11,12 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter
-from ycsbpy.databases.sql.statements.parsing import TRANSACTION_STATEMENT_IDS, parse
+from ycsbpy.databases.sql.statements.builder import parse_call
+from ycsbpy.databases.sql.statements.parsing import TRANSACTION_STATEMENT_IDS
 from ycsbpy.databases.sql.statements.values import ValueKind
 from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.engine_adapter import RecordEncodingLimits
+from ycsbpy.drivers.named_text import NamedText, is_literal, text_of
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.windows import added
@@ -128,11 +130,11 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
                 return (self._planner.steps_to_prepare,)
         return list(self._describe_statement(self._planner.statements[int(args[0])].text))
 
-    def _describe_statement(self, text: str) -> Iterator[bytes | int]:
+    def _describe_statement(self, statement: str | NamedText) -> Iterator[bytes | int]:
         """Yield the arguments of the engine's ``Statement``."""
-        parsed = parse(text, self._syntax)
+        text, parsed = text_of(statement), parse_call(statement, self._syntax)
         types = self._sessions.parameter_types.get(text)
-        if self._sessions.prepares_begin_and_commit and text in TRANSACTION_STATEMENT_IDS:
+        if self._sessions.prepares_begin_and_commit and text in TRANSACTION_STATEMENT_IDS and not is_literal(statement):
             parsed = parsed._replace(id=TRANSACTION_STATEMENT_IDS[text])
         yield from (parsed.text, parsed.id, parsed.effect, parsed.returns_modified_rows)
         for index in parsed.parameter_order:
@@ -144,7 +146,7 @@ class CustomSqlAdapter(NativeEngineServerAdapter):
     def classify_error(self, code: str, message: str) -> Result | None:
         index, _, code = code.partition(" ")
         statement = self._planner.statements[int(index)]
-        effect = None if statement.is_in_transaction else parse(statement.text, self._syntax).effect
+        effect = None if statement.is_in_transaction else parse_call(statement.text, self._syntax).effect
         error = self._channels.to_statement_error(code, message, effect, is_reversible=False)
         if error is None:
             return None

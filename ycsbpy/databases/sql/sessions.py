@@ -31,7 +31,7 @@ from ycsbpy.databases.sql.statements.session_changes import (
 )
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.catalog import UNMEASURED_S
-from ycsbpy.drivers.named_text import NamedText, name_of, text_of
+from ycsbpy.drivers.named_text import NamedText, TransactionTexts, is_literal, name_of, text_of
 from ycsbpy.drivers.sessions import (
     NO_KEY_VALUE_API_MESSAGE,
     READ_ONLY_HOOK_MESSAGE,
@@ -190,10 +190,14 @@ class SqlSessionFactory(SessionFactory):
     def statements_to_begin(self, isolation: str) -> Sequence[str]:
         return self.dialect.sql_to_begin_transaction(isolation.upper()) if isolation else ("BEGIN",)
 
-    def value_count_for_engine(self, text: str) -> int | None:
-        syntax = self.dialect.syntax
-        parsed = parse(text, syntax)
-        if parsed.effect > SqlStatementCategory.WRITES or not parsed.id or outlasts_transaction(text, syntax):
+    def value_count_for_engine(self, statement: str | NamedText) -> int | None:
+        text, syntax = text_of(statement), self.dialect.syntax
+        parsed = parse_call(statement, syntax)
+        if parsed.effect > SqlStatementCategory.WRITES or outlasts_transaction(text, syntax):
+            return None
+        if is_literal(statement):
+            return 1  # the text
+        if not parsed.id:
             return None
         if self.inlines_parameters and parsed.parameter_order:
             reject_backslash_quotes(text)
@@ -243,7 +247,7 @@ class SqlSessionFactory(SessionFactory):
 
         Pass ``is_key_value`` for SQL that ycsbpy itself generates for calls such as ``db.get``.
         """
-        if isinstance(statement, NamedText) and not statement.is_prepared:
+        if is_literal(statement):
             return self._literal_text_builder(statement).build(statement.text)
         text = text_of(statement)
         if not isinstance(text, str):
@@ -262,6 +266,7 @@ class SqlSessionFactory(SessionFactory):
             )
             built = self.known[statement] = builder.build_from_sql(text)
             built.unread_row = self.unread_row
+            built.keeps_column_names = isinstance(statement, NamedText)
             built.restarts_transaction = restarts_transaction(text, syntax)
             return built
         if parsed.effect is SqlStatementCategory.READS:
@@ -271,7 +276,7 @@ class SqlSessionFactory(SessionFactory):
         return self.known[text]
 
     def effect_of(self, statement: str | NamedText) -> SqlStatementCategory:
-        if isinstance(statement, NamedText) and not statement.is_prepared:
+        if is_literal(statement):
             return self._literal_text_builder(statement).parsed.effect
         return parse(text_of(statement), self.dialect.syntax).effect
 
@@ -412,11 +417,13 @@ class SqlTransaction(SqlTransactionBase, SqlSession):
             self._key_value_transaction = single_calls.begin(pessimistic=self.is_pessimistic)
         return cast("KeyValueApi", self._key_value_transaction)  # a swap goes to the operation's own session
 
-    def _sql_to_begin_transaction(self) -> Sequence[str]:
+    def _sql_to_begin_transaction(self) -> Sequence[str | NamedText]:
         if self.has_ended:
             raise unsupported_call_error("ended")
         if self._key_value_transaction is not None:
             raise NotSupportedError(_MIXED_APIS_MESSAGE)
+        if isinstance(self.isolation, TransactionTexts):
+            return (self.isolation.begin,)
         if self.isolation not in ISOLATION_LEVELS:
             raise NotSupportedError(
                 f'transaction="{self.isolation}" is for the key-value API; with db.sql, write True or a level such as '

@@ -16,7 +16,7 @@ from ycsbpy.databases.sql.statements.parsing import (
 from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
 from ycsbpy.databases.sql.statements.rewriting import StatementRewriter
 from ycsbpy.databases.sql.statements.scripts import split_script
-from ycsbpy.drivers.named_text import NamedText, text_of
+from ycsbpy.drivers.named_text import NamedText, is_literal, text_of
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ _COMPARISON_CONTEXTS = (
 
 def parse_call(statement: str | NamedText, syntax: Syntax) -> ParsedStatement:
     """Parse the statement of a call of ``db.sql`` or ``db.sql_as``."""
-    if isinstance(statement, NamedText) and not statement.is_prepared:
+    if is_literal(statement):
         return parse_literal_text(statement.text, syntax)
     return parse(text_of(statement), syntax)
 

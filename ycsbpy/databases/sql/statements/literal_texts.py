@@ -47,5 +47,6 @@ class LiteralTextBuilder:
             counts=self._counts,
         )
         statement.unread_row = self._unread_row
+        statement.keeps_column_names = True
         statement.restarts_transaction = self._restarts_transaction
         return statement
