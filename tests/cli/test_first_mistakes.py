@@ -62,7 +62,7 @@ def last_line(arguments, exit_code=2):
         ("hello", 'unknown command "hello"'),
         ("run memory -P shop", '; did you mean "shop.py"?'),
         ("run memory -P workloadg", "tpcb, tpcc"),
-        ("run memory -P script.sql", "docs/reference/custom-sql.md"),
+        ("run memory -P script.sql", "MySQL or TiDB after the command"),
         ("run memory -p smile=1", "unknown property"),
         ("run pg -f x.bench", "docs/coming-from/pgbench.md"),
         ("run pg --file=x.bench@2", "docs/coming-from/pgbench.md"),
@@ -157,8 +157,8 @@ def test_a_terminal_gets_whole_words_below_the_labels():
     ],
 )
 def test_a_pgbench_script_is_no_property_file(script, flags):
-    Path("x.bench").write_text(script)
-    assert "pgbench.md" in last_line(f"run memory -P workloada -P x.bench {flags}")
+    Path("x.txt").write_text(script)
+    assert "pgbench.md" in last_line(f"run memory -P workloada -P x.txt {flags}")
 
 
 @pytest.mark.parametrize("text", ["update 0.5\nlabel=a;", "select = SELECT 1;", "# SELECT 1;", "q=\\\n SELECT 1;"])

@@ -5,7 +5,7 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.script import ScenarioSourceFile, load_script
+from ycsbpy.scenario.script import ScenarioSourceFile
 from ycsbpy.scenario.source_literals import collect_literals
 
 SCENARIO = """# Größe
@@ -26,7 +26,7 @@ class Mine(ycsbpy.Workload):  # Größe
 def load(tmp_path):
     def load(text, encoding):
         (tmp_path / "s.py").write_bytes(text.encode(encoding))
-        return load_script(ScenarioSourceFile.read(str(tmp_path / "s.py")))
+        return ScenarioSourceFile.read(str(tmp_path / "s.py")).load()
 
     return load
 

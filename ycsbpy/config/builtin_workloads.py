@@ -6,10 +6,12 @@ A source checkout or editable install has them in ``workloads/``. A wheel has a 
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 _PACKAGE_DIR = Path(__file__).resolve().parents[1]
 _WORKLOAD_FOLDERS = (_PACKAGE_DIR / "_workloads", _PACKAGE_DIR.parent / "workloads")
+_PGBENCH_SCRIPT_PATTERN = re.compile(r"\.(sql|pgbench|pgb|bench)(@[\d.+-]*)?\Z", re.IGNORECASE)
 _OLTP_TESTS = (
     *("read_write", "point_select", "read_only", "write_only"),
     *("update_index", "update_non_index", "insert", "delete"),
@@ -37,9 +39,14 @@ def builtin_scenario_paths() -> dict[str, Path]:
 
 
 def is_scenario_script(name: str) -> bool:
-    """Return whether ``name`` is a Python file or a built-in scenario, rather than a properties file."""
+    """Return whether ``name`` is a Python file, a pgbench script or a built-in scenario, not a properties file."""
     is_builtin = name in OLTP_TEST_BY_SYSBENCH_NAME or name in builtin_scenario_paths()
-    return name.lower().endswith(".py") or (is_builtin and not Path(name).is_file())
+    return name.lower().endswith(".py") or is_pgbench_script(name) or (is_builtin and not Path(name).is_file())
+
+
+def is_pgbench_script(name: str) -> bool:
+    """Return whether ``name`` is the file of a pgbench script, perhaps with a weight, as in ``audit.sql@3``."""
+    return _PGBENCH_SCRIPT_PATTERN.search(name) is not None
 
 
 def _workload_names_in(folder: Path) -> list[str]:

@@ -59,8 +59,7 @@ if TYPE_CHECKING:
 _CLIENTS_ASSUMED_FOR_AUTO = 64
 """Stands in for ``threadcount=auto`` where it only sizes something, such as a pool."""
 _ADVICE_BY_FILE_EXTENSION = {
-    ".sql": 'a few lines of Python run it: see "Run an SQL file" in docs/reference/custom-sql.md',
-    ".js": "docs/coming-from/pgbench.md shows how to translate a script",
+    ".js": "docs/guide/scenarios.md shows how to write a scenario in Python",
     ".lua": "write a test's name, such as oltp_read_write, or see docs/coming-from/sysbench.md to translate a script",
     ".jsonl": "ycsbpy replay runs a trace",
 }

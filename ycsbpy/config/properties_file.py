@@ -14,7 +14,7 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from pathlib import Path
 
-PGBENCH_SCRIPT_ADVICE = "to translate a pgbench script, see docs/coming-from/pgbench.md"
+PGBENCH_SCRIPT_ADVICE = "a pgbench script runs if its name ends with .sql; see docs/coming-from/pgbench.md"
 _SQL_SCRIPT_PATTERN = r"""(?isx)
     (?> \s | (?:--|\#)[^\r\n]* | /\*.*?\*/ )*+
     (?: \\(?:set|setrandom|setshell|shell|sleep|if|startpipeline)\s
@@ -52,10 +52,7 @@ def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
     else:
         text = _read_pipe_cached(path, display_name, pipe)
     if re.match(_SQL_SCRIPT_PATTERN, text):
-        raise UsageError(
-            f"{display_name}: is an SQL script, not a property file; {PGBENCH_SCRIPT_ADVICE}, and for plain SQL "
-            "docs/reference/custom-sql.md"
-        )
+        raise UsageError(f"{display_name}: is an SQL script, not a property file; {PGBENCH_SCRIPT_ADVICE}")
     return parse_properties(text, display_name)
 
 

@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, is_scenario_script
+from ycsbpy.config.builtin_workloads import OLTP_TEST_BY_SYSBENCH_NAME, is_pgbench_script, is_scenario_script
 from ycsbpy.config.config import Config, Rank, Setting, make_config, read_config
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import Origin, is_setting_source_one_of
@@ -30,7 +30,7 @@ from ycsbpy.scenario.definition import (
     validate_weight,
 )
 from ycsbpy.scenario.load_config import DataLoadingConfig
-from ycsbpy.scenario.script import ScenarioSourceFile, load_scenario, load_script, raise_if_importing_user_script
+from ycsbpy.scenario.script import ScenarioSourceFile, load_scenario, raise_if_importing_user_script
 from ycsbpy.scenario.signatures import check_signature
 from ycsbpy.scenario.step_executor import bind_parameters, call_with_scenario_parameters
 from ycsbpy.scenario.workers_property import (
@@ -204,17 +204,16 @@ def load_config_with_scenario(
 ) -> Config:
     """Load a configuration from property files and at most one scenario or ``Workload`` class.
 
-    Pass the scenario in ``files``, as an object, a Python file or a built-in name. For safety, property files cannot
-    refer to scenarios, so they never run code. Other arguments go to ``read_config``.
+    Pass the scenario in ``files``, as an object, a Python file, a built-in name, or any number of pgbench's scripts.
+    For safety, property files cannot refer to scenarios, so they never run code. Other arguments go to
+    ``read_config``.
     """
     others = [file for file in files if isinstance(file, str) and not is_scenario_script(file)]
     named = [file for file in files if file not in others]
     if not named:
         return read_config(others, *more, extra=extra, **options)
     raise_if_importing_user_script()
-    if len(named) > 1:
-        raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
-    source = ScenarioSourceFile.read(named[0]) if isinstance(named[0], str) else named[0]
+    source = _read_source(named, extra)
     scenario = _load_definition(source)
     if isinstance(scenario, type):
         checksum = _checksum_property(source.checksum if isinstance(source, ScenarioSourceFile) else None)
@@ -234,13 +233,25 @@ def load_config_with_scenario(
     config = _with_computed_operation_mix(config, scenario)
     settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
     warnings = (*config.warnings, *_config_warnings(config, scenario))
-    read = (*config.files, source.path) if isinstance(source, ScenarioSourceFile) else config.files
+    read = (*config.files, *source.paths) if isinstance(source, ScenarioSourceFile) else config.files
     config = replace(config, settings=settings, warnings=warnings, files=read)
     return ScenarioConfig(**{each.name: getattr(config, each.name) for each in fields(Config)}, source=source)
 
 
+def _read_source(
+    named: Sequence[str | Scenario | type[Workload]], driver_properties: Sequence[Property]
+) -> ScenarioSourceFile | Scenario | type[Workload]:
+    if all(isinstance(name, str) and is_pgbench_script(name) for name in named):
+        from ycsbpy.scenario.pgbench.files import PgbenchFiles
+
+        return PgbenchFiles.read_all(list(map(str, named)), driver_properties)
+    if len(named) > 1:
+        raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
+    return ScenarioSourceFile.read(named[0]) if isinstance(named[0], str) else named[0]
+
+
 def _load_definition(source: object) -> Any:
-    return load_script(source) if isinstance(source, ScenarioSourceFile) else source
+    return source.load() if isinstance(source, ScenarioSourceFile) else source
 
 
 def _with_workload_class(config: Config, workload_class: type[Workload], source: object) -> Config:

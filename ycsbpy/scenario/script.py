@@ -71,6 +71,26 @@ class ScenarioSourceFile:
     def checksum(self) -> str:
         return blake2b(b"\n".join(self.source.splitlines()) + self.modules_checksum.encode(), digest_size=4).hexdigest()
 
+    @property
+    def paths(self) -> tuple[str, ...]:
+        return (self.path,)
+
+    def load(self) -> Scenario | type[Workload]:
+        """Return the scenario or the ``Workload`` class that the script defines, and make its local modules importable.
+
+        As with an import, the script is executed only once. Raises ``UsageError``.
+        """
+        with _script_cache_lock:
+            loaded = _loaded_scripts.get((self.path, self.source))
+            if loaded is None or loaded.modules.checksum != self.modules_checksum:
+                # A worker can live longer than a command.
+                loaded = _loaded_scripts[self.path, self.source] = _execute_script(self.path, self.source)
+            if loaded.modules.checksum != self.modules_checksum:
+                name = printable(self.path)
+                raise UsageError(f"{name}: the modules beside it have changed since the command started")
+            loaded.modules.make_importable()
+            return loaded.definition
+
     def load_fresh_copy(self) -> Scenario:
         """Execute the script again and return an independent copy of its scenario, with separate globals and modules.
         Raises ``UsageError``."""
@@ -103,24 +123,7 @@ def raise_if_importing_user_script() -> None:
 
 def load_scenario(script: ScenarioSourceFile) -> Scenario:
     """Return the scenario of a script that is known to define one."""
-    return cast("Scenario", load_script(script))
-
-
-def load_script(script: ScenarioSourceFile) -> Scenario | type[Workload]:
-    """Return the scenario or the ``Workload`` class that a script defines, and make its local modules importable.
-
-    As with an import, the script is executed only once. Raises ``UsageError``.
-    """
-    with _script_cache_lock:
-        loaded = _loaded_scripts.get((script.path, script.source))
-        if loaded is None or loaded.modules.checksum != script.modules_checksum:
-            # A worker can live longer than a command.
-            loaded = _loaded_scripts[script.path, script.source] = _execute_script(script.path, script.source)
-        if loaded.modules.checksum != script.modules_checksum:
-            name = printable(script.path)
-            raise UsageError(f"{name}: the modules beside it have changed since the command started")
-        loaded.modules.make_importable()
-        return loaded.definition
+    return cast("Scenario", script.load())
 
 
 def _execute_script(file: str, source: bytes) -> _LoadedScript:

@@ -16,7 +16,7 @@ from serverkit import invoke, started
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
-from ycsbpy import Scenario
+from ycsbpy import Scenario, split_sql
 from ycsbpy.cli.app import app
 from ycsbpy.errors import RunError
 
@@ -186,14 +186,15 @@ def test_a_killed_server_leaves_the_books_in_order(kind):
 
 
 @on(PostgreSQL, MariaDB)
-def test_the_file_of_statements_of_the_manual(server, tmp_path):
-    page = (MANUAL.parents[1] / "reference/custom-sql.md").read_text()
-    recipe = re.search(r"`queries.py`:\n\n```python\n(.*?)```", page, re.DOTALL)[1]
-    if server.database == "mysql":
-        recipe = recipe.replace('"postgres"', '"mysql"')
-    (tmp_path / "queries.py").write_text(recipe)
-    (tmp_path / "queries.sql").write_text("SELECT 1; -- it's one;\nSELECT nme;\nSELECT\n  ';';\nSELEC 4;\n-- end\n")
-    summary = run(server, tmp_path / "queries.py", operationcount=8)
+def test_each_rejected_statement_of_one_line_is_named(server):
+    statements = split_sql("SELECT 1; -- it's one;\nSELECT nme;\nSELECT\n  ';';\nSELEC 4;\n-- end\n", "postgres")
+    scenario = Scenario("queries")
+
+    @scenario.operation
+    async def query(db, draw):
+        await db.sql(statements[draw.number % len(statements)])
+
+    summary = run(server, scenario, operationcount=8)
     failures = {text: counts.failed for text, counts in summary.calls["query"].statements.items()}
     assert failures == {"SELECT 1": 0, "SELECT nme": 2, "SELECT ';'": 0, "SELEC 4": 2}
     assert [text for text in failures if f"statement: {text}" in summary.problems[0].text] == ["SELECT nme", "SELEC 4"]
