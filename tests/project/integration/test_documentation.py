@@ -69,6 +69,7 @@ URLS = {
 SHORTER_ON_SERVERS = {
     "recordcount=1000000": "recordcount=200",
     "recordcount=1_000_000": "recordcount=200",
+    "accounts=1000000": "accounts=200",
     "--threads 200": "--threads 4",
     "--threads 64": "--threads 4",
     "--threads 32": "--threads 4",
@@ -85,7 +86,9 @@ SHORTER_ON_SERVERS = {
     # On a busy machine, the client lacks a core, and then no threshold can be proven.
     "'rate -40%' --fail-on 'p50 +70%'": "'rate -99%' --fail-on 'p50 +100000%' --allow-inconclusive",
 }
-PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM generate_series(1, 200) AS aid"
+PGBENCH_TABLE = (
+    "CREATE TABLE IF NOT EXISTS pgbench_accounts AS SELECT aid, 0 AS abalance FROM generate_series(1, 200) AS aid"
+)
 """Stands for ``pgbench -i``."""
 
 ELSEWHERE = {
@@ -257,7 +260,7 @@ def test_commands_on_database_servers(page, folder):
         script = "ycsbpy load postgres://bench@db1/test -P workloada -p recordcount=200\n" + script
     [written] = [url for url in URLS if url in script]
     kind, url = URLS[written]
-    to_save = re.compile(r"Save\sthis\sas\s`(\w+\.py)`:\n\n```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+    to_save = re.compile(r"Save\sthis\sas\s`(\w+\.\w+)`:\n\n```(?:python|sql)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
     with kind() as server:
         for name, source in to_save.findall((PROJECT / page).read_text()):
             (folder / name).write_text(shorter(source))
