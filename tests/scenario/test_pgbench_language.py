@@ -15,6 +15,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.scenario.pgbench.commands import Assignment, Statement, parse_script, walk
 from ycsbpy.scenario.pgbench.functions import PgbenchError
 from ycsbpy.scenario.pgbench.operations import Script, make_scenario
+from ycsbpy.scenario.pgbench.variables import Variables
 
 SCRIPT = """\
 -- Grüße
@@ -183,6 +184,6 @@ def test_any_text_is_parsed_or_refused_with_its_line():
                 assert command.text in text or command.text == "COMMIT;", text
             elif isinstance(command, Assignment):
                 with contextlib.suppress(PgbenchError):
-                    value = command.expression.evaluate({"a": 3, "b": "x", "default_seed": 0}, draw)
+                    value = command.expression.evaluate(Variables(a=3, b="x", default_seed=0), draw)
                     assert not isinstance(value, int) or -(2**63) <= value < 2**63, text
     assert min(accepted, refused) > 1000

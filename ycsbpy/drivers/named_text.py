@@ -2,6 +2,8 @@
 
 from typing import NamedTuple, TypeGuard
 
+from ycsbpy.errors import UsageError
+
 
 class NamedText(NamedTuple):
     """An SQL text, and the name under which results list it. The arguments of ``db.sql_as`` explain the fields."""
@@ -10,6 +12,15 @@ class NamedText(NamedTuple):
     text: str
     is_prepared: bool
     is_secret: bool
+
+    def check(self, values: tuple[object, ...]) -> None:
+        """Raise an error if the text cannot be sent with these values."""
+        if not (isinstance(self.name, str) and isinstance(self.text, str)):
+            raise TypeError("db.sql_as: the name and the text must be of the type str")
+        if values and not self.is_prepared:
+            raise TypeError("db.sql_as: only a prepared statement takes values; add prepare=True")
+        if "\0" in self.text:
+            raise UsageError("db.sql_as: the text contains a zero byte")
 
     def __repr__(self) -> str:
         return f"NamedText({self.name!r})"

@@ -170,16 +170,9 @@ class Db(DbHandleBase):
         statement. With ``prepare``, the text is prepared and takes ``values``, as with ``sql``. With ``secret``,
         neither a dry run nor an error shows the text, the values, or a server's message, which might quote them.
         """
-        if not (isinstance(name, str) and isinstance(text, str)):
-            raise TypeError("db.sql_as: the name and the text must be of the type str")
-        if values and not prepare:
-            raise TypeError("db.sql_as: only a prepared statement takes values; add prepare=True")
-        if "\0" in text:
-            raise UsageError("db.sql_as: the text contains a zero byte")
-        return self._send_named_text(NamedText(name, text, prepare, secret), values)
-
-    def _send_named_text(self, statement: NamedText, values: tuple[object, ...]) -> Coroutine[Any, Any, Rows]:
-        return self.sql(statement, *values)  # type: ignore[arg-type]  # only the sessions know this type
+        statement: Any = NamedText(name, text, prepare, secret)  # the sessions take it in place of a text
+        statement.check(values)
+        return self.sql(statement, *values)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
         """Send a Redis or MongoDB command, and return the response.

@@ -68,8 +68,8 @@ class PlannedOperation:
         self.table = table
         self.known: dict[str | NamedText, tuple[int, int]] = {}
         """The index and the number of values of each text that the function has sent."""
-        self.first_literal_texts: dict[str, NamedText] = {}
-        """By name. Each stands for all unprepared texts of its name, which are planned as its only value."""
+        self.named_texts: dict[object, NamedText] = {}
+        """The first unprepared text of a name stands for all others, which are planned as its only value."""
         self.events: set[str] = set()
         self._names = StatementCountersByText()
         self._begin_indexes: list[int] | None = None if step.transaction else []
@@ -123,7 +123,7 @@ class PlanRecorder(SqlPlanRecorder):
         super().__init__(operation.known, _SOME_ROWS)
         self.operation = operation
         self.db = _NoSession().make_db(_PlanningDb)
-        vars(self.db).update(sql=self.sql, _send_named_text=self._send_named_text, on_event=self.on_event)
+        vars(self.db).update(sql=self.sql, sql_as=self.sql_as, on_event=self.on_event)
 
     def record(self, number: int, results: bytes = b"") -> bytes:
         """Return the plan of an operation or, given the ``results`` of its first calls, the steps after them."""
@@ -168,10 +168,14 @@ class PlanRecorder(SqlPlanRecorder):
             self.add_statement(self.operation.known[text][0], values)
         return self.steps()
 
-    def _send_named_text(self, statement: NamedText, values: tuple[object, ...]) -> object:
-        if statement.is_prepared:
-            return self.sql(statement, *values)
-        return self.sql(self.operation.first_literal_texts.setdefault(statement.name, statement), statement.text)
+    def sql_as(self, name: str, text: str, /, *values: object, prepare: bool = False, secret: bool = False) -> object:
+        key = (name, text) if prepare else name
+        statement = self.operation.named_texts.get(key)
+        if statement is None or (not prepare and (values or "\0" in text)):
+            statement = NamedText(name, text, prepare, secret)
+            statement.check(values)
+            self.operation.named_texts[key] = statement
+        return self.sql(statement, *values) if prepare else self.sql(statement, text)
 
     def _start_without_header(self) -> None:
         self.start(0, 0, 0, b"\0")
@@ -238,7 +242,7 @@ class _NoSession(FakeSqlSession):
 
 
 class _PlanningDb(Db):
-    """The ``db`` of a ``PlanRecorder``, which replaces ``sql`` with its own method."""
+    """The ``db`` of a ``PlanRecorder``, which replaces ``sql`` and ``sql_as`` with its own methods."""
 
     on_event: Callable[[str, int], None]
 

@@ -1,5 +1,6 @@
 """Parses the expressions of ``\\set`` and ``\\if`` into closures, with the precedences of pgbench's ``exprparse.y``."""
 
+import operator
 import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -19,9 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ycsbpy._native.workload import Draw
+    from ycsbpy.scenario.pgbench.variables import Variables
 
-type Variables = dict[str, Value | str]
-"""A ``str`` comes from a parameter or from the server, and is parsed when an expression uses it."""
 type Evaluate = Callable[[Variables, Draw], Any]
 
 NAME_PATTERN = r"[A-Za-z_\x80-\U0010ffff][0-9A-Za-z_\x80-\U0010ffff]*"
@@ -30,6 +30,7 @@ _TOKEN_PATTERN = re.compile(rf"{_NUMBER_PATTERN}|:?{NAME_PATTERN}|<[<=>]|>[>=]|!
 _LEVELS = ("or", "and", "not", "is isnull notnull", "< > = <= >= <> !=", "| # & << >> ~", "+ -", "* / %")
 _PRECEDENCE = {symbol: level for level, symbols in enumerate(_LEVELS) for symbol in symbols.split()}
 _CONSTANTS = {"null": None, "true": True, "false": False}
+_SHORTCUTS = {"+": operator.add, "-": operator.sub, "*": operator.mul}
 _SEEDED_FUNCTIONS = ("hash", "hash_murmur2", "hash_fnv1a", "permute")
 
 
@@ -79,7 +80,7 @@ class _Parser:
             elif symbol in ("and", "or"):
                 left = _logical(left, self.expression(_PRECEDENCE[symbol] + 1), deciding_value=symbol == "or")
             elif symbol in OPERATORS:
-                left = _call(OPERATORS[symbol], [left, self.expression(_PRECEDENCE[symbol] + 1)])
+                left = _operator(symbol, left, self.expression(_PRECEDENCE[symbol] + 1))
             else:
                 raise _unexpected(symbol)
         return left
@@ -97,9 +98,9 @@ class _Parser:
         if self._accept("-"):
             if self._accept(str(MAX_INTEGER + 1)):
                 return _constant(MIN_INTEGER)
-            return _call(OPERATORS["-"], [_constant(0), self._operand()])
+            return _operator("-", _constant(0), self._operand())
         if self._accept("~"):
-            return _call(OPERATORS["#"], [_constant(-1), self.expression(_PRECEDENCE["~"] + 1)])
+            return _operator("#", _constant(-1), self.expression(_PRECEDENCE["~"] + 1))
         if self._accept("not"):
             return _call(lambda value: not to_boolean(value), [self.expression(_PRECEDENCE["not"])])
         return self._primary()
@@ -133,14 +134,8 @@ class _Parser:
         return lambda variables, draw: (result if condition(variables, draw) else other)(variables, draw)
 
     def _variable(self, name: str) -> Evaluate:
-        def evaluate(variables: Variables, _draw: Draw) -> Value:
-            if name not in variables:
-                raise PgbenchError(f":{name} is not set")
-            value = variables[name]
-            return parse_value(value) if isinstance(value, str) else value
-
         self.variables.append(name)
-        return evaluate
+        return lambda variables, _draw: variables.value_of(name)
 
     def _function_call(self, name: str) -> Evaluate:
         if name not in FUNCTIONS:
@@ -155,6 +150,8 @@ class _Parser:
             arguments.append(self._variable("default_seed"))
         if len(arguments) != (max(1, len(arguments)) if count is None else count):
             raise PgbenchError(f"{name} has a wrong number of arguments")
+        if name == "random":
+            return _random(*arguments)
         if name.startswith("random"):
             arguments.insert(0, lambda _variables, draw: draw)
         return _call(function, arguments)
@@ -168,13 +165,41 @@ def _constant(value: Value) -> Evaluate:
     return lambda _variables, _draw: value
 
 
+def _apply(function: Callable[..., Value], *values: object) -> Value:
+    try:
+        return None if None in values else function(*values)
+    except (ArithmeticError, ValueError) as error:
+        raise PgbenchError(str(error)) from None
+
+
 def _call(function: Callable[..., Value], arguments: Sequence[Evaluate]) -> Evaluate:
+    return lambda variables, draw: _apply(function, *[argument(variables, draw) for argument in arguments])
+
+
+def _operator(symbol: str, left: Evaluate, right: Evaluate) -> Evaluate:
+    """Like ``_call``, with a shortcut for the arithmetic on integers that most scripts consist of."""
+    function, shortcut = OPERATORS[symbol], _SHORTCUTS.get(symbol)
+
     def evaluate(variables: Variables, draw: Draw) -> Value:
-        values = [argument(variables, draw) for argument in arguments]
-        try:
-            return None if None in values else function(*values)
-        except (ArithmeticError, ValueError) as error:
-            raise PgbenchError(str(error)) from None
+        first, second = left(variables, draw), right(variables, draw)
+        if shortcut and type(first) is type(second) is int:
+            result: int = shortcut(first, second)
+            if MIN_INTEGER <= result <= MAX_INTEGER:
+                return result
+        return _apply(function, first, second)
+
+    return evaluate
+
+
+def _random(low: Evaluate, high: Evaluate) -> Evaluate:
+    """Like ``_call``, with a shortcut for a valid range of integers."""
+    _, function = FUNCTIONS["random"]
+
+    def evaluate(variables: Variables, draw: Draw) -> Value:
+        first, last = low(variables, draw), high(variables, draw)
+        if type(first) is type(last) is int and 0 <= last - first < MAX_INTEGER:
+            return draw.between(first, last)
+        return _apply(function, draw, first, last)
 
     return evaluate
 

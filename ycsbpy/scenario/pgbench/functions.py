@@ -28,7 +28,7 @@ class PgbenchError(Exception):
     """A script is invalid, or cannot go on."""
 
 
-def format_value(value: Value | str) -> str:
+def format_value(value: Value) -> str:
     """Return the text that stands for a variable in a statement."""
     if isinstance(value, bool):
         return "true" if value else "false"

@@ -1,7 +1,6 @@
 """Runs the commands of a pgbench script, in a coroutine or for a plan of the native engine."""
 
 import asyncio
-import re
 from contextlib import suppress
 from decimal import Decimal
 from functools import partial
@@ -10,7 +9,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.scenario.pgbench.commands import Assignment, Choice, Command, Sleep, Statement
-from ycsbpy.scenario.pgbench.functions import PgbenchError, Value, format_value, to_integer
+from ycsbpy.scenario.pgbench.functions import PgbenchError, to_integer
+from ycsbpy.scenario.pgbench.variables import NULL, Variables
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Sequence
@@ -18,10 +18,11 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Rows
     from ycsbpy._native.workload import Draw
     from ycsbpy.scenario.db import Db
-    from ycsbpy.scenario.pgbench.expressions import Evaluate, Variables
+    from ycsbpy.scenario.pgbench.expressions import Evaluate
 
 type Step = Callable[[Db, Draw, Variables], Awaitable[object] | None]
 """Carries out a command. If it has to wait, it returns what to await."""
+type Send = Callable[[Db, Draw, Variables], Awaitable[Rows]]
 
 
 def at_line[FunctionT: Callable[..., Any]](function: FunctionT, path: str, line: int) -> FunctionT:
@@ -67,6 +68,9 @@ class Compiler(NamedTuple):
     path: str
     is_mysql: bool
     is_prepared: bool
+    is_simulated: bool
+    """Whether the steps are for a plan or a dry run. They then neither sleep nor spend a coroutine on each statement,
+    which a server's error needs to get its line."""
 
     def compile(self, commands: Sequence[Command]) -> list[Step]:
         return [self._compile(command) for command in commands]
@@ -77,10 +81,10 @@ class Compiler(NamedTuple):
             case Statement():
                 return self._compile_statement(command)
             case Assignment(_, name, (evaluate, _)):
-                step = lambda _db, draw, variables: variables.__setitem__(name, evaluate(variables, draw))  # noqa: E731
+                step = lambda _db, draw, variables: variables.set_value(name, evaluate(variables, draw))  # noqa: E731
             case Sleep(_, (evaluate, _), unit_s):
-                sleep = partial(_sleep, evaluate, unit_s)
-                step = lambda db, draw, variables: sleep(db, draw, variables)  # noqa: E731, PLW0108
+                sleep = partial(_sleep, evaluate, 0 if self.is_simulated else unit_s)
+                step = lambda _db, draw, variables: sleep(draw, variables)  # noqa: E731
             case Choice():
                 then, otherwise = self.compile(command.then), self.compile(command.otherwise)
                 choose = partial(_choose, command.expression.evaluate, then, otherwise)
@@ -88,22 +92,25 @@ class Compiler(NamedTuple):
         return at_line(step, self.path, command.line)
 
     def _compile_statement(self, statement: Statement) -> Step:
-        send = self._prepared_sender(statement) if self.prepares(statement) else _text_sender(statement)
+        send = self._prepared_sender(statement) if self.prepares(statement) else self._text_sender(statement)
         store = partial(_store_row, statement, is_mysql=self.is_mysql)
 
-        async def step(db: Db, _draw: Draw, variables: Variables) -> None:
-            await send(db, variables)
+        async def step(db: Db, draw: Draw, variables: Variables) -> None:
+            store(variables, await send(db, draw, variables))
 
-        async def capturing_step(db: Db, _draw: Draw, variables: Variables) -> None:
-            store(variables, await send(db, variables))
-
-        return at_line(capturing_step if statement.capture else step, self.path, statement.line)
+        return send if self.is_simulated and not statement.capture else at_line(step, self.path, statement.line)
 
     def prepares(self, statement: Statement) -> bool:
         """MySQL cannot prepare all statements that begin or end a transaction."""
         return self.is_prepared and not (self.is_mysql and (statement.begins or statement.ends))
 
-    def _prepared_sender(self, statement: Statement) -> Callable[[Db, Variables], Awaitable[Rows]]:
+    def _text_sender(self, statement: Statement) -> Send:
+        template, *pieces = (piece.replace("%", "%%") for piece in statement.pieces)
+        template += "".join(f"%({use.name})s{piece}" for use, piece in zip(statement.uses, pieces, strict=True))
+        name = statement.name
+        return at_line(lambda db, _draw, variables: db.sql_as(name, template % variables), self.path, statement.line)
+
+    def _prepared_sender(self, statement: Statement) -> Send:
         name, text, names = statement.name, statement.pieces[0], []
         for use, piece in zip(statement.uses, statement.pieces[1:], strict=True):
             if use.needs_text:
@@ -111,39 +118,20 @@ class Compiler(NamedTuple):
             else:
                 names.append(use.name)
                 text += f"${len(names)}{piece}"
-        convert = _mysql_parameter if self.is_mysql else _postgres_parameter
+        keeps_integers = self.is_mysql  # for LIMIT. PostgreSQL gets texts and infers their types, as with pgbench.
         has_quoted_names = len(names) < len(statement.uses)
 
-        def send(db: Db, variables: Variables) -> Awaitable[Rows]:
+        def bind(variables: Variables) -> list[int | str | None]:
             if has_quoted_names:  # \gset may have set one
                 check_preparable(statement, variables)
-            return db.sql_as(name, text, *[convert(variables.get(each)) for each in names], prepare=True)
+            values: list[int | str | None] = []
+            for each in names:
+                value = variables.get(each, NULL)
+                values.append(None if value is NULL else value if keeps_integers and type(value) is int else str(value))
+            return values
 
-        return send
-
-
-def _text_sender(statement: Statement) -> Callable[[Db, Variables], Awaitable[Rows]]:
-    """As in pgbench, a name that is no variable stays in the text, as in ``'HH24:MI'``."""
-    name = statement.name
-    template = "%s".join(piece.replace("%", "%%") for piece in statement.pieces)
-    lookups = [(use.name, f":{use.name}") for use in statement.uses]
-
-    def send(db: Db, variables: Variables) -> Awaitable[Rows]:
-        return db.sql_as(name, template % tuple([format_value(variables.get(*lookup)) for lookup in lookups]))
-
-    return send
-
-
-def _postgres_parameter(value: Value | str) -> str | None:
-    """Like pgbench, send a text, whose type the server infers."""
-    return None if value is None else format_value(value)
-
-
-def _mysql_parameter(value: Value | str) -> int | str | None:
-    """MySQL infers no types, and ``LIMIT ?`` needs an integer."""
-    if isinstance(value, int) or (isinstance(value, str) and re.fullmatch(r"0|-?[1-9][0-9]{0,17}", value)):
-        return int(value)
-    return _postgres_parameter(value)
+        send: Send = lambda db, _draw, variables: db.sql_as(name, text, *bind(variables), prepare=True)  # noqa: E731
+        return at_line(send, self.path, statement.line)
 
 
 def _choose(
@@ -152,26 +140,24 @@ def _choose(
     return run_steps(then if condition(variables, draw) else otherwise, db, draw, variables)
 
 
-def _sleep(amount: Evaluate, unit_s: float, db: Db, draw: Draw, variables: Variables) -> Awaitable[None] | None:
-    seconds = to_integer(amount(variables, draw)) * unit_s
-    return None if db._table.is_dry_run else asyncio.sleep(seconds)  # noqa: SLF001  ours
+def _sleep(amount: Evaluate, unit_s: float, draw: Draw, variables: Variables) -> Awaitable[None]:
+    return asyncio.sleep(to_integer(amount(variables, draw)) * unit_s)
 
 
 def _store_row(statement: Statement, variables: Variables, rows: Rows, *, is_mysql: bool) -> None:
-    """Make variables of the columns of the last row."""
+    """Make variables of the columns of the last row, if the script asks for that."""
     if statement.capture == "gset" and len(rows) != 1:
         raise PgbenchError(rf"\gset needs one row, but the statement has returned {len(rows):,}")
-    if rows:
+    if statement.capture and rows:
         names = cast("bytes", rows._column_names).decode(errors="replace").split("\0")  # noqa: SLF001  ours
         for name, value in zip(names, rows[-1], strict=False):
-            variables[statement.prefix + name] = _as_server_text(value, is_mysql=is_mysql)
+            text = NULL if value is None else _as_server_text(value, is_mysql=is_mysql)
+            variables.set_text(statement.prefix + name, text)
 
 
-def _as_server_text(value: object, *, is_mysql: bool) -> str | None:
+def _as_server_text(value: object, *, is_mysql: bool) -> str:
     """Return a column's value as the server has written it, which is what pgbench keeps."""
     match value:
-        case None:
-            return None
         case bool():
             return ("01" if is_mysql else "ft")[value]
         case float():

@@ -4,6 +4,7 @@ import inspect
 import keyword
 import re
 from collections import defaultdict
+from functools import cache
 from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -22,13 +23,13 @@ from ycsbpy.scenario.pgbench.interpreter import (
     run_steps,
     run_steps_or_roll_back,
 )
+from ycsbpy.scenario.pgbench.variables import Variables
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 
     from ycsbpy._native.workload import Draw
     from ycsbpy.scenario.db import Db
-    from ycsbpy.scenario.pgbench.expressions import Variables
 
 _PROTOCOLS = ("simple", "prepared")
 _DEFAULTS = {"scale": "1", "default_seed": "0", "random_seed": "0"}
@@ -68,7 +69,11 @@ def make_scenario(scripts: Sequence[Script], dialect: str) -> Scenario:
     parameters = _declare_parameters(scenario, inputs)
 
     def initial_variables(**values: str) -> Variables:
-        return {name: values[parameter] for name, parameter in parameters.items() if values[parameter]}
+        variables = Variables()
+        for name, parameter in parameters.items():
+            if values[parameter]:
+                variables.set_text(name, values[parameter])
+        return variables
 
     def validate(_command: str, protocol: str, initial_variables: Variables) -> None:
         if not dialect:
@@ -79,7 +84,7 @@ def make_scenario(scripts: Sequence[Script], dialect: str) -> Scenario:
 
     async def by_client(_db: Db, initial_variables: Variables) -> dict[int, Variables]:
         """Return the variables of each client, which all its operations share."""
-        return defaultdict(initial_variables.copy)
+        return defaultdict(lambda: Variables(initial_variables))
 
     scenario.derive("initial_variables", _with_arguments(initial_variables, parameters.values()))
     captures = any(isinstance(command, Statement) and command.capture for command in commands)
@@ -165,25 +170,28 @@ def _check_preparable(scripts: Iterable[Script], defined: set[str]) -> None:
 
 
 def _declare_operation(scenario: Scenario, script: Script, *, is_mysql: bool, uses_client_id: bool) -> None:
-    compilers = {protocol: Compiler(script.path, is_mysql, protocol == "prepared") for protocol in _PROTOCOLS}
     ends = _find_only_transaction(script)
     body = [command for command in script.commands if not any(command is end for end in ends)]
-    steps = {protocol: compiler.compile(body) for protocol, compiler in compilers.items()}
     run = run_steps_or_roll_back if not ends and any(each.begins for each in script.statements) else run_steps
+
+    def compiler(protocol: str, is_simulated: bool = False) -> Compiler:
+        return Compiler(script.path, is_mysql, protocol == "prepared", is_simulated)
+
+    compile_steps = cache(lambda *options: compiler(*options).compile(body))
 
     def start(
         db: Db, draw: Draw, protocol: str, initial: Variables, by_client: Mapping[int, Variables] | None
     ) -> Awaitable[None]:
-        variables = initial.copy() if by_client is None else by_client[db.client]
+        variables = Variables(initial) if by_client is None else by_client[db.client]
         if uses_client_id:
             variables.setdefault("client_id", db.client)
-        return run(steps[protocol], db, draw, variables)
+        return run(compile_steps(protocol, db._table.is_dry_run), db, draw, variables)  # noqa: SLF001  ours
 
     async def operation(db: Db, draw: Draw, protocol: str, initial_variables: Any, by_client: Any = None) -> None:
         await start(db, draw, protocol, initial_variables, by_client)
 
     def transaction(protocol: str) -> Any:
-        prepares = compilers[protocol].prepares
+        prepares = compiler(protocol).prepares
         return TransactionTexts(*(NamedText(end.name, end.text, prepares(end), is_secret=False) for end in ends))
 
     needs_python = any(

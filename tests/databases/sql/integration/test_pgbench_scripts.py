@@ -17,6 +17,7 @@ from ycsbpy._native.workload import OperationRngFactory
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.pgbench.expressions import parse_expression
 from ycsbpy.scenario.pgbench.functions import PgbenchError, format_value
+from ycsbpy.scenario.pgbench.variables import Variables
 
 PROTOCOLS = ("simple", "prepared")
 ENGINES = ("native", "python")
@@ -53,7 +54,7 @@ def printed_values(done):
 
 
 def evaluate(expression, draw=None):
-    return parse_expression(expression).evaluate({"text": "12", "yes": "y", "default_seed": 5}, draw)
+    return parse_expression(expression).evaluate(Variables(text="12", yes="y", default_seed=5), draw)
 
 
 def as_printed(value):
