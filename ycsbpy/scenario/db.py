@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy._native.workload import DbHandleBase
 from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, aborted_transaction_error
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
-from ycsbpy.drivers.named_text import NamedText
+from ycsbpy.drivers.named_text import NamedText, TransactionTexts
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.scenario.expected import (
@@ -73,7 +73,7 @@ class TableHandle:
     """The names of the database errors that do not count as failures, as declared with
     ``@scenario.operation(expect=[…])``."""
 
-    def transaction_options(self, requested: bool | str) -> dict[str, object]:
+    def transaction_options(self, requested: bool | str | TransactionTexts) -> dict[str, object]:
         """Return the keyword arguments for beginning a transaction. ``requested`` is ``True``, ``"optimistic"``,
         ``"pessimistic"`` or an isolation level."""
         pessimistic = self.pessimistic if requested is True else requested == "pessimistic"
@@ -170,16 +170,9 @@ class Db(DbHandleBase):
         statement. With ``prepare``, the text is prepared and takes ``values``, as with ``sql``. With ``secret``,
         neither a dry run nor an error shows the text, the values, or a server's message, which might quote them.
         """
-        if not (isinstance(name, str) and isinstance(text, str)):
-            raise TypeError("db.sql_as: the name and the text must be of the type str")
-        if values and not prepare:
-            raise TypeError("db.sql_as: only a prepared statement takes values; add prepare=True")
-        if "\0" in text:
-            raise UsageError("db.sql_as: the text contains a zero byte")
-        return self._send_named_text(NamedText(name, text, prepare, secret), values)
-
-    def _send_named_text(self, statement: NamedText, values: tuple[object, ...]) -> Coroutine[Any, Any, Rows]:
-        return self.sql(statement, *values)  # type: ignore[arg-type]  # only the sessions know this type
+        statement: Any = NamedText(name, text, prepare, secret)  # the sessions take it in place of a text
+        statement.check(values)
+        return self.sql(statement, *values)
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
         """Send a Redis or MongoDB command, and return the response.
