@@ -137,7 +137,8 @@ def judge_equal_builds(title: str, reports: Sequence[Path]) -> None:
 def judge_change(title: str, old: Path, new: Path, statement: str) -> None:
     comparison = ycsbpy.compare(old, new, fail_on=GATE)
     found = [problem.text for problem in comparison.problems if problem.kind == "costs_more"]
-    is_found = bool(found) and (not statement or statement in (each.statement for each in comparison.cost.changes))
+    named = [each.statement for each in comparison.cost.changes] if comparison.cost else []
+    is_found = bool(found) and (not statement or statement in named)
     print(f"{title}: {'found' if is_found else 'MISSED'}: {'; '.join(found or map(str, comparison.problems))}")
 
 

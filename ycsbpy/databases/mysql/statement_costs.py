@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Hashable, Mapping, Sequence
 
     from ycsbpy.databases.mysql.counters import Query
-    from ycsbpy.databases.sql.sent_statements import SentStatements, SentText
     from ycsbpy.databases.sql.statement_costs import Entries
+    from ycsbpy.databases.sql.statements.sent import SentStatements, SentText
 
 _KEY = "SHA2(LEFT({text}, 900), 256)"
 """Only the beginning, because MySQL cuts a long text, and that of ``EXECUTE`` at another place."""

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Hashable, Mapping, Sequence
 
     from ycsbpy.databases.sql.dialect import SqlConnection
-    from ycsbpy.databases.sql.sent_statements import SentStatements, SentText
     from ycsbpy.databases.sql.statement_costs import Entries
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
+    from ycsbpy.databases.sql.statements.sent import SentStatements, SentText
 
     type Rows = Sequence[Sequence[Any]]
     type RunOrEmpty = Callable[[Callable[[SqlConnection], Awaitable[Rows]]], Awaitable[Rows]]

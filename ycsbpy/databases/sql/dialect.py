@@ -17,8 +17,8 @@ from ycsbpy.databases.common.cancellations import CallCanceller
 from ycsbpy.databases.common.connections import Connector, one_line_message
 from ycsbpy.databases.common.settings import format_address
 from ycsbpy.databases.common.tls import describe_tls_failure, is_name_mismatch
-from ycsbpy.databases.sql.sent_statements import SentStatements
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
+from ycsbpy.databases.sql.statements.sent import SentStatements
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError
 

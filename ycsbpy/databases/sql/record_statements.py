@@ -8,8 +8,8 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.sql.layout import TableLayout, TableName
-from ycsbpy.databases.sql.sent_statements import SentText
 from ycsbpy.databases.sql.settings import KEY_COLUMN, MAX_KEY_LENGTH
+from ycsbpy.databases.sql.statements.sent import SentText
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Any, Self, cast
 from ycsbpy._native.channels import PerStatementStats, SqlSender, SqlStatement, SqlTransactionBase
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
-from ycsbpy.databases.sql.sent_statements import SentText
 from ycsbpy.databases.sql.statements.builder import StatementBuilder, parse_call
 from ycsbpy.databases.sql.statements.literal_texts import LiteralTextBuilder
 from ycsbpy.databases.sql.statements.mysql_literals import (
@@ -25,6 +24,7 @@ from ycsbpy.databases.sql.statements.mysql_literals import (
     require_utf8mb4_charset,
 )
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, max_cached_statements, parse
+from ycsbpy.databases.sql.statements.sent import SentText
 from ycsbpy.databases.sql.statements.session_changes import (
     SHARED_SESSION_MESSAGE,
     modifies_session_state,
@@ -315,8 +315,7 @@ class SqlSessionFactory(SessionFactory):
         return name
 
     def note_statement(self, name: str, statement: str | NamedText) -> None:
-        is_literal = isinstance(statement, NamedText) and not statement.is_prepared
-        self.dialect.sent_statements.add(name, SentText(text_of(statement), is_literal))
+        self.dialect.sent_statements.add(name, SentText(text_of(statement), is_literal(statement)))
         if isinstance(statement, NamedText) and statement.is_secret:
             self._channel_connector.hides_error_messages = True
 

@@ -16,7 +16,7 @@ from ycsbpy.measure.windows import added
 if TYPE_CHECKING:
     from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 
-    from ycsbpy.databases.sql.sent_statements import SentStatements, SentText
+    from ycsbpy.databases.sql.statements.sent import SentStatements, SentText
     from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 

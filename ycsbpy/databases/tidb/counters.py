@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import StatsCollector
     from ycsbpy.databases.mysql.counters import Query
     from ycsbpy.databases.sql.sampler_connection import MonitoringConnection
-    from ycsbpy.databases.sql.sent_statements import SentStatements
+    from ycsbpy.databases.sql.statements.sent import SentStatements
     from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 

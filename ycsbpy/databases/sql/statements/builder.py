@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement
-from ycsbpy.databases.sql.sent_statements import SentText
 from ycsbpy.databases.sql.statements.literal_texts import parse_literal_text
 from ycsbpy.databases.sql.statements.parsing import (
     TRANSACTION_STATEMENT_IDS,
@@ -17,6 +16,7 @@ from ycsbpy.databases.sql.statements.parsing import (
 from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
 from ycsbpy.databases.sql.statements.rewriting import StatementRewriter
 from ycsbpy.databases.sql.statements.scripts import split_script
+from ycsbpy.databases.sql.statements.sent import SentText
 from ycsbpy.drivers.named_text import NamedText, is_literal, text_of
 from ycsbpy.wording import format_count
 
