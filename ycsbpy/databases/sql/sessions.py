@@ -291,8 +291,10 @@ class SqlSessionFactory(SessionFactory):
         if builder is None:
             if len(self._literal_texts) >= max_cached_statements(statement.text):
                 self._literal_texts.clear()
-            counts = self.statement_counters[self._admit(statement, parse_call(statement, self.dialect.syntax))]
-            builder = LiteralTextBuilder(statement.text, self.dialect.syntax, counts, self.unread_row)
+            syntax = self.dialect.syntax
+            name = self._admit(statement, parse_call(statement, syntax))
+            note = partial(self.dialect.sent_statements.add, name)
+            builder = LiteralTextBuilder(statement.text, syntax, self.statement_counters[name], self.unread_row, note)
             self._literal_texts[statement.name] = builder
         return builder
 

@@ -6,6 +6,7 @@ ours. The entries of other programs are forgotten.
 
 from abc import ABC, abstractmethod
 from dataclasses import replace
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.diagnosis.cost import count_sent_statements
@@ -50,8 +51,7 @@ class StatementTable(ABC):
         if not grown:
             return replace(counters, cost_hint=self.hint)
         names = sorted(names, key=lambda name: -calls[name].count)[:_MAX_IDENTIFIED_STATEMENTS]
-        keys = await self.identify([text for name in names for text in self._sent.texts_of(name)])
-        keys_by_name = {name: {key for text in self._sent.texts_of(name) for key in keys[text]} for name in names}
+        keys_by_name = await self._find_keys({name: calls[name].count for name in names}, grown)
         statements = assign_entries(keys_by_name, grown, free)
         found = sum(totals[CALLS] for totals in statements.totals.values())
         if 2 * found <= sum(calls[name].count for name in names):  # the whole run's counts then say more
@@ -59,6 +59,17 @@ class StatementTable(ABC):
         for name in filter(self._sent.only_reads, statements.totals):  # it logs if it happens to clean up a page
             statements.totals[name].pop(LOG_RECORDS, None)
         return replace(counters, statements=statements)
+
+    async def _find_keys(self, calls: Mapping[str, int], grown: Entries) -> dict[str, set[Hashable]]:
+        """Identify the first text of each statement, and its other texts only if the first lacks some of the calls."""
+        keys: dict[str, set[Hashable]] = {name: set() for name in calls}
+        for part in (slice(1), slice(1, None)):
+            found = {name: sum(grown[key][CALLS] for key in grown.keys() & keys[name]) for name in calls}
+            texts = {name: self._sent.texts_of(name)[part] for name in calls if found[name] < calls[name]}
+            keys_by_text = await self.identify(list(chain(*texts.values()))) if any(texts.values()) else {}
+            for name, own_texts in texts.items():
+                keys[name].update(*(keys_by_text[text] for text in own_texts))
+        return keys
 
 
 class CumulativeStatementTable(StatementTable):

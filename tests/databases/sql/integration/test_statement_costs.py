@@ -79,7 +79,8 @@ def test_the_server_identifies_each_form_of_a_statement(own_servers, kind, tmp_p
     @shop.operation(weight=100)
     async def forms(db, draw):
         await db.sql(in_list, list(range(1 + draw.uniform(4))), 1.5)
-        await db.sql_as("literal", f"SELECT id FROM customer WHERE mail = {draw.uniform(9)} AND name <> 'hunter2'")
+        mails = ", ".join(str(draw.uniform(9)) for _ in range(1 + draw.uniform(4)))
+        await db.sql_as("literal", f"SELECT id FROM customer WHERE mail IN ({mails}) AND name <> 'hunter2'")
         for text in twins:
             await db.sql(text)
         if draw.number == 1:

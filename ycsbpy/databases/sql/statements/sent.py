@@ -38,7 +38,7 @@ class SentStatements:
 
     def add(self, name: str, sent: SentText) -> None:
         texts = self._texts.setdefault(name, {})
-        if len(texts) < (1 if sent.is_literal else _MAX_TEXTS_PER_STATEMENT):
+        if len(texts) < _MAX_TEXTS_PER_STATEMENT:
             texts[sent] = None
 
     def texts_of(self, name: str) -> list[SentText]:
