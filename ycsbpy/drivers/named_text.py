@@ -1,6 +1,8 @@
 """An SQL text that is sent under a statement's name, as ``db.sql_as`` hands it to a session."""
 
-from typing import NamedTuple
+from typing import NamedTuple, TypeGuard
+
+from ycsbpy.errors import UsageError
 
 
 class NamedText(NamedTuple):
@@ -11,8 +13,30 @@ class NamedText(NamedTuple):
     is_prepared: bool
     is_secret: bool
 
+    def check(self, values: tuple[object, ...]) -> None:
+        """Raise an error if the text cannot be sent with these values."""
+        if not (isinstance(self.name, str) and isinstance(self.text, str)):
+            raise TypeError("db.sql_as: the name and the text must be of the type str")
+        if values and not self.is_prepared:
+            raise TypeError("db.sql_as: only a prepared statement takes values; add prepare=True")
+        if "\0" in self.text:
+            raise UsageError("db.sql_as: the text contains a zero byte")
+
     def __repr__(self) -> str:
         return f"NamedText({self.name!r})"
+
+
+class TransactionTexts(NamedTuple):
+    """The statements with which a pgbench script begins and ends its transaction. They stand in place of an operation's
+    isolation level, and are sent in place of ``BEGIN`` and ``COMMIT``."""
+
+    begin: NamedText
+    end: NamedText
+
+
+def is_literal(statement: str | NamedText) -> TypeGuard[NamedText]:
+    """Whether a statement is sent exactly as it is, without placeholders and without preparing."""
+    return isinstance(statement, NamedText) and not statement.is_prepared
 
 
 def name_of(statement: str | NamedText) -> str:

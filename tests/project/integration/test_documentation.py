@@ -69,6 +69,7 @@ URLS = {
 SHORTER_ON_SERVERS = {
     "recordcount=1000000": "recordcount=200",
     "recordcount=1_000_000": "recordcount=200",
+    "accounts=1000000": "accounts=200",
     "--threads 200": "--threads 4",
     "--threads 64": "--threads 4",
     "--threads 32": "--threads 4",
@@ -85,7 +86,9 @@ SHORTER_ON_SERVERS = {
     # On a busy machine, the client lacks a core, and then no threshold can be proven.
     "'rate -40%' --fail-on 'p50 +70%'": "'rate -99%' --fail-on 'p50 +100000%' --allow-inconclusive",
 }
-PGBENCH_TABLE = "CREATE TABLE pgbench_accounts AS SELECT aid, 0 AS abalance FROM generate_series(1, 200) AS aid"
+PGBENCH_TABLE = (
+    "CREATE TABLE IF NOT EXISTS pgbench_accounts AS SELECT aid, 0 AS abalance FROM generate_series(1, 200) AS aid"
+)
 """Stands for ``pgbench -i``."""
 
 ELSEWHERE = {
@@ -98,6 +101,7 @@ ELSEWHERE = {
     ),
     "docs/guide/regressions.md": "it needs two builds; test_own_stores.py has commands like these",
     "docs/guide/own-traffic.md": "it needs an application and two servers; test_imported_runs.py imports and runs",
+    "docs/guide/cost.md": "test_statement_costs.py follows it to its failed gate",
     "docs/guide/scenarios.md": "test_sql_models.py runs the lesson",
     "docs/reference/keys.md": "test_scenario_commands.py runs its commands",
     "docs/coming-from/go-tpc.md": "it needs a TiDB; test_sql_models.py has commands like these",
@@ -129,6 +133,9 @@ NOT_RUN = {
     "ycsbpy run mystore:MyStore -P workloada --threads 4": "tests/drivers/test_user_drivers.py saves and runs the file",
 }  # fmt: skip
 """Lines that are left out."""
+
+WITH_OWN_TESTS = {"docs/guide/cost.md", "docs/guide/scenarios.md"}
+"""Pages of ``ELSEWHERE`` whose commands are not run although they have one of the ``URLS``."""
 
 IN_ONE = {"docs/guide/tikv-tutorial.md"}
 """Pages whose blocks go on from each other: they are run as one."""
@@ -250,7 +257,7 @@ def shorter(text):
     return text
 
 
-@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - {"docs/guide/scenarios.md"}))
+@pytest.mark.parametrize("page", sorted({block.page for block in WITH_URLS} - WITH_OWN_TESTS))
 @pytest.mark.release
 def test_commands_on_database_servers(page, folder):
     script = shorter("".join(block.text for block in WITH_URLS if block.page == page))
@@ -258,7 +265,7 @@ def test_commands_on_database_servers(page, folder):
         script = "ycsbpy load postgres://bench@db1/test -P workloada -p recordcount=200\n" + script
     [written] = [url for url in URLS if url in script]
     kind, url = URLS[written]
-    to_save = re.compile(r"Save\sthis\sas\s`(\w+\.py)`:\n\n```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+    to_save = re.compile(r"Save\sthis\sas\s`(\w+\.\w+)`:\n\n```(?:python|sql)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
     with kind() as server:
         for name, source in to_save.findall((PROJECT / page).read_text()):
             (folder / name).write_text(shorter(source))

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 _COUNTER_BY_STATUS_VARIABLE: CounterConversionTable = {
     "Uptime": ("uptime_s", 1),
     **{f"Com_{name}": ("requests", 1) for name in ("select", "insert", "replace", "update", "delete")},
+    "Questions": ("questions", 1),
     "Innodb_buffer_pool_read_requests": ("pages", 1),
     "Innodb_buffer_pool_reads": ("misses", 1),
     "Innodb_row_lock_waits": ("lock_waits", 1),
@@ -34,6 +35,9 @@ _COUNTER_BY_STATUS_VARIABLE: CounterConversionTable = {
     "Handler_read_rnd_next": ("scanned_rows:", 1),
     **dict.fromkeys(("Handler_read_next", "Handler_read_prev"), ("indexed_rows", 1)),
     **dict.fromkeys(("Handler_update", "Handler_delete"), ("changed_rows", 1)),
+    # MySQL's and MariaDB's. Unlike the handlers' counters, they leave out the temporary tables of our samples. Pages
+    # and the log are no part of the cost, because the share of InnoDB's purge threads in them varies too much.
+    **dict.fromkeys(("Innodb_rows_read", "Rows_read"), ("cost:rows", 1)),
     # These come from performance_schema, in picoseconds. MariaDB does not time its log.
     "innodb_log_file.syncs": ("syncs", 1),
     "innodb_log_file.sync_time": ("sync_s", 1e-12),
@@ -86,12 +90,14 @@ async def read_mysql_stats(query: Query, address: str, storage_engine: str) -> S
             counters["serialization_failures"] = 0.0
         counters["untimed_misses"] = counters.get("misses", 0.0)
     sample = CounterSample(counters | normalize_server_counters(mysql_writes.DURABILITY_COUNTERS, status), identity)
+    product = "MariaDB" if "MariaDB" in variables.get("version", "") else "MySQL"
     return ServerStatsSnapshot(
         {address: sample},
         setup,
         gap,
         cache_size_setting_name=_CACHE_SIZE_VARIABLE,
         get_confirmed_durability=writes.drop_unconfirmed_guarantees,
+        cost_basis=product,
     )
 
 

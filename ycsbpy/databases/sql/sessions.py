@@ -10,6 +10,7 @@ import asyncio
 import copy
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Any, Self, cast
 
 from ycsbpy._native.channels import PerStatementStats, SqlSender, SqlStatement, SqlTransactionBase
@@ -23,6 +24,7 @@ from ycsbpy.databases.sql.statements.mysql_literals import (
     require_utf8mb4_charset,
 )
 from ycsbpy.databases.sql.statements.parsing import SqlStatementCategory, max_cached_statements, parse
+from ycsbpy.databases.sql.statements.sent import SentText
 from ycsbpy.databases.sql.statements.session_changes import (
     SHARED_SESSION_MESSAGE,
     modifies_session_state,
@@ -31,7 +33,7 @@ from ycsbpy.databases.sql.statements.session_changes import (
 )
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.catalog import UNMEASURED_S
-from ycsbpy.drivers.named_text import NamedText, name_of, text_of
+from ycsbpy.drivers.named_text import NamedText, TransactionTexts, is_literal, name_of, text_of
 from ycsbpy.drivers.sessions import (
     NO_KEY_VALUE_API_MESSAGE,
     READ_ONLY_HOOK_MESSAGE,
@@ -41,7 +43,6 @@ from ycsbpy.drivers.sessions import (
     StatementError,
 )
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
-from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -190,10 +191,14 @@ class SqlSessionFactory(SessionFactory):
     def statements_to_begin(self, isolation: str) -> Sequence[str]:
         return self.dialect.sql_to_begin_transaction(isolation.upper()) if isolation else ("BEGIN",)
 
-    def value_count_for_engine(self, text: str) -> int | None:
-        syntax = self.dialect.syntax
-        parsed = parse(text, syntax)
-        if parsed.effect > SqlStatementCategory.WRITES or not parsed.id or outlasts_transaction(text, syntax):
+    def value_count_for_engine(self, statement: str | NamedText) -> int | None:
+        text, syntax = text_of(statement), self.dialect.syntax
+        parsed = parse_call(statement, syntax)
+        if parsed.effect > SqlStatementCategory.WRITES or outlasts_transaction(text, syntax):
+            return None
+        if is_literal(statement):
+            return 1  # the text
+        if not parsed.id:
             return None
         if self.inlines_parameters and parsed.parameter_order:
             reject_backslash_quotes(text)
@@ -243,14 +248,15 @@ class SqlSessionFactory(SessionFactory):
 
         Pass ``is_key_value`` for SQL that ycsbpy itself generates for calls such as ``db.get``.
         """
-        if isinstance(statement, NamedText) and not statement.is_prepared:
+        if is_literal(statement):
             return self._literal_text_builder(statement).build(statement.text)
         text = text_of(statement)
         if not isinstance(text, str):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")
         syntax = self.dialect.syntax
         parsed = parse(text, syntax)
-        counts = self._admit(statement, parsed, report_label)
+        name = self._admit(statement, parsed, report_label)
+        counts = self.statement_counters[name]
         if len(self.known) >= max_cached_statements(text):
             self.known.clear()
             self.mergeable_inserts.clear()
@@ -258,10 +264,15 @@ class SqlSessionFactory(SessionFactory):
             self.parameter_types.clear()
         if not is_key_value:
             builder = StatementBuilder(
-                syntax, counts, self.parameter_types, prepares_begin_and_commit=self.prepares_begin_and_commit
+                syntax,
+                counts,
+                self.parameter_types,
+                prepares_begin_and_commit=self.prepares_begin_and_commit,
+                on_rewrite=partial(self.dialect.sent_statements.add, name),
             )
             built = self.known[statement] = builder.build_from_sql(text)
             built.unread_row = self.unread_row
+            built.keeps_column_names = isinstance(statement, NamedText)
             built.restarts_transaction = restarts_transaction(text, syntax)
             return built
         if parsed.effect is SqlStatementCategory.READS:
@@ -271,7 +282,7 @@ class SqlSessionFactory(SessionFactory):
         return self.known[text]
 
     def effect_of(self, statement: str | NamedText) -> SqlStatementCategory:
-        if isinstance(statement, NamedText) and not statement.is_prepared:
+        if is_literal(statement):
             return self._literal_text_builder(statement).parsed.effect
         return parse(text_of(statement), self.dialect.syntax).effect
 
@@ -280,13 +291,15 @@ class SqlSessionFactory(SessionFactory):
         if builder is None:
             if len(self._literal_texts) >= max_cached_statements(statement.text):
                 self._literal_texts.clear()
-            counts = self._admit(statement, parse_call(statement, self.dialect.syntax))
-            builder = LiteralTextBuilder(statement.text, self.dialect.syntax, counts, self.unread_row)
+            syntax = self.dialect.syntax
+            name = self._admit(statement, parse_call(statement, syntax))
+            note = partial(self.dialect.sent_statements.add, name)
+            builder = LiteralTextBuilder(statement.text, syntax, self.statement_counters[name], self.unread_row, note)
             self._literal_texts[statement.name] = builder
         return builder
 
-    def _admit(self, statement: str | NamedText, parsed: ParsedStatement, report_label: str = "") -> PerStatementStats:
-        """Refuse a new statement that these sessions must not send. Otherwise note it, and return its counters."""
+    def _admit(self, statement: str | NamedText, parsed: ParsedStatement, report_label: str = "") -> str:
+        """Refuse a new statement that these sessions must not send. Otherwise note it, and return its name."""
         text, syntax = text_of(statement), self.dialect.syntax
         if self.takes_scripts and isinstance(statement, NamedText):  # it would bypass the checks of DROP and the like
             raise UsageError("db.sql_as is for operations; write db.sql here")
@@ -299,19 +312,14 @@ class SqlSessionFactory(SessionFactory):
         if not self.first_session_change and modifies_session_state(text, syntax):
             self.first_session_change = name_of(statement)
         name = self.statement_counters.add_statement(report_label or name_of(statement))
-        self.note_statement(name, statement)
-        return self.statement_counters[name]
+        if not report_label:  # the key-value API leaves its types to the engine, so the server cannot be asked
+            self.note_statement(name, statement)
+        return name
 
     def note_statement(self, name: str, statement: str | NamedText) -> None:
-        if name != OTHER_STATEMENTS:
-            self.sent_texts.setdefault(name, text_of(statement))
+        self.dialect.sent_statements.add(name, SentText(text_of(statement), is_literal(statement)))
         if isinstance(statement, NamedText) and statement.is_secret:
             self._channel_connector.hides_error_messages = True
-
-    @property
-    def sent_texts(self) -> dict[str, str]:
-        """The first text of each statement, by its name in results. Texts may hold secrets, so never store them."""
-        return self._channel_connector.sent_texts
 
 
 class SqlSession(SqlSender, Session):
@@ -412,11 +420,13 @@ class SqlTransaction(SqlTransactionBase, SqlSession):
             self._key_value_transaction = single_calls.begin(pessimistic=self.is_pessimistic)
         return cast("KeyValueApi", self._key_value_transaction)  # a swap goes to the operation's own session
 
-    def _sql_to_begin_transaction(self) -> Sequence[str]:
+    def _sql_to_begin_transaction(self) -> Sequence[str | NamedText]:
         if self.has_ended:
             raise unsupported_call_error("ended")
         if self._key_value_transaction is not None:
             raise NotSupportedError(_MIXED_APIS_MESSAGE)
+        if isinstance(self.isolation, TransactionTexts):
+            return (self.isolation.begin,)
         if self.isolation not in ISOLATION_LEVELS:
             raise NotSupportedError(
                 f'transaction="{self.isolation}" is for the key-value API; with db.sql, write True or a level such as '
