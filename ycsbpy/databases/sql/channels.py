@@ -76,8 +76,6 @@ class SqlChannelConnector(Connector[NativeSqlConnection]):
             dialect.connect_timeout_s,
             dialect.reconnect_tracker,
         )
-        self.sent_texts: dict[str, str] = {}
-        """See ``SqlSessionFactory.sent_texts``. It is here because all factories of a driver share their connector."""
         self._numbers = itertools.count()
         self._free_numbers: list[int] = []
         """A heap of the numbers of closed connections. A connection's number selects its server, so reusing the numbers
