@@ -18,7 +18,7 @@ from ycsbpy.traffic.log_format import BadLogError, Entry, LogFormat, Omission, U
 from ycsbpy.traffic.mix import Group, Mix, Statement
 from ycsbpy.traffic.recording import RecordedStatement, format_recording
 from ycsbpy.traffic.scenario_source import ImportedOperation, format_scenario, name_operation, to_identifier
-from ycsbpy.traffic.shapes import Role, Shape
+from ycsbpy.traffic.shapes import Role, Shape, name_in_results
 from ycsbpy.wording import format_count, format_latency, format_truncated_list
 from ycsbpy.workload.trace_formats.reader import FilePath, trace_paths
 
@@ -217,7 +217,8 @@ def _decode(statement: Statement) -> RecordedStatement:
         raise UnusableStatementError(Omission.NOT_TEXT)
     if (_PASSWORD_PATTERN if shape.role is Role.WRITE else _PASSWORD_VALUE_PATTERN).search(logged):
         raise UnusableStatementError(Omission.PASSWORD)
+    name = name_in_results(shape, text, log_format.dialect)
     try:
-        return RecordedStatement(shape.text, shape.role.name.lower(), *log_format.decode(text, values))
+        return RecordedStatement(shape.text, shape.role.name.lower(), name, *log_format.decode(text, values))
     except UsageError:  # such as a gap between placeholders
         raise UnusableStatementError(Omission.NO_VALUES) from None

@@ -14,7 +14,7 @@ from ycsbpy.traffic.redis_logs import MonitorOutput
 from ycsbpy.workload.trace_formats import server_logs
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Generator, Iterable, Iterator
 
 _FORMATS: dict[str, type[LogFormat]] = {
     server_logs.POSTGRES_JSON: JsonLog,
@@ -41,7 +41,7 @@ class LogReader:
         self.formats: dict[str, LogFormat] = {}
         """The formats seen, by name. They keep what they know of sessions from one file to the next."""
 
-    def chunks(self, path: str) -> Iterator[tuple[LogFormat, str, bool]]:
+    def chunks(self, path: str) -> Generator[tuple[LogFormat, str, bool]]:
         """Yield a file's format, its text in whole records, and whether that is its last record, which may be cut off.
 
         Raises ``UsageError`` if the file cannot be read, and ``BadLogError``.

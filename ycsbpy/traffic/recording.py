@@ -26,10 +26,11 @@ _EMPTY_AGGREGATES = ([(0,)], [(None,)])
 
 
 class RecordedStatement(NamedTuple):
-    """A statement to send. ``role`` is ``read``, ``write``, or that of a statement that controls the transaction."""
+    """A statement to send, under its ``name`` in results. ``role`` is a ``Role`` in lower case, such as ``read``."""
 
     shape: str
     role: str
+    name: str
     text: str
     values: list[Any] | None
 
@@ -40,12 +41,12 @@ type Samples = Mapping[str, Sequence[Sequence[RecordedStatement]]]
 
 def format_recording(dialect: str, samples: Samples) -> Iterator[str]:
     """Yield the lines of the file: a header with the shapes, and then each transaction."""
-    shapes = dict.fromkeys(each[:2] for group in samples.values() for transaction in group for each in transaction)
+    shapes = dict.fromkeys(each[:3] for group in samples.values() for transaction in group for each in transaction)
     numbers = {shape: number for number, shape in enumerate(shapes)}
     yield json.dumps({**_FORMAT.version_field, "dialect": dialect, "shapes": list(shapes)}) + "\n"
     for name, group in samples.items():
         for transaction in group:
-            statements = [(numbers[each[:2]], each.text, each.values) for each in transaction]
+            statements = [(numbers[each[:3]], each.text, each.values) for each in transaction]
             yield json.dumps({"operation": name, "statements": statements}) + "\n"
 
 
@@ -69,15 +70,12 @@ class Recording:
                 header = parse_json(next(lines)[1])
                 _FORMAT.check_version(header, self._name)
                 self._dialect = header["dialect"]
-                shapes = [(shape, role) for shape, role in header["shapes"]]
+                shapes = header["shapes"]
                 for number, line in lines:  # noqa: B007  for the message
                     record = parse_json(line)
-                    self._samples[record["operation"]].append(
-                        [
-                            RecordedStatement(*shapes[shape], text, values)
-                            for shape, text, values in record["statements"]
-                        ]
-                    )
+                    rows = (shapes[shape] + call for shape, *call in record["statements"])
+                    transaction = list(map(RecordedStatement._make, rows))
+                    self._samples[record["operation"]].append(transaction)
         except ValueError, LookupError, TypeError, AttributeError, StopIteration:
             raise UsageError(f"{self._name}:{number}: the file is damaged; import the log again") from None
 
@@ -110,9 +108,9 @@ class Recording:
 
 
 async def _send_statements(db: Db, statements: Sequence[RecordedStatement]) -> None:
-    for shape, role, text, values in statements:
+    for shape, role, name, text, values in statements:
         try:
-            rows = await db.sql_as(shape, text, *(values or ()), prepare=values is not None, secret=True)
+            rows = await db.sql_as(name, text, *(values or ()), prepare=values is not None, secret=True)
         except AccessError as error:
             if error.is_already_counted_in_stats and not error.is_conflict:  # so it is expected
                 db.count(f"violations in {shape}"[:_MAX_EVENT_CHARS])

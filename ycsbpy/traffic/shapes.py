@@ -7,6 +7,7 @@ from enum import Enum, auto
 from sys import getsizeof
 
 from ycsbpy.traffic.log_format import BadLogError, Omission
+from ycsbpy.wording import format_count
 
 MAX_SHAPES = 50_000
 TOO_MANY_SHAPES = (
@@ -150,6 +151,14 @@ def remove_values(text: str, dialect: str) -> str:
     shape = _LIST_PATTERN.sub(r"\1\2, …", shape)
     numbers = itertools.count(1)
     return re.sub(r"\$\d+", lambda _: f"${next(numbers)}", shape)
+
+
+def name_in_results(shape: Shape, text: str, dialect: str) -> str:
+    """Return the name for one text of a shape. It tells lists of different lengths apart, as servers' statistics do."""
+    if "…" not in shape.text:
+        return shape.text
+    masked = _VALUE_PATTERNS[dialect].sub(_mask, text)
+    return f"{shape.text} /* {format_count(masked.count('?') + masked.count('$'), 'value')} */"
 
 
 def _mask(token: re.Match[str]) -> str:

@@ -60,6 +60,13 @@ def test_violated_constraints_are_counted_by_statement(server, table, imported):
 
 
 @on(MariaDB, PostgreSQL)
+def test_results_tell_lists_of_different_lengths_apart(server, table, imported):
+    read = f"SELECT n FROM {table} WHERE id IN"
+    [calls] = imported(f"{read} (1, 2)", f"{read} (1, 2, 3)").calls.values()
+    assert set(calls.statements) == {f"{read} (?, …) /* 2 values */", f"{read} (?, …) /* 3 values */"}
+
+
+@on(MariaDB, PostgreSQL)
 def test_an_error_does_not_quote_a_value(server, table, imported):
     summary = imported(f"INSERT INTO {table} VALUES (2, 'hunter2')", writes=True)
     assert summary.errors
