@@ -208,3 +208,10 @@ def test_statements_that_the_server_cannot_tell_apart_are_counted_once():
     entries = {1: {"calls": 5}, 2: {"calls": 7}, 3: {"calls": 11}, 4: {"calls": 1000}}
     found = assign_entries({"b": [1, 2], "a": [1], "c": [3], "d": [9]}, entries, ["COMMIT"])
     assert (found.totals, found.counted_with) == ({"a": {"calls": 12}, "c": {"calls": 11}}, {"b": "a"})
+
+
+@pytest.mark.parametrize(("together", "exit_code"), [(10, PASSED), (15, FAILED)])
+def test_statements_that_one_server_counts_together_are_compared_together(together, exit_code):
+    old = cost_of(short=pages(5), long=pages(15))
+    new = replace(cost_of(short=pages(together, calls=20_000)), counted_with={"long": "short"})
+    assert gated(old, new).exit_code == exit_code

@@ -5,6 +5,7 @@ and another mix of operations.
 """
 
 import math
+from collections import defaultdict
 from dataclasses import replace
 from statistics import fmean
 from typing import TYPE_CHECKING
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.comparison.gate import Gate
     from ycsbpy.comparison.run import Run
+    from ycsbpy.measure.cost import Cost
 
 _STANDARD_ERRORS = 3
 """The distance that proves a change. Servers report no variance, so a call's deviation is taken to equal its mean."""
@@ -61,6 +63,7 @@ def _explain_obstacle(runs: Sequence[Run]) -> str:
 
 def _compare_statements(old: Sequence[Run], new: Sequence[Run]) -> list[CostChange]:
     sides = [[run.cost for run in side if run.cost] for side in (old, new)]
+    sides = _with_equal_groups(sides)
     changes = []
     if all(any(cost.statements for cost in side) for side in sides):
         for text in dict.fromkeys(text for side in sides for cost in side for text in cost.statements):
@@ -70,6 +73,29 @@ def _compare_statements(old: Sequence[Run], new: Sequence[Run]) -> list[CostChan
     before, after = (_pool([cost.operation for cost in side]) for side in sides)
     whole = _compare("", before, after, without=counted, mix_factor=_find_mix_factor(old, new))
     return [*sorted(changes, key=_effect_of, reverse=True), whole]
+
+
+def _with_equal_groups(sides: Sequence[Sequence[Cost]]) -> list[list[Cost]]:
+    """Count statements together in all runs if one server does, as PostgreSQL 18 does with lists of any length."""
+    joined: dict[str, str] = {}
+
+    def group_of(name: str) -> str:
+        while name in joined:
+            name = joined[name]
+        return name
+
+    for name, other in (pair for side in sides for cost in side for pair in cost.counted_with.items()):
+        if group_of(name) != group_of(other):
+            joined[group_of(name)] = group_of(other)
+
+    def regroup(cost: Cost) -> Cost:
+        groups = defaultdict(list)
+        for name, each in cost.statements.items():
+            groups[group_of(name)].append(each)
+        doubts = {name: max(each.doubt for each in group) for name, group in groups.items()}
+        return replace(cost, statements={name: replace(_pool(groups[name]), doubt=doubts[name]) for name in groups})
+
+    return [list(map(regroup, side)) for side in sides]
 
 
 def _pool(costs: Sequence[CallCost]) -> CallCost:

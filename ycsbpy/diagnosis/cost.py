@@ -33,7 +33,7 @@ def derive_cost(server: ServerMetrics) -> Cost | None:
     operation = CallCost(records, _per_call(totals, records), doubt=_doubt_whole_run(server))
     table = counters.statements if server.phase_metrics.covers_all_shards else None
     statements = {} if table is None else _cost_of_statements(summary, table)
-    return Cost(counters.cost_basis, operation, statements, counters.cost_hint)
+    return Cost(counters.cost_basis, operation, statements, counters.cost_hint, table.counted_with if table else {})
 
 
 def _cost_of_statements(summary: Summary, table: StatementTotals) -> dict[str, CallCost]:

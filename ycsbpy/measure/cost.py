@@ -77,9 +77,11 @@ class Cost:
     - ``statements``: the cost of each statement by its text, if the server keeps such a table. YCSB's statements have
       the names of their operations, such as ``READ``.
     - ``hint``: the extension, right or setting with which the server would say more.
+    - ``counted_with``: for a statement that the server cannot tell from another one, the name under which both are.
     """
 
     basis: str
     operation: CallCost
     statements: Mapping[str, CallCost] = field(default_factory=dict)
     hint: str = ""
+    counted_with: Mapping[str, str] = field(default_factory=dict)
