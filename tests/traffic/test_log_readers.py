@@ -166,11 +166,11 @@ def test_any_prefix_that_names_the_session_tells_sessions_apart(tmp_path, prefix
 
 
 def test_tidb_tells_what_was_prepared_failed_internal_or_shortened(tmp_path):
-    log = tidb('SELECT a FROM t WHERE b = ? AND c = ? AND d = ? [arguments: (-5, "x, y", NULL)]', prepared=True)
+    log = tidb('SELECT a FROM t WHERE b = ? AND c = ? AND d = ? [arguments: (-5, "x, y", 0x610A)]', prepared=True)
     log += tidb(READ, succeeded=False) + tidb(READ, internal=True) + tidb("SELECT a FROM t(len:5000)")
     log += tidb("select a from u where b = ?")  # tidb_redact_log
     result = import_text(tmp_path, log)
-    assert samples_of(result) == [[("SELECT a FROM t WHERE b = $1 AND c = $2 AND d = $3", [-5, "x, y", None])]]
+    assert samples_of(result) == [[("SELECT a FROM t WHERE b = $1 AND c = $2 AND d = $3", [-5, "x, y", "a\n"])]]
     assert result.omitted == {Omission.FAILED: 1, Omission.NO_VALUES: 2}
 
 

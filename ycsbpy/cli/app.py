@@ -267,7 +267,6 @@ def _show_version(ctx: click.Context, _parameter: click.Parameter, requested: bo
 )
 def app(config_file: str | None) -> None:
     """A database benchmark that runs YCSB's workloads or your own, and says what is slower and why.
-
     It supports TiKV, TiDB, PostgreSQL, MySQL, Redis, etcd, MongoDB and SQLite.
 
     \b

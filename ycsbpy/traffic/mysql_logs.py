@@ -76,9 +76,7 @@ class SlowLog(LogFormat):
             raise UnusableStatementError(Omission.NO_VALUES)
         if values is None:
             return text, None
-        return _number_placeholders(pieces), [
-            argument[1:-1] if argument.startswith('"') else _to_value(argument) for argument in arguments
-        ]
+        return _number_placeholders(pieces), [_from_tidb_argument(argument) for argument in arguments]
 
 
 class GeneralLog(LogFormat):
@@ -149,6 +147,16 @@ def _from_literal(literal: str) -> object:
     if not literal.startswith("'"):
         return _to_value(literal)
     return re.sub(r"(?s)\\(.)|''", lambda escape: _ESCAPES.get(escape[1], escape[1] or "'"), literal[1:-1])
+
+
+def _from_tidb_argument(argument: str) -> object:
+    """TiDB escapes nothing in a string, but writes it in hex if it has an unprintable character."""
+    if not argument.startswith("0x"):
+        return argument[1:-1] if argument.startswith('"') else _to_value(argument)
+    try:
+        return bytes.fromhex(argument[2:]).decode()
+    except ValueError:
+        raise UnusableStatementError(Omission.NOT_TEXT) from None
 
 
 def _to_value(word: str) -> object:
