@@ -205,7 +205,7 @@ def _choose_operations(
             samples[name] = usable
             roles = {shape.role for shape in shapes}
             count = round(group.count * len(usable) / len(group.samples))
-            texts = tuple(shape.text for shape in shapes)
+            texts = tuple(shape.template for shape in shapes)
             operations.append(ImportedOperation(name, count, texts, Role.READ in roles, Role.WRITE in roles))
     return sorted(operations, key=lambda operation: -operation.count), samples
 
@@ -219,6 +219,6 @@ def _decode(statement: Statement) -> RecordedStatement:
         raise UnusableStatementError(Omission.PASSWORD)
     name = name_in_results(shape, text, log_format.dialect)
     try:
-        return RecordedStatement(shape.text, shape.role.name.lower(), name, *log_format.decode(text, values))
+        return RecordedStatement(shape.template, shape.role.name.lower(), name, *log_format.decode(text, values))
     except UsageError:  # such as a gap between placeholders
         raise UnusableStatementError(Omission.NO_VALUES) from None

@@ -152,8 +152,8 @@ class Mix:
         if shape.role is Role.BEGIN:
             self._abandon(session)
             self._without_autocommit.discard(session)
-            if "WRITE" in shape.text.upper():  # it would override the session's READ ONLY
-                text = _READ_WRITE_PATTERN.sub("", shape.text)
+            if "WRITE" in shape.template.upper():  # it would override the session's READ ONLY
+                text = _READ_WRITE_PATTERN.sub("", shape.template)
                 statement = self.shape_of(text), text, values, log_format
             self._open[session] = _Transaction(database, [statement], has_begun=True)
         elif shape.role is Role.END:

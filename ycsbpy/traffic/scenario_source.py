@@ -58,12 +58,12 @@ class ImportedOperation:
 def main_shape(shapes: Sequence[Shape]) -> Shape:
     """Return the statement that best describes a transaction: its first change, or else its first query."""
     plain = [shape for shape in shapes if shape.role in (Role.READ, Role.WRITE)]
-    return min(plain, key=lambda shape: shape.role is Role.READ or shape.text.lower().startswith("select"))
+    return min(plain, key=lambda shape: shape.role is Role.READ or shape.template.lower().startswith("select"))
 
 
 def name_operation(shapes: Sequence[Shape], taken: Collection[str]) -> str:
     """Make up a name such as ``select_orders``, or ``txn_insert_orders`` for a transaction."""
-    text = main_shape(shapes).text
+    text = main_shape(shapes).template
     table = _TABLE_PATTERN.search(text)
     words = ["txn" if len(shapes) > 1 else "", text.lstrip("( ").partition(" ")[0], table[1] if table else ""]
     name = stem = to_identifier("_".join(words))

@@ -89,9 +89,9 @@ _ROLE_RULES: list[tuple[str, Role | Omission]] = [
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Shape:
-    """A statement without its values. There is one object for each text, so shapes compare quickly."""
+    """A statement without its values. There is one object for each template, so shapes compare quickly."""
 
-    text: str
+    template: str
     role: Role | Omission
 
 
@@ -115,7 +115,7 @@ class SqlShapes:
         shape = self._by_blanked.get(key)
         if shape is None:
             shape = self._look_up(text)
-            if len(self._by_blanked) < _MAX_CACHED_TEXTS and not _NAME_DIGIT_PATTERN.search(shape.text):
+            if len(self._by_blanked) < _MAX_CACHED_TEXTS and not _NAME_DIGIT_PATTERN.search(shape.template):
                 self._by_blanked[key] = shape
         return shape
 
@@ -131,13 +131,13 @@ class SqlShapes:
     def _intern(self, text: str) -> Shape:
         if text in self._by_text:
             return self._by_text[text]
+        self._bytes += getsizeof(text)  # also if it is not kept, because examining it is slow
         words = _QUOTED_NAME_PATTERN.sub(lambda name: re.sub(r"\W", "_", name[0][1:-1]), text).lower()
         role = next(role for pattern, role in _ROLE_RULES if re.search(pattern, words))
         if isinstance(role, Omission) or role is Role.SEVERAL:
             text = role.name  # nothing shows these, and they may all differ
         elif role is Role.SAVEPOINT:
             text = text.rpartition(" ")[0] + " ?"
-        self._bytes += 0 if text in self._by_text else getsizeof(text)
         if len(self._by_text) > MAX_SHAPES or self._bytes > _MAX_SHAPE_BYTES:
             raise BadLogError(TOO_MANY_SHAPES)
         return self._by_text.setdefault(text, Shape(text, role))
@@ -155,10 +155,10 @@ def remove_values(text: str, dialect: str) -> str:
 
 def name_in_results(shape: Shape, text: str, dialect: str) -> str:
     """Return the name for one text of a shape. It tells lists of different lengths apart, as servers' statistics do."""
-    if "…" not in shape.text:
-        return shape.text
+    if "…" not in shape.template:
+        return shape.template
     masked = _VALUE_PATTERNS[dialect].sub(_mask, text)
-    return f"{shape.text} /* {format_count(masked.count('?') + masked.count('$'), 'value')} */"
+    return f"{shape.template} /* {format_count(masked.count('?') + masked.count('$'), 'value')} */"
 
 
 def _mask(token: re.Match[str]) -> str:
