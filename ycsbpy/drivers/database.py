@@ -76,7 +76,7 @@ class JobToValidate:
     operations."""
     scenario_tables: Sequence[str] = ()
     """The names of the tables that the scenario script declares with ``tables=``."""
-    transaction_option_values: Sequence[bool | str] = ()
+    transaction_option_values: Sequence[object] = ()
     """The transaction modes that the scenario script uses, such as ``"serializable"``, or ``True`` for the default
     mode."""
     resumes_load: bool = False
