@@ -31,7 +31,7 @@ class SqlPlanRecorder:
     ``why_function_needs_python(code)``, which judges each function that awaits a statement, directly or not.
     """
 
-    def __init__(self, known: dict[str, tuple[int, int]], some_rows: object) -> None:
+    def __init__(self, known: dict[Any, tuple[int, int]], some_rows: object) -> None:
         """``known`` has the index and the number of values of each text. ``some_rows`` is a nonzero ``changed``."""
 
     @property

@@ -13,15 +13,6 @@ class NamedText(NamedTuple):
     is_prepared: bool
     is_secret: bool
 
-    def check(self, values: tuple[object, ...]) -> None:
-        """Raise an error if the text cannot be sent with these values."""
-        if not (isinstance(self.name, str) and isinstance(self.text, str)):
-            raise TypeError("db.sql_as: the name and the text must be of the type str")
-        if values and not self.is_prepared:
-            raise TypeError("db.sql_as: only a prepared statement takes values; add prepare=True")
-        if "\0" in self.text:
-            raise UsageError("db.sql_as: the text contains a zero byte")
-
     def __repr__(self) -> str:
         return f"NamedText({self.name!r})"
 
@@ -32,6 +23,17 @@ class TransactionTexts(NamedTuple):
 
     begin: NamedText
     end: NamedText
+
+
+def make_named_text(name: str, text: str, values: tuple[object, ...], *, prepare: bool, secret: bool) -> NamedText:
+    """Check the arguments of ``db.sql_as``, and combine them."""
+    if not (isinstance(name, str) and isinstance(text, str)):
+        raise TypeError("db.sql_as: the name and the text must be of the type str")
+    if values and not prepare:
+        raise TypeError("db.sql_as: only a prepared statement takes values; add prepare=True")
+    if "\0" in text:
+        raise UsageError("db.sql_as: the text contains a zero byte")
+    return NamedText(name, text, prepare, secret)
 
 
 def is_literal(statement: str | NamedText) -> TypeGuard[NamedText]:

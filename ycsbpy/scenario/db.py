@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy._native.workload import DbHandleBase
 from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, aborted_transaction_error
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
-from ycsbpy.drivers.named_text import NamedText, TransactionTexts
+from ycsbpy.drivers.named_text import TransactionTexts, make_named_text
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.scenario.expected import (
@@ -170,9 +170,8 @@ class Db(DbHandleBase):
         statement. With ``prepare``, the text is prepared and takes ``values``, as with ``sql``. With ``secret``,
         neither a dry run nor an error shows the text, the values, or a server's message, which might quote them.
         """
-        statement: Any = NamedText(name, text, prepare, secret)  # the sessions take it in place of a text
-        statement.check(values)
-        return self.sql(statement, *values)
+        statement: Any = make_named_text(name, text, values, prepare=prepare, secret=secret)
+        return self.sql(statement, *values)  # the sessions take it in place of a text
 
     def command(self, *words: object) -> Coroutine[Any, Any, Any]:
         """Send a Redis or MongoDB command, and return the response.

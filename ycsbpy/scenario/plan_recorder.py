@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NoReturn
 from ycsbpy._native.engine import NeedsPython, SqlPlanRecorder
 from ycsbpy.drivers.access import ISOLATION_LEVELS
 from ycsbpy.drivers.engine_adapter import PlannedStatement
-from ycsbpy.drivers.named_text import NamedText, TransactionTexts, name_of
+from ycsbpy.drivers.named_text import NamedText, TransactionTexts, make_named_text, name_of
 from ycsbpy.drivers.sessions import StatementCountersByText
 from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.scenario.db import Db
@@ -172,8 +172,7 @@ class PlanRecorder(SqlPlanRecorder):
         key = (name, text) if prepare else name
         statement = self.operation.named_texts.get(key)
         if statement is None or (not prepare and (values or "\0" in text)):
-            statement = NamedText(name, text, prepare, secret)
-            statement.check(values)
+            statement = make_named_text(name, text, values, prepare=prepare, secret=secret)
             self.operation.named_texts[key] = statement
         return self.sql(statement, *values) if prepare else self.sql(statement, text)
 

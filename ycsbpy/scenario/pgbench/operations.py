@@ -143,10 +143,10 @@ def _declare_parameters(scenario: Scenario, inputs: Iterable[_Input]) -> dict[st
     return parameters
 
 
-def _with_arguments(function: Any, names: Iterable[str]) -> Callable[..., object]:
+def _with_arguments(function: Callable[..., object], names: Iterable[str]) -> Callable[..., object]:
     """Declare which parameters a function with ``**values`` receives."""
     arguments = [inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY) for name in dict.fromkeys(names)]
-    function.__signature__ = inspect.Signature(arguments)
+    vars(function)["__signature__"] = inspect.Signature(arguments)
     return function
 
 
