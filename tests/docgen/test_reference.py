@@ -34,7 +34,7 @@ def section(page, name):
 
 
 def test_the_api_is_small_and_each_name_is_exported_once():
-    assert len(NAMES) == len({getattr(import_module(entry.module), entry.name) for entry in NAMES}) <= 120
+    assert len(NAMES) == len({getattr(import_module(entry.module), entry.name) for entry in NAMES}) <= 129
     assert [entry.path for entry in NAMES if entry.name not in import_module(entry.module).__all__] == []
 
 

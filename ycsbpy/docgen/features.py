@@ -35,13 +35,13 @@ _FEATURES: dict[str, Callable[[Database], object]] = {
     "[Diagnosis of the server](diagnosis.md)": lambda database: (
         _implements(database, "create_server_watcher") or database.needs_tikv
     ),
-    "[Gates on the cost](cost.md)": lambda database: database.needs_tikv or database.counts_cost,
     "Scenarios with [`db.sql`](custom-sql.md)": _has_api("sql"),
     "Scenarios with `db.command`": _has_api("command"),
     "Scenarios with [the key-value API](keys.md)": _has_api("keys"),
     "[Statement cancellation](outages.md#statement-cancellation)": lambda database: _implements(
         database, "wait_for_cancellations"
     ),
+    "[Gates on the cost](cost.md)": lambda database: database.needs_tikv or database.counts_cost,
     "`--pre-split` and `--pd`": lambda database: "TiDB" if database.supports_tidb else database.needs_tikv,
     "[`load --ingest` as SST files](loads.md#ingest-sst-files)": lambda database: database.needs_tikv,
     "[`dataintegrity=strict` and `chaos`](consistency.md)": lambda database: database.needs_tikv,

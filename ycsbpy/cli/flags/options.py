@@ -364,8 +364,8 @@ def regression_threshold_option(command: Callable[..., None]) -> Callable[..., N
         multiple=True,
         metavar="CHANGE",
         is_eager=True,  # --fail-inconclusive looks at it
-        help="Fail unless the runs prove that this limit holds: 'p50 +50%', 'READ.p99 +100%', 'rate -40%', or "
-        "'cost +20%' for the pages, rows and log that the server counts. Can be repeated.",
+        help="Fail unless the runs prove that this limit holds: 'p50 +50%', 'rate -40%' or 'cost +20%'. Can be "
+        "repeated.",
     )(command)
 
 
