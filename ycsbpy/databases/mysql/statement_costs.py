@@ -4,7 +4,6 @@ MySQL 8 leaves prepared statements out of it. MySQL 9 lists them as ``EXECUTE`` 
 digest's hash. So the key is the digest's text, which ``STATEMENT_DIGEST_TEXT`` gives for a statement of ours.
 """
 
-import re
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.sql.statement_costs import CumulativeStatementTable, StatementTable
@@ -18,6 +17,8 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statement_costs import Entries
     from ycsbpy.databases.sql.statements.sent import SentStatements, SentText
 
+_ZERO_FOR_PLACEHOLDER = bytes.maketrans(b"\0?", b"00")
+"""MySQL's function takes no placeholders. YCSB's are question marks, and a scenario's are zero bytes."""
 _KEY = "SHA2(LEFT({text}, 900), 256)"
 """Only the beginning, because MySQL cuts a long text, and that of ``EXECUTE`` at another place."""
 _ENTRIES_QUERY = f"""SELECT {_KEY.format(text="TRIM(LEADING 'EXECUTE ' FROM digest_text)")},
@@ -57,7 +58,7 @@ async def _ask_for_keys(query: Query, expression: str, texts: Sequence[SentText]
     """Evaluate an expression for each text, in a query of its own, because the server may reject one."""
     keys = {}
     for sent in texts:
-        text = re.sub(rb"[\0?]", b"0", sent.parse(MYSQL_SYNTAX).text)  # MySQL's function takes no placeholders
-        literal = f"_utf8mb4 x'{text.hex()}'"
+        with_values = sent.parse(MYSQL_SYNTAX).text.translate(_ZERO_FOR_PLACEHOLDER)
+        literal = f"_utf8mb4 x'{with_values.hex()}'"
         keys[sent] = [key for (key,) in await query(f"SELECT {expression.format(text=literal)}")]
     return keys
