@@ -36,6 +36,8 @@ def list_notes(comparison: Comparison) -> list[str]:
     is_proven = bool(speeds & {PerformanceVerdict.SLOWER, PerformanceVerdict.FASTER})
     calls = [DatabaseCallTotals.from_runs("before", old), DatabaseCallTotals.from_runs("now", new)]
     notes = [describe_largest_change(calls, min_factor=1.1 if is_proven else 2)]
+    if comparison.cost and any(each.statement and each.counts for each in comparison.cost.changes):
+        notes.clear()  # the counts name the statement, and noisy times might name another
     if comparison.periods:  # the noise of runs with an outage says nothing about what they could detect
         notes.insert(0, _ONE_SAMPLE_NOTE if repetitions == 1 else "")
     elif not comparison.is_service and (p95 := comparison.row("p95")):  # the throughput is just the target

@@ -26,7 +26,7 @@ def render_cost_changes(cost: CostComparison | None) -> str:
     """Render a small table for each statement whose cost has changed; empty if there are none."""
     parts = []
     for block in list_cost_blocks(cost):
-        parts.append(f'<p class="statement">{escape(block.statement)}</p>')
+        parts.append(f'<p class="statement cost">{escape(block.statement)}</p>')
         if block.finding:
             parts.append(render_verdict_list([("warn", block.finding)]))
         if block.rows:
