@@ -121,6 +121,11 @@ def test_without_statements_the_whole_run_is_judged(new, exit_code):
     assert gated(cost_of(pages(4)), new).exit_code == exit_code
 
 
+def test_an_inconclusive_gate_says_why_a_run_has_no_counts():
+    result = gated(cost_of(pages(4)), cost_of(CallCost(10_000, doubt="a store was down")))
+    assert "a store was down" in result.problems[0].text
+
+
 def test_times_and_outages_do_not_decide_a_gate_on_the_cost():
     cost = cost_of(usual=USUAL)
     new = report(cost, speed=0.1, impacts=(Impact("outage", "stall", 0),))

@@ -170,7 +170,8 @@ class CostComparison:
     ) -> str:
         hint = f"; {self.hint}" if self.hint else ""
         if not judged and not rare:
-            return f"the runs have no count of {condition.name}{hint}"
+            doubts = (each.doubt for each in self.statements if not each.statement and not each.counts)
+            return next(filter(None, doubts), f"the runs have no count of {condition.name}") + hint
         if doubted := next((each for each in judged if each.doubt), None):
             return f"{doubted.title}: {doubted.doubt}" if doubted.statement else doubted.doubt + hint
         # The calls of all operations together are those of the statements again.

@@ -79,6 +79,18 @@ def test_the_figures_are_sums_over_the_stores():
     assert cost(stores()) == COST
 
 
+def test_the_counts_for_gates_do_not_depend_on_the_times_of_the_scrapes():
+    summary = phase(times={"UPDATE": {"raw_scan.count": 505_000}})
+    late = [replace(store, seconds=80) for store in stores({"requests": 200_000, "scans": 10, "scanned_keys": 90})]
+    assert diagnose(summary, late)._cost.operation.counts == {"log_bytes": 1000 * MB / 200_000, "rows": 5}
+
+
+@pytest.mark.parametrize("case", ["a store that only the clients know", "a restart", "other clients"])
+def test_counts_that_would_mislead_have_a_doubt(case):
+    assert not diagnose(phase(), stores())._cost.operation.doubt
+    assert diagnose(phase(), LEFT_OUT[case][0])._cost.operation.doubt
+
+
 def test_cpu_time_is_divided_by_the_operations_between_the_scrapes():
     summary = phase([90_000] * 20 + [10_000] * 81)
     scraped = [replace(store, begin_s=20.5, seconds=80) for store in stores({"requests": 1})]

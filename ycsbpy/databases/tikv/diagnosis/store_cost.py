@@ -27,6 +27,8 @@ _MIN_SCRAPED_FRACTION = 2 / 3
 _MAX_ERROR = 0.1
 """The largest tolerated fraction of a figure that is uncertain, or that is the work of other clients."""
 _MAX_SHARE_OF_OTHERS = 0.02
+_MIN_COUNTED_SHARE = 1 / 3
+"""The share of our requests that must lie between the scrapes for the counts of the cost."""
 _MIN_CORES_PER_STORE = 0.1
 """Below this, much of the CPU time is what a store also needs when it is idle."""
 _MIN_APPLIED_BYTES_PER_STORE = 256 << 20
@@ -58,25 +60,38 @@ def compute_store_cost(run: ClusterMetrics, received: float, of_others: float) -
 
 
 def count_cost(run: ClusterMetrics) -> Cost | None:
-    """Return the keys that scans examined, and the bytes that the Raft log gave all stores to apply, per operation."""
+    """Return the keys that scans examined, and the bytes that the Raft log gave all stores to apply, per operation.
+
+    A busy store answers a scrape late. So each count is divided by another one of the same scrapes, not by a time.
+    """
     summary, stores = run.summary, run.stores
     if not stores or any(map(_is_embedded, stores)) or not run.has_successful_operations:
         return None
     records = summary.records + summary.accounting.not_found * summary.batch
-    if not _has_metrics_of_all_stores(summary, stores):
-        return Cost("TiKV", CallCost(records, doubt="the counts need the metrics of all stores, and a run of 5 s"))
+    if doubt := _why_uncountable(summary, stores):
+        return Cost("TiKV", CallCost(records, doubt=doubt))
+    assert summary.attempts is not None
     counts = {}
-    operations = [_operations_between(summary, store.begin_s, store.begin_s + store.seconds) for store in stores]
     has_writes = any(store.count(kind) for store in stores for kind in WRITE_REQUEST_TYPES)
-    if all(operations) and (_total(stores, "applied") or not has_writes):  # TiKV counts them since 8.0
-        applied = (store.figures.get("applied", 0.0) / count for store, count in zip(stores, operations, strict=True))
-        counts[LOG_BYTES] = round(sum(applied), 3)
+    if _total(stores, "applied") or not has_writes:  # TiKV counts them since 8.0
+        applied, requests = (sum(store.rate(name) for store in stores) for name in ("applied", "requests"))
+        counts[LOG_BYTES] = round(applied / requests * summary.attempts.requests / records, 3)
     scans = sum(times.get(f"{kind}.count", 0) for times in summary.times.values() for kind in ("raw_scan", "kv_scan"))
     if scans and _total(stores, "scans"):
         counts[ROWS] = round((1 + _total(stores, "scanned_keys") / _total(stores, "scans")) * scans / records, 3)
     received, of_others = run.total_and_non_benchmark_qps
     is_shared = not run.covers_all_shards or of_others > _MAX_SHARE_OF_OTHERS * received
     return Cost("TiKV", CallCost(records, counts, doubt=OTHERS_TRAFFIC if is_shared else ""))
+
+
+def _why_uncountable(summary: Summary, stores: Sequence[Store]) -> str:
+    if summary.attempts is None:
+        return "this driver does not count its requests"
+    has_all_stores = get_time_series_cache(summary.windows).stores.keys() <= {store.id for store in stores}
+    is_whole = has_all_stores and all(one.seconds and not one.problem and "gaps" not in one.figures for one in stores)
+    if not is_whole or _total(stores, "requests") <= _MIN_COUNTED_SHARE * summary.attempts.requests:
+        return "the counts need the metrics of all stores, and a run of 5 s"
+    return ""
 
 
 def _is_embedded(store: Store) -> bool:
