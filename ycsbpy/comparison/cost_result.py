@@ -1,5 +1,7 @@
 """How the cost of each statement has changed, and whether that meets a condition of ``--fail-on``."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,5 +1,7 @@
 """Implements ``ycsbpy import``: reads the logs, chooses the operations, and writes the scenario and its values."""
 
+from __future__ import annotations
+
 import os
 import re
 from collections import Counter

@@ -1,5 +1,7 @@
 """The file with an import's values, and the class ``Recording``, through which the imported scenario sends them."""
 
+from __future__ import annotations
+
 import json
 import os
 from collections import defaultdict

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from collections import Counter
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -9,8 +10,11 @@ import pytest
 from tidb_recordings import answers, recorded
 
 from ycsbpy.databases.common.watcher import ServerStatsMonitor
+from ycsbpy.databases.sql.statements.parsing import MYSQL_SYNTAX
+from ycsbpy.databases.sql.statements.sent import SentStatements
 from ycsbpy.databases.tidb import ddl_jobs
 from ycsbpy.databases.tidb.counters import read_tidb_stats
+from ycsbpy.databases.tidb.statement_summary import SummaryRow, sum_costs_by_digest
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.event_log import with_ddl_job_events
@@ -50,7 +54,8 @@ def watched(statement=SCAN, digest=DIGEST, *, jobs=((), ()), refuses=False, time
         ]
 
     async def read():
-        return replace(await read_tidb_stats(query, query, "tidb:4000", "t", SimpleNamespace(close=None)), sampler=None)
+        samples, sent = SimpleNamespace(close=None), SentStatements(MYSQL_SYNTAX)
+        return replace(await read_tidb_stats(query, query, "tidb:4000", "t", samples, sent), sampler=None)
 
     async def watch():
         watcher = ServerStatsMonitor(read)
@@ -139,3 +144,13 @@ def test_only_a_low_hit_rate_of_the_plan_cache_is_shown(executions, misses, unca
         == bool(expected)
     )
     assert "<why>" not in render_diagnosis_section(stored)
+
+
+@pytest.mark.parametrize(("mean", "most", "rounding"), [(4, 4, 0), (4, 9, 30)])
+def test_the_cost_knows_what_tidbs_rounded_means_can_hide(mean, most, rounding):
+    def reading(executions):
+        totals = Counter(executions=executions, read_rows=mean * executions, most_rows=most * executions)
+        return {"key": SummaryRow("digest", "", "select", "test.item", True, "", "", totals)}
+
+    costs = sum_costs_by_digest(reading(20), reading(30))
+    assert costs == {"digest": Counter(calls=10, rows=40, rounding=rounding)}
