@@ -3,8 +3,8 @@
 python bench/bench_cost.py gates [SERVER ...] [--pairs 20] [--seconds 5] [--neighbours 2] [--keep FOLDER]
 python bench/bench_cost.py overhead [SERVER ...]
 
-Each run has newly loaded data, and is compared with the one before it. The neighbours are processes that are busy for
-random times. TiKV and TiDB need YCSBPY_PD_SERVER, YCSBPY_TIKV_SERVER and YCSBPY_TIDB_SERVER.
+Each run is compared with the one before it. It has newly loaded data, except on TiKV and TiDB, which need
+YCSBPY_PD_SERVER, YCSBPY_TIKV_SERVER and YCSBPY_TIDB_SERVER. The neighbours are processes that are busy at random.
 
 ``overhead`` times the reading of the server's table of statements, while that has 5,000 entries.
 """
@@ -19,7 +19,7 @@ import time
 from collections import defaultdict
 from contextlib import ExitStack, contextmanager
 from functools import partial
-from itertools import pairwise
+from itertools import batched, pairwise
 from pathlib import Path
 from statistics import median
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -62,6 +62,7 @@ class Subject(NamedTuple):
     shop: object
     changes: Sequence[Change]
     has_statements: bool = False
+    reloads: bool = True
 
 
 class _OneTiDB(TiDB):
@@ -77,6 +78,7 @@ _MYSQL = planted_costs.sql_shop(), [_migrate(planted_costs.MYSQL_LOST_INDEX)]
 _TOMBSTONES = Change("tombstones", partial(planted_costs.litter, "tombstones"))
 _OLD_VERSIONS = Change("old versions", partial(planted_costs.litter, "old_versions"))
 _LARGER_WRITES = Change("larger writes", workload=planted_costs.key_value_shop(order_bytes=500))
+_TIDB_SHOP = planted_costs.sql_shop(log_ins=50)  # TiDB is too slow to judge a rare query in seconds
 _KEYS = planted_costs.key_value_shop()
 SUBJECTS = {
     "postgresql": Subject(planted_costs.CountingPostgreSQL, *_POSTGRES, has_statements=True),
@@ -87,9 +89,11 @@ SUBJECTS = {
     "mongodb": Subject(
         MongoDB, planted_costs.mongodb_shop(), [Change(planted_costs.LOST_INDEX, planted_costs.lose_mongodb_index)]
     ),
-    "tidb": Subject(_OneTiDB, *_MYSQL, has_statements=True),
-    "tikv-raw": Subject(partial(planted_costs.TiKV, "raw"), _KEYS, [_TOMBSTONES, _LARGER_WRITES]),
-    "tikv-txn": Subject(partial(planted_costs.TiKV, "txn"), _KEYS, [_TOMBSTONES, _OLD_VERSIONS, _LARGER_WRITES]),
+    "tidb": Subject(_OneTiDB, _TIDB_SHOP, _MYSQL[1], has_statements=True, reloads=False),
+    "tikv-raw": Subject(partial(planted_costs.TiKV, "raw"), _KEYS, [_TOMBSTONES, _LARGER_WRITES], reloads=False),
+    "tikv-txn": Subject(
+        partial(planted_costs.TiKV, "txn"), _KEYS, [_TOMBSTONES, _OLD_VERSIONS, _LARGER_WRITES], reloads=False
+    ),
 }
 
 
@@ -102,19 +106,17 @@ def busy_neighbours(count: int) -> Iterator[None]:
         yield
 
 
-def measure(server: Any, workload: Any, report: Path, seconds: float, change: Change | None = None) -> Path:
-    """Load new data, plant the change, run, and return the report's path."""
+def measure(server: Any, workload: Any, reports: Sequence[Path], seconds: float, plant: Any = id) -> None:
+    """Load new data, plant a change, and make a run for each report."""
     if isinstance(server, planted_costs.TiKV):
         server.use_new_table()
     where = {"database": server.database, "properties": server.properties | {"recordcount": 5000, "threadcount": 4}}
-    workload = workload if change is None or change.workload is None else change.workload
     ycsbpy.load(workload, **where)
-    if change is not None:
-        change.plant(server)
-    ycsbpy.run(workload, **where, duration=seconds, save=report)
+    plant(server)
+    for report in reports:
+        ycsbpy.run(workload, **where, duration=seconds, save=report)
     if not isinstance(server, planted_costs.TiKV):
         ycsbpy.drop(workload, **where)
-    return report
 
 
 def judge_equal_builds(title: str, reports: Sequence[Path]) -> None:
@@ -145,12 +147,14 @@ def judge_change(title: str, old: Path, new: Path, statement: str) -> None:
 def run_gates(name: str, folder: Path, pairs: int, seconds: float) -> None:
     subject = SUBJECTS[name]
     with subject.start() as server:
-        run = partial(measure, server, seconds=seconds)
         for title, workload in {"workloada": "workloada", "shop": subject.shop}.items():
-            reports = [run(workload, folder / f"{name}-{title}-{number}.json") for number in range(pairs + 1)]
+            reports = [folder / f"{name}-{title}-{number}.json" for number in range(pairs + 1)]
+            for of_one_load in batched(reports, 1 if subject.reloads else len(reports), strict=True):
+                measure(server, workload, of_one_load, seconds)
             judge_equal_builds(f"{name}, {title}", reports)
         for number, change in enumerate(subject.changes):
-            new = run(subject.shop, folder / f"{name}-change-{number}.json", change=change)
+            new = folder / f"{name}-change-{number}.json"
+            measure(server, change.workload or subject.shop, [new], seconds, change.plant)
             judge_change(f"{name}, {change.name}", reports[-1], new, change.statement * subject.has_statements)
 
 
@@ -176,7 +180,7 @@ def time_overhead(name: str, folder: Path) -> None:
         with patch.multiple(StatementTable, **steps):
             for number in range(5):
                 seconds.append(0.0)
-                measure(server, SUBJECTS[name].shop, folder / f"{name}-overhead-{number}.json", 1.0)
+                measure(server, SUBJECTS[name].shop, [folder / f"{name}-overhead-{number}.json"], 1.0)
     print(f"{name}: a load and a run wait {median(seconds):.3f} s for the table ({max(seconds):.3f} s at most)")
 
 

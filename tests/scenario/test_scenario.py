@@ -139,7 +139,8 @@ def test_latencies_count_from_the_due_time():
 def test_an_exception_is_counted_and_shown_with_its_line(command):
     result = command(HEAD + READ + "    import json; json.loads('')\n", "--allow-errors=1%")
     assert result.exit_code == 1
-    errors, headline = (line for line in result.output.splitlines() if "s.py:6: JSONDecodeError: Expecting" in line)
+    final_lines = (line for line in result.output.splitlines() if " so far; " not in line)  # a slow run warns earlier
+    errors, headline = (line for line in final_lines if "s.py:6: JSONDecodeError: Expecting" in line)
     assert errors.startswith("Errors: ")
     assert "Operations failed: " in headline
     assert "Recovery" not in result.output

@@ -61,7 +61,7 @@ POSTGRES_MIGRATIONS = (
 MYSQL_LOST_INDEX = Migration(LOST_INDEX, "DROP INDEX by_mail ON customer", BY_MAIL)
 
 
-def sql_shop(*, has_room_in_pages=False):
+def sql_shop(*, has_room_in_pages=False, log_ins=4):
     """With ``has_room_in_pages``, which needs PostgreSQL, even the first update of a page is HOT."""
     shop = ycsbpy.Scenario("shop", recordcount=5000, tables=["customer", "purchase"])
 
@@ -93,7 +93,7 @@ def sql_shop(*, has_room_in_pages=False):
         await db.sql(SPEND, customer, price)
         await db.sql(PURCHASE, customer, price)
 
-    @shop.operation(weight=4)
+    @shop.operation(weight=log_ins)
     async def log_in(db, draw, recordcount):
         await db.sql(BY_MAIL, draw.uniform(recordcount))
 
@@ -140,7 +140,7 @@ class TiKV:
     database = "tikv"
 
     def __init__(self, api):
-        self.properties = {"tikv.type": api}
+        self.properties = {"tikv.type": api, "txn.retries": 100} if api == "txn" else {"tikv.type": api}
         self._exits = ExitStack()
 
     def __enter__(self):
