@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Protocol
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 
     from ycsbpy.ops import Row
 
@@ -166,3 +166,12 @@ class BuiltInCatalog(Catalog):
     async def sample(self, table: str) -> TableSample | None:
         """Return some rows of a table, or ``None`` if the driver's scans can show every row."""
         return None
+
+    async def reread_notes(self, table: str, names: Collection[str]) -> dict[str, str]:
+        """Return at least those of these metadata entries that exist, for a caller that needs no new ones."""
+        return await self.notes(table)
+
+
+async def reread_notes(catalog: Catalog, table: str, names: Collection[str]) -> dict[str, str]:
+    """Return at least these metadata entries, as far as they exist. A plugin's catalog returns all."""
+    return await (catalog.reread_notes(table, names) if isinstance(catalog, BuiltInCatalog) else catalog.notes(table))

@@ -34,7 +34,7 @@ from ycsbpy.tables.metadata.manifest import (
 from ycsbpy.workload.core import span_of_inserts
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable
+    from collections.abc import AsyncIterator, Awaitable, Callable, Collection
 
     from ycsbpy.config import Config
     from ycsbpy.tables.job_view import ProblemCallback
@@ -270,11 +270,17 @@ class Heartbeat:
             self._beats += 1
             is_turn = self._beats % (1 + len(self._table.metadata) // _MAX_METADATA_READS_PER_SECOND) == 0
             if self._writer.is_admitted and (is_turn or self._is_overdue()):
-                if not await self.poll_for_dropped_table(_READ_TIMEOUT_S):
+                if not await self.poll_for_dropped_table(_READ_TIMEOUT_S, self._names_to_watch()):
                     return  # a new heartbeat would hide the loss of the old one
                 self.report_others_with_same_records()
                 await self._delete_stale_heartbeats()
             await self.write()
+
+    def _names_to_watch(self) -> set[str]:
+        """Return the metadata entries that matter during the job, or none if new ones may matter too."""
+        if self._writer.command != "run" or self._writer.numbers:
+            return set()
+        return {MANIFEST_METADATA_KEY, DROP_IN_PROGRESS_KEY, self.name, *self._table.metadata}
 
     async def raise_if_table_was_replaced(self) -> None:
         """Raise ``RunError`` if another ycsbpy process has dropped or reloaded the table."""
@@ -291,13 +297,13 @@ class Heartbeat:
     def _is_overdue(self) -> bool:
         return time.monotonic() > self._renewed_s + HEARTBEAT_TIMEOUT_S / 2
 
-    async def poll_for_dropped_table(self, timeout_s: float) -> bool:
-        """Read the table's metadata, and stop this process's job if the table was dropped or replaced. Return whether
-        the read succeeded."""
+    async def poll_for_dropped_table(self, timeout_s: float, names: Collection[str] = ()) -> bool:
+        """Read the table's metadata, or only the entries ``names``, and stop this process's job if the table was
+        dropped or replaced. Return whether the read succeeded."""
         expected = set(self._table.last_known_metadata)
         try:
             async with asyncio.timeout(timeout_s):
-                await self._table.refresh_metadata()
+                await self._table.refresh_metadata(names)
                 if self._was_last_heartbeat_write_lost():  # the response may have come from a replica
                     await self._confirm_lost_heartbeat()
         except YcsbpyError, TimeoutError:

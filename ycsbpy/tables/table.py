@@ -8,13 +8,14 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.catalog import reread_notes
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.transient_errors import DatabaseCallError, database_error_name
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables.metadata.manifest import MANIFEST_METADATA_KEY, Manifest
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Awaitable, Callable, Collection
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Catalog
@@ -75,14 +76,17 @@ class BenchmarkTable:
     def __str__(self) -> str:
         return f"the table {printable(self.name)}"
 
-    async def refresh_metadata(self) -> None:
-        """Read the table's metadata into ``metadata``. A failed read raises ``ClusterError``, so that it is not
-        mistaken for absent metadata."""
+    async def refresh_metadata(self, names: Collection[str] = ()) -> None:
+        """Read the table's metadata into ``metadata``. With ``names``, other entries may be left out.
+
+        A failed read raises ``ClusterError``, so that it is not mistaken for absent metadata.
+        """
         if not self.uses_metadata:
             return
         try:
             with force_leader_reads():
-                self.metadata = await self.catalog.notes(self.name)
+                reading = reread_notes(self.catalog, self.name, names) if names else self.catalog.notes(self.name)
+                self.metadata = await reading
             self.last_known_metadata |= self.metadata
         except ClusterError as error:
             reason = f"the table's metadata cannot be read: {error} (--ignore-manifest skips it)"

@@ -6,6 +6,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import asdict
+from unittest.mock import patch
 
 import pytest
 from click.testing import CliRunner
@@ -60,6 +61,24 @@ def meanwhile(command, table, **more):
             yield
         finally:
             stop.request()
+
+
+@pytest.mark.parametrize(("settings", "lists_entries"), [({}, False), (INSERTS, True)])
+def test_only_a_run_that_can_collide_with_newcomers_lists_the_metadata(table, monkeypatch, settings, lists_entries):
+    ycsbpy.load(properties=table, recordcount=100)
+    listings = []
+    list_notes, renew = TikvCatalog.notes, heartbeat.Heartbeat.check_table_intact_and_renew
+
+    async def renew_and_record(self):
+        with patch.object(TikvCatalog, "notes", autospec=True, side_effect=list_notes) as listed:
+            await renew(self)
+        listings.append(listed.called)
+
+    monkeypatch.setattr(heartbeat.Heartbeat, "check_table_intact_and_renew", renew_and_record)
+    with meanwhile("run", table, recordcount=100, operationcount=10_000, **settings):
+        listings.clear()
+        assert until(lambda: len(listings) > 3)
+        assert listings[1:4] == [lists_entries] * 3
 
 
 def test_a_load_refuses_what_would_spoil_it(table):

@@ -16,7 +16,7 @@ from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.databases.tikv.client.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
-from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.drivers.catalog import BuiltInCatalog
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.drivers.transient_errors import DatabaseCallError
@@ -24,7 +24,7 @@ from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver
@@ -47,7 +47,7 @@ _VALUE_SIZE_SAMPLE_COUNT = 4
 _ROW_CODEC = RowCodec(["first"], any_names=True)
 
 
-class TikvCatalog(Catalog):
+class TikvCatalog(BuiltInCatalog):
     """Manages tables and their metadata in TiKV, using any TiKV driver.
 
     Metadata entries are normally listed with a scan. If the driver's scans do not return keys, the catalog instead
@@ -69,6 +69,12 @@ class TikvCatalog(Catalog):
             self._scan_metadata(table, f"{table}:"),
         )
         return {name: text for name, text in {"": manifest, **progress, **others}.items() if text}
+
+    async def reread_notes(self, table: str, names: Collection[str]) -> dict[str, str]:
+        """Read the entries one by one. A scan would pass the deleted heartbeats of all earlier commands, and the stores
+        would count that in the cost of the run."""
+        texts = await asyncio.gather(*(self._read_metadata(table, name) for name in names))
+        return {name: text for name, text in zip(names, texts, strict=True) if text}
 
     async def _read_metadata(self, table: str, name: str) -> str:
         return _first_field_as_text(

@@ -5,11 +5,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.catalog import BuiltInCatalog
+from ycsbpy.drivers.catalog import BuiltInCatalog, reread_notes
 from ycsbpy.tables.metadata.manifest import MANIFEST_METADATA_KEY
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
 
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.tables.scenarios.drop import ScenarioTableDropper
@@ -64,6 +64,9 @@ class ScenarioTableGroup(BuiltInCatalog):
 class ScenarioKeyValueTable(ScenarioTableGroup):
     """Manages the key-value table behind a scenario script's ``get`` and ``put`` calls. The table is created on first
     use."""
+
+    async def reread_notes(self, table: str, names: Collection[str]) -> dict[str, str]:
+        return await reread_notes(self._catalog, table, names)
 
     async def is_empty(self, table: str) -> bool:
         """Return whether the benchmark's key-value table has no rows.

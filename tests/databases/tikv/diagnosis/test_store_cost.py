@@ -13,7 +13,9 @@ from comparekit import compared, run_of
 
 import ycsbpy
 from ycsbpy._native.recording import LatencyCounts
+from ycsbpy.databases.tikv.diagnosis.cluster_metrics import ClusterMetrics
 from ycsbpy.databases.tikv.diagnosis.conclusion import diagnose
+from ycsbpy.databases.tikv.diagnosis.store_cost import count_cost
 from ycsbpy.diagnosis.conclusion import diagnose_from_recorded_metrics, metrics_of_merged_shards
 from ycsbpy.measure.count_types import Accounting, Attempts, Series
 from ycsbpy.measure.store_info import Store, StoreMetricsSample
@@ -83,6 +85,24 @@ def test_the_counts_for_gates_do_not_depend_on_the_times_of_the_scrapes():
     summary = phase(times={"UPDATE": {"raw_scan.count": 505_000}})
     late = [replace(store, seconds=80) for store in stores({"requests": 200_000, "scans": 10, "scanned_keys": 90})]
     assert diagnose(summary, late)._cost.operation.counts == {"log_bytes": 1000 * MB / 200_000, "rows": 5}
+
+
+@pytest.mark.parametrize(
+    ("kinds", "request_type", "has_rows"),
+    [
+        ("SCAN", "kv_scan", True),
+        ("SCAN INSERT", "kv_scan", False),
+        ("UPDATE", "kv_scan", False),
+        ("SCAN INSERT", "raw_scan", True),
+    ],
+)
+def test_rows_are_left_out_if_the_old_versions_of_heartbeats_are_among_them(kinds, request_type, has_rows):
+    summary = phase(times={"SCAN": {f"{request_type}.count": 505_000}})
+    summary = replace(summary, by_kind=dict.fromkeys(kinds.split(), summary.accounting))
+    counts = count_cost(
+        ClusterMetrics(summary, {}, True, stores=stores({"scans": 10, "scanned_keys": 90}))
+    ).operation.counts
+    assert ("rows" in counts) == has_rows
 
 
 @pytest.mark.parametrize("case", ["a store that only the clients know", "a restart", "other clients"])

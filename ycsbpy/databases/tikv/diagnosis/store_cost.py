@@ -77,11 +77,21 @@ def count_cost(run: ClusterMetrics) -> Cost | None:
         applied, requests = (sum(store.rate(name) for store in stores) for name in ("applied", "requests"))
         counts[LOG_BYTES] = round(applied / requests * summary.attempts.requests / records, 3)
     scans = sum(times.get(f"{kind}.count", 0) for times in summary.times.values() for kind in ("raw_scan", "kv_scan"))
-    if scans and _total(stores, "scans"):
+    if scans and _total(stores, "scans") and not _scans_old_heartbeats(summary):
         counts[ROWS] = round((1 + _total(stores, "scanned_keys") / _total(stores, "scans")) * scans / records, 3)
     received, of_others = run.total_and_non_benchmark_qps
     is_shared = not run.covers_all_shards or of_others > _MAX_SHARE_OF_OTHERS * received
     return Cost("TiKV", CallCost(records, counts, doubt=OTHERS_TRAFFIC if is_shared else ""))
+
+
+def _scans_old_heartbeats(summary: Summary) -> bool:
+    """Whether the job has listed the table's metadata in transactions, as one does that inserts or deletes records.
+
+    Each listing passes several versions of every earlier command's heartbeat, which the stores count like other keys.
+    """
+    if not summary.times.get("SCAN", {}).get("kv_scan.count"):
+        return False
+    return "SCAN" not in summary.by_kind or not summary.by_kind.keys().isdisjoint(("INSERT", "DELETE"))
 
 
 def _why_uncountable(summary: Summary, stores: Sequence[Store]) -> str:
