@@ -105,6 +105,12 @@ def test_rows_are_left_out_if_the_old_versions_of_heartbeats_are_among_them(kind
     assert ("rows" in counts) == has_rows
 
 
+@pytest.mark.parametrize(("rate", "is_doubted"), [(3, False), (10_000, True)])
+def test_a_few_more_requests_than_estimated_prove_no_others_traffic(rate, is_doubted):
+    received = stores({"requests": 1.06 * rate * 100 / 3})
+    assert bool(diagnose(phase([rate] * 101), received)._cost.operation.doubt) == is_doubted
+
+
 @pytest.mark.parametrize("case", ["a store that only the clients know", "a restart", "other clients"])
 def test_counts_that_would_mislead_have_a_doubt(case):
     assert not diagnose(phase(), stores())._cost.operation.doubt

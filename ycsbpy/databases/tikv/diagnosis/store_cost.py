@@ -5,6 +5,7 @@ Each figure is a sum over all stores. If it would mislead for one store, it is l
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -80,7 +81,8 @@ def count_cost(run: ClusterMetrics) -> Cost | None:
     if scans and _total(stores, "scans") and not _scans_old_heartbeats(summary):
         counts[ROWS] = round((1 + _total(stores, "scanned_keys") / _total(stores, "scans")) * scans / records, 3)
     received, of_others = run.total_and_non_benchmark_qps
-    is_shared = not run.covers_all_shards or of_others > _MAX_SHARE_OF_OTHERS * received
+    chance = 2 / math.sqrt(_total(stores, "requests"))  # our own requests between the scrapes are an estimate
+    is_shared = not run.covers_all_shards or of_others > (_MAX_SHARE_OF_OTHERS + chance) * received
     return Cost("TiKV", CallCost(records, counts, doubt=OTHERS_TRAFFIC if is_shared else ""))
 
 
