@@ -22,8 +22,7 @@ from ycsbpy.runner.pacing import count_due_operations
 from ycsbpy.runner.phase_state import NOT_STARTED_RESULT, FinalClientStats
 from ycsbpy.runner.python_delays import EventLoopDelayDetector
 from ycsbpy.runner.read_modify_write import time_read_and_update_separately
-from ycsbpy.scenario.client_count import override_client_count
-from ycsbpy.scenario.db import CLIENT_NUMBER
+from ycsbpy.scenario.client_count import CLIENT_NUMBER, override_client_count
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.workload.base import Workload
 

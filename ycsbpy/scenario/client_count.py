@@ -1,4 +1,4 @@
-"""Provides the current phase's client count to a scenario's functions."""
+"""Provides the current phase's client count, and each client's number, to a scenario's functions."""
 
 from __future__ import annotations
 
@@ -10,6 +10,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 TOTAL_CLIENT_COUNT = ContextVar("all_clients", default=0)
+CLIENT_NUMBER = ContextVar("client_number", default=0)
+"""The number of the current client. Each client is a task, and tasks that an operation starts inherit the number."""
 
 
 @contextmanager

@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import random
 import time
-from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -19,6 +18,7 @@ from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.drivers.named_text import TransactionTexts, make_named_text
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
+from ycsbpy.scenario.client_count import CLIENT_NUMBER
 from ycsbpy.scenario.expected import (
     NOTHING_TO_ROLL_BACK_MESSAGE,
     ROLLBACK_COUNTER_NAME,
@@ -26,6 +26,7 @@ from ycsbpy.scenario.expected import (
     flatten_exceptions,
     match_expected_error,
 )
+from ycsbpy.scenario.missing_awaits import MissingAwaitError
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
@@ -34,21 +35,10 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.access import Pair
 
 
-CLIENT_NUMBER = ContextVar("client_number", default=0)
-"""The number of the current client. Each client is a task, and tasks that an operation starts inherit the number."""
 _SCAN_PAGE_SIZE = 1024
 _MAX_EVENT_COUNTERS = 100
 _MAX_EVENT_NAME_LENGTH = 60
 _MAX_USER_COUNTER_INCREMENT = 10**12
-
-
-class MissingAwaitError(UsageError):
-    """A scenario's function returned without awaiting a call. ``line`` is the call's file and line number, if known."""
-
-    def __init__(self, text: str, line: tuple[str, int] | None = None, *, is_db_call: bool = False) -> None:
-        super().__init__(text)
-        self.line = line
-        self.is_db_call = is_db_call
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.workload import CurrentDbHandleHolder
-from ycsbpy.scenario.db import MissingAwaitError
+from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -27,6 +27,15 @@ if TYPE_CHECKING:
 CURRENT_CLIENT: ContextVar[CurrentDbHandleHolder | None] = ContextVar("client", default=None)
 
 _WARNING_HOOK_NAME = "_warn_unawaited_coroutine"
+
+
+class MissingAwaitError(UsageError):
+    """A scenario's function returned without awaiting a call. ``line`` is the call's file and line number, if known."""
+
+    def __init__(self, text: str, line: tuple[str, int] | None = None, *, is_db_call: bool = False) -> None:
+        super().__init__(text)
+        self.line = line
+        self.is_db_call = is_db_call
 
 
 class _UnawaitedCoroutineHook:

@@ -21,7 +21,6 @@ from ycsbpy.scenario.cancellation import fail_if_awaited_task_cancelled
 from ycsbpy.scenario.client_count import TOTAL_CLIENT_COUNT
 from ycsbpy.scenario.db import (
     Db,
-    MissingAwaitError,
     TableHandle,
     db_error_as_operation_result,
     exception_counts_as_success,
@@ -30,7 +29,7 @@ from ycsbpy.scenario.db import (
 from ycsbpy.scenario.definition import validate_table_names
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK_MESSAGE, ROLLBACK_COUNTER_NAME, Rollback
 from ycsbpy.scenario.idempotent_db import RetrySafeTableHandle
-from ycsbpy.scenario.missing_awaits import CURRENT_CLIENT
+from ycsbpy.scenario.missing_awaits import CURRENT_CLIENT, MissingAwaitError
 from ycsbpy.scenario.script import source_file_of, source_location_of
 from ycsbpy.scenario.settings import DatabaseCallSettings
 from ycsbpy.scenario.unawaited import find_missing_await_location

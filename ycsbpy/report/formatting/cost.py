@@ -1,35 +1,21 @@
-"""Formats what the work cost the server in pages, rows and log: for one run, and for a comparison."""
+"""Formats what each statement cost the server in pages, rows and log: for one run, and for a comparison."""
 
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.comparison.rows import format_percent_change
 from ycsbpy.config.values import printable
 from ycsbpy.measure.cost import COUNTS
+from ycsbpy.report.formatting.store_cost import format_counts
 from ycsbpy.report.formatting.text_table import format_text_table, wrap_text
 from ycsbpy.wording import format_latency, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.comparison.cost_result import CostChange, CostComparison
-    from ycsbpy.measure.cost import CallCost
     from ycsbpy.measure.summary import Summary
 
 COST_COLUMNS = ("for each call", "old", "new", "change", "")
 MAX_CHANGES_IN_TEXT = 10
 _MAX_STATEMENT_CHARS = 400
-
-
-def describe_cost(summary: Summary) -> list[tuple[str, str]]:
-    """Return the (title, text) line of a result; none without counts."""
-    cost = summary.cost
-    if cost is None or not cost.operation.counts:
-        return []
-    text = f"{format_counts(cost.operation)} for each {'record' if summary.batch > 1 else 'operation'}"
-    return [("Cost", "; ".join(filter(None, [text, cost.operation.doubt, cost.hint])))]
-
-
-def format_counts(cost: CallCost) -> str:
-    """Format the counts of one call: ``4.1 pages, 0 log records``."""
-    return ", ".join(f"{format_rate(cost.counts[name])} {COUNTS[name].title}" for name in COUNTS if name in cost.counts)
 
 
 def statement_cost_table(summary: Summary) -> list[list[str]]:

@@ -25,7 +25,6 @@ from ycsbpy.measure.verdict_lines import stop_reason
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.document import ADDRESS_AT_END, is_table_ingested
 from ycsbpy.report.formatting.call_counts import describe_database_call_outcomes, describe_hit_ratios_and_data_rates
-from ycsbpy.report.formatting.cost import describe_cost
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle
 from ycsbpy.report.formatting.diagnosis import is_too_short_to_diagnose
 from ycsbpy.report.formatting.durability import (
@@ -38,7 +37,7 @@ from ycsbpy.report.formatting.durability import (
 from ycsbpy.report.formatting.impacts import describe_first_recovery, describe_probes_of_only_impact
 from ycsbpy.report.formatting.plan_cache import describe_plan_cache_misses
 from ycsbpy.report.formatting.stages import describe_many_stages
-from ycsbpy.report.formatting.store_cost import describe_store_cost
+from ycsbpy.report.formatting.store_cost import describe_cost, describe_store_cost
 from ycsbpy.report.formatting.table_regions import describe_regions_per_store
 from ycsbpy.wording import format_count, format_latency, format_rate, format_seconds
 

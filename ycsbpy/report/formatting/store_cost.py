@@ -1,10 +1,11 @@
-"""Formats what the work cost the TiKV stores, for one run and for several."""
+"""Formats what the work cost the server: its counts, and the CPU time and disk writes of TiKV's stores."""
 
 from __future__ import annotations
 
 from statistics import fmean
 from typing import TYPE_CHECKING
 
+from ycsbpy.measure.cost import COUNTS
 from ycsbpy.measure.overview import has_latencies
 from ycsbpy.measure.store_info import CPU_PER_OPERATION, DATA_GROWTH, DISK_WRITE_RATE, WRITE_AMPLIFICATION
 from ycsbpy.wording import format_latency, format_rate
@@ -12,6 +13,7 @@ from ycsbpy.wording import format_latency, format_rate
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ycsbpy.measure.cost import CallCost
     from ycsbpy.measure.summary import Summary
 
 _PHRASES = {
@@ -28,6 +30,20 @@ _COLUMN_TITLES = {
 }
 _MIN_SHOWN_MB_PER_S = 0.1
 """Stores write a little even while they only serve reads."""
+
+
+def describe_cost(summary: Summary) -> list[tuple[str, str]]:
+    """Return the (title, text) line of a result; none without counts."""
+    cost = summary.cost
+    if cost is None or not cost.operation.counts:
+        return []
+    text = f"{format_counts(cost.operation)} for each {'record' if summary.batch > 1 else 'operation'}"
+    return [("Cost", "; ".join(filter(None, [text, cost.operation.doubt, cost.hint])))]
+
+
+def format_counts(cost: CallCost) -> str:
+    """Format the counts of one call: ``4.1 pages, 0 log records``."""
+    return ", ".join(f"{format_rate(cost.counts[name])} {COUNTS[name].title}" for name in COUNTS if name in cost.counts)
 
 
 def describe_store_cost(summary: Summary) -> list[tuple[str, str]]:
