@@ -38,6 +38,7 @@ LINES = [
             f"sweep {RUN} --vary threads=1",
             f"sweep memory {RUN} --vary threads=2 --workers 2",
             "replay trace.csv",
+            "import monitor.log -o app.py",
             "shell -c 'read k'",
             f"walk {EMBEDDED} --records 100 --more-records 100 --add 1",
             f"chaos {EMBEDDED} --seconds 5 --records 20 --threads 2",
@@ -138,6 +139,7 @@ def opened(words, folder, metrics_port):
 @pytest.mark.release
 def test_a_command_opens_what_the_page_says(line, tmp_path):
     (tmp_path / "trace.csv").write_text("key,op,size\na,SET,10\n")
+    (tmp_path / "monitor.log").write_text('1700000000.000001 [0 127.0.0.1:50000] "GET" "a"\n' * 3)
     ycsbpy.run("workloada", database="memory", recordcount=10, operationcount=10, save=tmp_path / "result.json")
     with reserved_port() as port:
         words = shlex.split(line.replace("PORT", str(port)))
