@@ -101,10 +101,17 @@ def test_pages_are_those_of_explain_and_nothing_is_reset_or_executed(own_servers
     server = own_servers(CountingPostgreSQL)
     calls = "SELECT sum(calls) FROM pg_stat_statements WHERE query = 'SELECT pi()'"
     server.sql("SELECT pi()")
-    summary = measure(server, planted_costs.sql_shop(), lambda server: server.sql("DROP INDEX by_mail"))
-    plan = server.sql("EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT id FROM customer WHERE mail = 1")
-    pages = json.loads(plan)[0]["Plan"]["Shared Hit Blocks"]
-    assert summary.cost.statements[BY_MAIL].counts["pages"] == pytest.approx(pages, abs=1)
+    pages = []
+
+    def explain(server):
+        server.sql("DROP INDEX IF EXISTS by_mail")
+        plan = server.sql("EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT id FROM customer WHERE mail = 1")
+        pages.append(json.loads(plan)[0]["Plan"]["Shared Hit Blocks"])
+
+    summary = measure(server, planted_costs.sql_shop(), explain)
+    explain(server)
+    before, after = pages  # the updates let the table grow
+    assert before - 1 <= summary.cost.statements[BY_MAIL].counts["pages"] <= after + 1
     assert int(server.sql("SELECT count(*) FROM purchase")) == 5 * RECORDS + summary.cost.statements[PURCHASE].calls
     assert server.sql(calls) == "1"
 
