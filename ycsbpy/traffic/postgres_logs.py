@@ -73,7 +73,8 @@ class StderrLog(_PostgresLog):
         heads = heads[1:20] or heads or [head[1] for head in found[-1:]]  # the first may be cut off
         if any(_SYSLOG_PATTERN.search(head[1]) for head in found):
             raise BadLogError("syslog has split its statements; import the server's own file, or journalctl -o cat")
-        sessions = [_pattern_of_prefix(prefix, "c" if "%c" in prefix else "p")] if prefix else _SESSION_GUESSES
+        session_escape = "c" if "%c" in prefix else "p"
+        sessions = [_pattern_of_prefix(prefix, session_escape)] if prefix else _SESSION_GUESSES
         session = _first_that_fits(sessions, heads)
         if session is None:
             raise BadLogError("no session is found in its lines; give log_line_prefix, with %p or %c, as --prefix")
@@ -118,7 +119,9 @@ class StderrLog(_PostgresLog):
     def _find_session_and_database(self, head: str) -> tuple[str, str]:
         session = self._session_pattern.search(head)
         database = self._database_pattern and self._database_pattern.search(head)
-        return session[1] if session else "", database[1] if database else ""
+        session_id = session[1] if session else ""
+        database_name = database[1] if database else ""
+        return session_id, database_name
 
 
 class CsvLog(_PostgresLog):

@@ -170,7 +170,8 @@ class _Parser:
 
     def _add_meta_command(self, text: str) -> None:
         word, rest = _split_off_word(text)
-        match command := ";" if text.startswith(";") else word.lower():
+        command = ";" if text.startswith(";") else word.lower()
+        match command:
             case "set":
                 name, expression = _split_off_word(rest)
                 if not re.fullmatch(NAME_PATTERN, name):

@@ -111,7 +111,9 @@ class Compiler(NamedTuple):
         return at_line(lambda db, _draw, variables: db.sql_as(name, template % variables), self.path, statement.line)
 
     def _prepared_sender(self, statement: Statement) -> Send:
-        name, text, names = statement.name, statement.pieces[0], []
+        name = statement.name
+        text = statement.pieces[0]
+        names = []
         for use, piece in zip(statement.uses, statement.pieces[1:], strict=True):
             if use.needs_text:
                 text += f":{use.name}{piece}"
@@ -127,7 +129,12 @@ class Compiler(NamedTuple):
             values: list[int | str | None] = []
             for each in names:
                 value = variables.get(each, NULL)
-                values.append(None if value is NULL else value if keeps_integers and type(value) is int else str(value))
+                if value is NULL:
+                    values.append(None)
+                elif keeps_integers and type(value) is int:
+                    values.append(value)
+                else:
+                    values.append(str(value))
             return values
 
         send: Send = lambda db, _draw, variables: db.sql_as(name, text, *bind(variables), prepare=True)  # noqa: E731
