@@ -52,6 +52,7 @@ HEADER_VARIABLES = ("CPATH", "CPLUS_INCLUDE_PATH", "SDKROOT")  # where else the 
 LINK: list[str] = []
 OPENSSL = ["-lssl", "-lcrypto"]
 UNDEFINE: list[str] = []
+COMPILE_BINDINGS: list[str] = []  # after COMPILE, for the code that Cython generates
 
 if switch("DEBUG") or switch("SANITIZE") or switch("COVERAGE"):
     COMPILE += ["-O0", "-g1" if switch("SANITIZE") else "-g"]
@@ -59,6 +60,7 @@ if switch("DEBUG") or switch("SANITIZE") or switch("COVERAGE"):
     UNDEFINE += ["NDEBUG"]
 else:
     COMPILE += ["-O2", "-g0"]
+    COMPILE_BINDINGS += ["-O1"]
 if switch("SANITIZE"):
     flags = ["-fsanitize=address,undefined", "-fno-sanitize-recover=undefined"]
     COMPILE += flags
@@ -212,7 +214,9 @@ class BuildExt(build_ext):
             cythonize([Extension(ext.name, [source], language=ext.language)], **TRANSLATE, depfile=True, force=True)
 
     def _compile(self, ext: Extension, source: str, force: bool) -> str:
+        flags = list(ext.extra_compile_args)
         if source.endswith(".pyx"):
+            flags += COMPILE_BINDINGS
             translation = Path(source).with_suffix(".cpp")
             recipe = repr([Cython.__version__, ext.name, TRANSLATE])
             update(translation, recipe, partial(self._translate, ext, source), force)
@@ -221,10 +225,10 @@ class BuildExt(build_ext):
         command = self.compiler.compiler_so_cxx
         version = subprocess.run([*command, "--version"], capture_output=True, check=False).stdout
         headers = [*ext.include_dirs, *self.compiler.include_dirs, *map(os.environ.get, HEADER_VARIABLES)]
-        recipe = repr([sys.version, command, version, ext.extra_compile_args, macros, headers])
+        recipe = repr([sys.version, command, version, flags, macros, headers])
         folder = f"build/objects/{hashlib.sha256(recipe.encode()).hexdigest()[:16]}"
         [file] = self.compiler.object_filenames([source], output_dir=folder)
-        flags = [*ext.extra_compile_args, "-MD", "-MF", f"{file}.dep"]
+        flags += ["-MD", "-MF", f"{file}.dep"]
         make = partial(self.compiler.compile, [source], folder, macros, ext.include_dirs, extra_postargs=flags)
         update(Path(file), recipe, make, force)
         return file
@@ -241,14 +245,7 @@ class BuildPy(build_py):
 
 extensions = [  # those that take longest first
     extension(
-        "engine",
-        "ext/tikv/worker/engine.cpp",
-        "ext/servers/worker/codecs.cpp",
-        "ext/servers/worker/server_engine.cpp",
-        "ext/go/go_engine.cpp",
-        "ext/common/phase/phase_engine.cpp",
-        tls=bool(BUILDS) and check_compiler(),
-        zlib=bool(BUILDS) and has_zlib(),
+        "engine", "ext/whole_engine.cpp", tls=bool(BUILDS) and check_compiler(), zlib=bool(BUILDS) and has_zlib()
     ),
     *map(extension, ("workload", "channels", "nullstore", "calls", "recording")),
 ]

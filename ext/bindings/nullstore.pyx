@@ -1,5 +1,5 @@
 # cython: language_level=3
-# cython: binding=True, auto_pickle=False
+# cython: binding=False, auto_pickle=False
 """Python bindings of ``ext/tikv/nullstore``. Types and docstrings are in ``nullstore.pyi``."""
 
 cimport cython
