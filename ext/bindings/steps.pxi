@@ -97,8 +97,6 @@ cdef class _ScenarioOperationCoroutine(_DelegatingCoroutine):
 
     cdef object on_error(self, error):
         self.finish_operation()
-        if not isinstance(error, (Exception, SystemExit)):
-            raise error
         return self.step._result_of_error(self.db, error)
 
     cdef finish_operation(self):

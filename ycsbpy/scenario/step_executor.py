@@ -17,7 +17,7 @@ from ycsbpy.drivers.sessions import SessionFactory, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import Outcome, Phase, Result, error_name_for_exception
-from ycsbpy.scenario.cancellation import fail_if_awaited_task_cancelled
+from ycsbpy.scenario.cancellation import as_operation_error, fail_if_awaited_task_cancelled
 from ycsbpy.scenario.client_count import TOTAL_CLIENT_COUNT
 from ycsbpy.scenario.db import (
     Db,
@@ -141,7 +141,8 @@ class ScriptedOperationExecutor(ScenarioFunctionCaller):
         self._is_transaction = bool(step.transaction) and not table.is_raw_kv_mode
         mode = table.transaction_options(step.transaction) if self._is_transaction else None
         db_type: Any = table.make_db if isinstance(table, RetrySafeTableHandle) else Db
-        function = fail_if_awaited_task_cancelled(function)
+        if self._is_transaction:  # it decides on a retry before `_result_of_error` sees the error
+            function = fail_if_awaited_task_cancelled(function)
         super().__init__(
             function,
             table,
@@ -156,6 +157,9 @@ class ScriptedOperationExecutor(ScenarioFunctionCaller):
 
     def _result_of_error(self, db: Db, error: BaseException) -> Result:
         """Convert an exception from a scenario's function to the operation's result. Called from Cython."""
+        error = as_operation_error(error)
+        if not isinstance(error, Exception | SystemExit):
+            raise error
         if exception_counts_as_success(db, error):
             return _OK_RESULT
         transaction_error = error if self._is_transaction and isinstance(error, AccessError) else None
