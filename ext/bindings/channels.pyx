@@ -1,12 +1,13 @@
 # cython: language_level=3
 # cython: binding=False, auto_pickle=False
-"""Native connections for a scenario's SQL statements and Redis commands. Types and docstrings are in ``channels.pyi``.
+"""Native connections for a scenario's SQL, Redis commands and etcd calls. Types and docstrings are in ``channels.pyi``.
 
 They run on the scenario's event loop. A separate thread would cost two more system calls per request.
 """
 
 cimport cython
 from cpython.bytes cimport PyBytes_AS_STRING, PyBytes_FromStringAndSize, PyBytes_GET_SIZE
+from cpython.contextvars cimport PyContext_CopyCurrent
 from cpython.pycapsule cimport PyCapsule_GetPointer
 from libc.stdint cimport int64_t, uint64_t
 from libcpp.string cimport string
@@ -15,6 +16,7 @@ from libcpp.string_view cimport string_view
 from cxx_channels cimport ByteStream, SendBuffer, now_ns
 
 include "future.pxi"
+include "delegating_coroutine.pxi"
 
 cdef enum:
     READ_SIZE = 32_768
@@ -45,8 +47,12 @@ cdef class PerStatementStats:
         self.max_ns = max(self.max_ns, ns)
 
 
+cdef class NativeDbConnection
+ctypedef object (*ChannelStep)(NativeDbConnection)
+
+
 cdef class NativeDbConnection:
-    """The base class of native SQL and Redis connections. It does the socket I/O and enforces timeouts.
+    """The base class of native connections. It does the socket I/O and enforces timeouts.
 
     A subclass implements the wire protocol and tracks the pending requests.
     """
@@ -59,16 +65,20 @@ cdef class NativeDbConnection:
     cdef ByteStream* stream  # owned by `wire`; use it only while the channel is open
     cdef int fd
     cdef object loop
+    cdef ChannelPoller poller
+    cdef object context  # the context variables of the job that has opened the connection
     cdef object done_future
     cdef string partial_message  # the received part of an incomplete message
     cdef size_t max_message_bytes
     cdef bint is_blocked  # whether the channel waits for the socket to become writable
+    cdef bint will_send  # whether a send is already planned for this event loop iteration
+    cdef bint is_draining
     cdef int64_t deadline_ns  # deadline of the oldest pending call; 0 if there is none
     cdef int64_t timeout_ns  # timeout of the oldest pending call
     cdef object timer
     cdef int64_t timer_ns
 
-    cdef attach_socket(self, wire, int fd, str server, size_t max_message_bytes):
+    cdef attach_socket(self, wire, int fd, str server, size_t max_message_bytes, int64_t max_turn_ns):
         self.wire = wire
         self.stream = <ByteStream*> PyCapsule_GetPointer(wire._cpp_pointer_capsule(), "ycsbpy.ByteStream")
         self.fd = fd
@@ -76,13 +86,13 @@ cdef class NativeDbConnection:
         self.max_message_bytes = max_message_bytes
         self.loop = _asyncio.get_running_loop()
         self.done_future = make_finished_future(self.loop)
-        self.start_reading()
+        self.context = PyContext_CopyCurrent()
+        self.poller = get_or_create_poller(self.loop, max_turn_ns)
+        self.poller.add(self)
         self.is_open = True
 
-    cdef start_reading(self):
-        self.loop.add_reader(self.fd, self._on_readable)
-
     cdef stop_watching_socket(self):
+        self.poller.remove(self)
         if not self.loop.is_closed():
             self.loop.remove_reader(self.fd)
             self.loop.remove_writer(self.fd)
@@ -104,6 +114,13 @@ cdef class NativeDbConnection:
         """Complete the calls whose responses have arrived, and send the queued calls."""
         raise NotImplementedError
 
+    cdef prepare_deferred_send(self, int64_t sent_ns):
+        """Complete the output that the poller is about to send, and start its timeout."""
+
+    cdef bint is_idle(self) except -1:
+        """Return whether no call is pending. Only `close_when_idle` needs it."""
+        raise NotImplementedError
+
     cdef fail_pending_requests(self, str error, str detail):
         """Fail all pending calls after the connection was closed."""
         raise NotImplementedError
@@ -112,6 +129,15 @@ cdef class NativeDbConnection:
 
     def close(self):
         self.close_with_error("interrupted", "the connection was closed")
+
+    def close_when_idle(self):
+        self.is_draining = True
+        self.close_if_drained()
+
+    @cython.final
+    cdef close_if_drained(self):
+        if self.is_draining and self.is_idle():
+            self.close()
 
     @cython.final
     cdef close_with_error(self, str error, str detail):
@@ -126,6 +152,22 @@ cdef class NativeDbConnection:
             before_closing(self)
         self.wire.close()
         self.fail_pending_requests(error, detail)
+
+    @cython.final
+    cdef send_soon(self):
+        """Send the output together with what other clients add in this event loop iteration."""
+        if self.will_send:
+            return
+        self.will_send = True
+        if self.poller.is_deferring_sends:
+            self.poller.pending_channels.append(self)
+        else:
+            self.loop.call_soon(self._send_now)
+
+    def _send_now(self):
+        self.will_send = False
+        self.prepare_deferred_send(now_ns())
+        self.send_output()
 
     @cython.final
     cdef send_output(self):
@@ -146,11 +188,16 @@ cdef class NativeDbConnection:
     def _on_writable(self):
         self.send_output()
 
-    def _on_readable(self):
-        self.receive()
+    @cython.final
+    cdef run_in_context(self, ChannelStep step):
+        PyContext_Enter(self.context)
+        try:
+            step(self)
+        finally:
+            PyContext_Exit(self.context)
 
     @cython.final
-    cdef receive(self):
+    cdef read_responses(self):
         cdef char[READ_SIZE] buffer
         cdef Py_ssize_t arrived = READ_SIZE
         try:
@@ -169,6 +216,9 @@ cdef class NativeDbConnection:
             return self.close_with_error("connection_lost", str(error))
         if self.output().size() != 0:
             self.send_output()
+
+    @cython.final
+    cdef complete_if_open(self):
         if self.is_open:
             self.complete_answered_requests()
 
@@ -211,7 +261,8 @@ cdef class NativeDbConnection:
     def _check_deadline(self):
         self.timer = None
         if self.deadline_ns != 0 and self.deadline_ns <= now_ns():
-            self.receive()  # the response may have arrived while a scenario blocked the event loop
+            self.read_responses()  # the response may have arrived while a scenario blocked the event loop
+            self.complete_if_open()
         if not self.is_open or self.deadline_ns == 0:
             return
         if self.deadline_ns <= now_ns():
@@ -221,7 +272,10 @@ cdef class NativeDbConnection:
             self.arm_deadline_timer()
 
 
+include "channel_poller.pxi"
 include "sql_channel.pxi"
 include "sql_sender.pxi"
 include "sql_rows.pxi"
 include "redis_channel.pxi"
+include "redis_sender.pxi"
+include "grpc_channel.pxi"

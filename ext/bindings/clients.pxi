@@ -3,8 +3,9 @@
 
 from cpython.tuple cimport PyTuple_GET_ITEM
 
-cdef object length_hint
+cdef object CoroutineType, length_hint
 from operator import length_hint
+from types import CoroutineType
 
 cdef int64_t YIELD_AFTER_NS = 1_000_000
 
@@ -138,6 +139,38 @@ cdef class ReturnedData:
                 size += size_of_values(part.row)
             self.read_bytes += size
         return 0
+
+
+@cython.final
+cdef class _CoroutineAwaiter:
+    """A reusable adapter with which Cython code awaits Python coroutines cheaply, one at a time.
+
+    A plain `await` in Cython would allocate a wrapper for each coroutine, and receive the result via StopIteration.
+    """
+
+    cdef object coroutine
+
+    cdef object wrap_if_python_coroutine(self, awaitable):
+        if type(awaitable) is not CoroutineType:
+            return awaitable
+        self.coroutine = awaitable
+        return self
+
+    def __await__(self):
+        return self
+
+    def throw(self, *error):
+        return self.coroutine.throw(*error)
+
+    def close(self):
+        self.coroutine.close()
+
+
+cdef PySendResult send_to_wrapped_coroutine(awaiter, sent_value, PyObject** result_out) except PYGEN_ERROR:
+    return PyIter_Send((<_CoroutineAwaiter> awaiter).coroutine, sent_value, result_out)
+
+
+set_send_slot(<PyTypeObject*> _CoroutineAwaiter, send_to_wrapped_coroutine)
 
 
 cdef class ClientLoop:

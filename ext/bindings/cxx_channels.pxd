@@ -33,7 +33,6 @@ cdef extern from "servers/worker/bytes.hpp" namespace "ycsbpy::servers" nogil:
         void drop_front(size_t)
         void append_bytes(string_view) except +
         void clear()
-        void shrink(size_t)
 
 
 cdef extern from "servers/worker/byte_stream.hpp" namespace "ycsbpy::servers" nogil:
@@ -134,4 +133,44 @@ cdef extern from "servers/redis/scenario_replies.hpp" namespace "ycsbpy::redis" 
         bool try_parse_next(string_view&) except +
 
     void write_length_header(SendBuffer&, char, size_t) except +
+    void write_bulk_integer(SendBuffer&, int64_t) except +
     void write_bulk_string(SendBuffer&, string_view) except +
+
+
+cdef extern from "network/grpc/unary_calls.hpp" nogil:
+    cdef cppclass EncodedHeaders "ycsbpy::http2::hpack::EncodedHeaders":
+        void add(string_view, string_view, bool) except +
+
+    cdef struct GrpcRequestHead "ycsbpy::grpc::Request":
+        string_view path
+        string_view authority
+        string_view user_agent
+        bool secure
+
+    EncodedHeaders encode_request_headers "ycsbpy::grpc::encode_request_headers"(const GrpcRequestHead&) except +
+
+    cdef enum class GrpcOrigin "ycsbpy::grpc::Origin"(uint8_t):
+        server
+
+    cdef enum class GrpcStatusCode "ycsbpy::grpc::StatusCode"(uint8_t):
+        ok
+
+    cdef cppclass GrpcStatus "ycsbpy::grpc::Status":
+        GrpcStatusCode code
+        GrpcOrigin origin
+        string message
+
+    cdef cppclass UnaryCalls "ycsbpy::grpc::UnaryCalls":
+        vector[size_t] finished
+        UnaryCalls(uint32_t) except +
+        bool can_start()
+        bool is_server_leaving()
+        size_t take_index() except +
+        void give_back(size_t) except +
+        void start(size_t, const EncodedHeaders&, string_view) except +
+        bool try_cancel(size_t) except +
+        bool receive(string_view, int64_t) except +
+        const char* failure()
+        const GrpcStatus& status(size_t)
+        string_view response(size_t)
+        void copy_output_to(SendBuffer&) except +

@@ -187,6 +187,20 @@ cdef class DbHandleBase:
         call.values = values
         return call
 
+    def command(self, *words):
+        """Send a Redis or MongoDB command, and return the response.
+
+        - Redis: pass the command and its arguments, as in ``db.command("GET", key)``, or a list of commands to send as
+          one pipeline. The response consists of ``bytes``, numbers, lists and ``None``.
+        - MongoDB: pass a command document. The response is a document.
+        """
+        send = getattr(self._session, "command", None)
+        if send is None:
+            raise self._commands_unsupported_error()
+        if self._unhandled_db_error is not None:
+            self._raise_if_transaction_aborted()
+        return self.track_call(send(words), REPLY, None, 0)
+
     def _measure_db_request(self, call):
         return self.track_call(call, REPLY, None, 0)
 

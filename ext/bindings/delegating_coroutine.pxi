@@ -1,4 +1,4 @@
-# The base class of lightweight coroutines that wrap another awaitable. Part of workload.pyx.
+# The base class of lightweight coroutines that wrap another awaitable. Part of workload.pyx and channels.pyx.
 #
 # An `async def` costs about 1,400 instructions, in Cython as in Python, and each database call would need several.
 
@@ -6,10 +6,6 @@ from cpython.object cimport PyObject, PyTypeObject
 from cpython.ref cimport Py_DECREF, Py_INCREF
 
 from awaitable cimport PYGEN_ERROR, PYGEN_NEXT, PYGEN_RETURN, PyIter_Send, PySendResult, set_send_slot, await_iterator
-
-from types import CoroutineType as _CoroutineType
-
-cdef object CoroutineType = _CoroutineType
 
 
 cdef class _DelegatingCoroutine:
@@ -115,35 +111,3 @@ cdef PySendResult resume_delegating_coroutine(coroutine, sent_value, PyObject** 
     Py_INCREF(value)
     result_out[0] = <PyObject*> value
     return PYGEN_RETURN if (<_DelegatingCoroutine> coroutine).iterator is None else PYGEN_NEXT
-
-
-@cython.final
-cdef class _CoroutineAwaiter:
-    """A reusable adapter with which Cython code awaits Python coroutines cheaply, one at a time.
-
-    A plain `await` in Cython would allocate a wrapper for each coroutine, and receive the result via StopIteration.
-    """
-
-    cdef object coroutine
-
-    cdef object wrap_if_python_coroutine(self, awaitable):
-        if type(awaitable) is not CoroutineType:
-            return awaitable
-        self.coroutine = awaitable
-        return self
-
-    def __await__(self):
-        return self
-
-    def throw(self, *error):
-        return self.coroutine.throw(*error)
-
-    def close(self):
-        self.coroutine.close()
-
-
-cdef PySendResult send_to_wrapped_coroutine(awaiter, sent_value, PyObject** result_out) except PYGEN_ERROR:
-    return PyIter_Send((<_CoroutineAwaiter> awaiter).coroutine, sent_value, result_out)
-
-
-set_send_slot(<PyTypeObject*> _CoroutineAwaiter, send_to_wrapped_coroutine)

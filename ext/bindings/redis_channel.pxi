@@ -1,15 +1,12 @@
 # A connection to Redis that many clients share. Part of channels.pyx. Validation, routing and error handling are in
 # ycsbpy/databases/redis/sessions.py.
 
-from cxx_channels cimport ScenarioReplyParser, ReplyKind, write_length_header, write_bulk_string
+from cpython.long cimport PyLong_AsLongLongAndOverflow
+
+from cxx_channels cimport ScenarioReplyParser, ReplyKind, write_bulk_integer, write_bulk_string, write_length_header
 
 import numbers as _numbers
 from collections import deque as _deque
-
-cdef enum:
-    MAX_RETAINED_BYTES = 1 << 20
-
-cdef SendBuffer encode_buffer  # scratch buffer; only used while the GIL is held
 
 
 cpdef bytes encode_argument(word):
@@ -31,20 +28,39 @@ cpdef bytes encode_argument(word):
 
 
 def encode_command(words):
-    cdef list plain = [word if type(word) is str else encode_argument(word) for word in words]
+    return encode_commands([words], sizes=[])
+
+
+cdef bytes encode_commands(list pipeline, list sizes):
+    """Encode commands one after another, and append the size of each to `sizes`."""
+    cdef size_t start
+    cdef SendBuffer out  # not shared, because `encode_argument` may run a user's code
+    for words in pipeline:
+        start = out.size()
+        write_length_header(out, b"*", len(words))
+        for word in words:
+            write_word(out, word)
+        sizes.append(out.size() - start)
+    return PyBytes_FromStringAndSize(out.at(0), out.size())
+
+
+cdef int write_word(SendBuffer& out, word) except -1:
     cdef Py_ssize_t size = 0
-    cdef const char* data
-    encode_buffer.clear()
-    write_length_header(encode_buffer, b"*", len(plain))
-    for word in plain:
-        if type(word) is str:
-            data = PyUnicode_AsUTF8AndSize(word, &size)
-            write_bulk_string(encode_buffer, string_view(data, size))
-        else:
-            write_bulk_string(encode_buffer, as_string_view(word))
-    cdef bytes command = PyBytes_FromStringAndSize(encode_buffer.at(0), encode_buffer.size())
-    encode_buffer.shrink(MAX_RETAINED_BYTES)
-    return command
+    cdef const char* text
+    cdef int overflow = 0
+    cdef long long number
+    if type(word) is str:
+        text = PyUnicode_AsUTF8AndSize(word, &size)
+        write_bulk_string(out, string_view(text, size))
+        return 0
+    if type(word) is int:
+        number = PyLong_AsLongLongAndOverflow(word, &overflow)
+        if not overflow:
+            write_bulk_integer(out, number)
+            return 0
+    encoded = encode_argument(word)
+    write_bulk_string(out, as_string_view(encoded))
+    return 0
 
 
 @cython.final
@@ -70,17 +86,16 @@ cdef class NativeRedisConnection(NativeDbConnection):
     cdef object waiting  # the requests in flight, oldest first
     cdef list completed  # completed requests whose tasks are not resumed yet
     cdef list arrays  # the array that is being filled at each nesting depth
-    cdef bint will_send  # whether a send is already planned for this event loop iteration
-    cdef bint is_draining
 
     def __init__(self, wire, int fd, str server, *, double seconds, size_t max_bytes, errors):
         self.parser.max_bytes = max_bytes
         self.errors = errors
         self.call_timeout_ns = <int64_t> (seconds * 1e9)
         self.unsent, self.waiting, self.completed, self.arrays = [], _deque(), [], []
-        self.attach_socket(wire, fd, server, max_bytes)
+        # One poll in a turn: Redis responds so quickly that longer turns would show in the latencies of other tasks.
+        self.attach_socket(wire, fd, server, max_bytes, max_turn_ns=0)
 
-    def send_commands(self, bytes commands not None, Py_ssize_t count):
+    cpdef RedisRequest send_commands(self, bytes commands, Py_ssize_t count):
         if not self.is_open:
             raise self.errors.make_connection_lost_error("connection_lost", "the connection was closed", False)
         cdef RedisRequest request = RedisRequest.__new__(RedisRequest)
@@ -89,25 +104,16 @@ cdef class NativeRedisConnection(NativeDbConnection):
         request.missing_replies = count
         request.replies = []
         self.unsent.append(request)
-        if not self.will_send:
-            self.will_send = True
-            self.loop.call_soon(self._flush_queued_commands)
+        self.send_soon()
         return request
 
-    def close_when_idle(self):
-        self.is_draining = True
-        if not self.unsent and not self.waiting:
-            self.close()
+    cdef bint is_idle(self) except -1:
+        return not self.unsent and not self.waiting
 
-    def _flush_queued_commands(self):
-        self.flush_queued_commands()
-
-    cdef flush_queued_commands(self):
+    cdef prepare_deferred_send(self, int64_t sent_ns):
         cdef RedisRequest request
-        self.will_send = False
-        if not self.unsent:
+        if not self.unsent:  # it was closed
             return
-        cdef int64_t sent_ns = now_ns()
         if not self.waiting:
             self.set_deadline(sent_ns, self.call_timeout_ns)
         for request in self.unsent:
@@ -115,7 +121,6 @@ cdef class NativeRedisConnection(NativeDbConnection):
             self.out.append_bytes(as_string_view(request.commands))
         self.waiting.extend(self.unsent)
         self.unsent.clear()
-        self.send_output()
 
     cdef SendBuffer* output(self) except NULL:
         return &self.out
@@ -165,7 +170,6 @@ cdef class NativeRedisConnection(NativeDbConnection):
         return not self.waiting
 
     cdef complete_answered_requests(self):
-        """Resume the tasks whose replies have arrived, then send all their next commands with one write."""
         cdef RedisRequest request
         if not self.completed:
             return
@@ -173,16 +177,11 @@ cdef class NativeRedisConnection(NativeDbConnection):
         self.deadline_ns = 0
         if self.waiting:
             self.set_deadline((<RedisRequest> self.waiting[0]).sent_ns, self.call_timeout_ns)
-        self.will_send = True
-        try:
-            for request in completed:
-                if not request.is_done:
-                    request.is_done, request.value = True, request.replies
-                    request.resume_task(self.done_future)
-        finally:
-            self.flush_queued_commands()
-        if self.is_draining:
-            self.close_when_idle()
+        for request in completed:
+            if not request.is_done:
+                request.is_done, request.value = True, request.replies
+                request.resume_task(self.done_future)
+        self.close_if_drained()
 
     cdef fail_pending_requests(self, str error, str detail):
         cdef RedisRequest request

@@ -1,7 +1,6 @@
 # A connection to an SQL server, with one statement at a time. Part of channels.pyx. The uncommon cases are in
 # ycsbpy/databases/sql/sessions.py.
 
-from cpython.contextvars cimport PyContext_CopyCurrent
 from cpython.ref cimport Py_INCREF
 from cpython.tuple cimport PyTuple_New, PyTuple_SET_ITEM
 from cpython.unicode cimport PyUnicode_DecodeUTF8
@@ -18,6 +17,10 @@ cdef object Decimal = _Decimal
 
 cdef extern from "Python.h":
     void PyObject_GC_UnTrack(void*)
+
+
+cdef enum:
+    SQL_TURN_NS = 500_000
 
 
 cdef enum:  # `SqlStatementCategory` in ycsbpy/databases/sql/statements/parsing.py
@@ -43,7 +46,6 @@ cdef class TransactionErrorState:
     cdef readonly object failed_statement
 
 
-include "sql_poller.pxi"
 include "sql_request.pxi"
 
 
@@ -96,8 +98,6 @@ cdef class NativeSqlConnection(NativeDbConnection):
     cdef public bint has_prepared_statements
     cdef unique_ptr[StatementCodec] codec
     cdef object errors
-    cdef SqlPoller poller
-    cdef object context  # the context variables of the job that has opened the connection
     cdef SqlRequest current
     cdef list queued
     cdef int64_t sent_ns
@@ -116,16 +116,7 @@ cdef class NativeSqlConnection(NativeDbConnection):
         self.codec.get().reply.max_bytes = max_bytes
         self.errors = errors
         self.queued = []
-        self.attach_socket(wire, fd, server, max_bytes)
-
-    cdef start_reading(self):
-        self.context = PyContext_CopyCurrent()
-        self.poller = get_or_create_poller(self.loop)
-        self.poller.add(self)
-
-    cdef stop_watching_socket(self):
-        self.poller.remove(self)
-        NativeDbConnection.stop_watching_socket(self)
+        self.attach_socket(wire, fd, server, max_bytes, SQL_TURN_NS)
 
     @property
     def is_busy(self):
@@ -236,6 +227,10 @@ cdef class NativeSqlConnection(NativeDbConnection):
             self.poller.pending_channels.append(self)
         else:
             self.send_output()
+
+    cdef prepare_deferred_send(self, int64_t sent_ns):
+        if self.current is not None:  # otherwise it was closed
+            self.set_deadline(sent_ns, self.current.timeout_ns)
 
     cdef continue_parameter_type_lookup(self, response):
         """Send the next of the queries that determine the SQL types of a statement's parameters.

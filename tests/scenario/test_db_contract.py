@@ -303,7 +303,7 @@ def test_no_stand_in_is_forgotten():
     imitators = {each for each in classes_of_the_package() if {"sql", "command", "__getattr__"} & {*vars(each)}}
     sessions = {type(idempotent(handle(None))._session), ReadOnlyKeys, FakeSqlSession, *SIMULATIONS}
     planning = {_NoSession, _PlanningDb, _Trial}  # they leave the rest to Python; see test_planned_operations.py
-    assert imitators | {*Db.__subclasses__()} == {Db, _DbForBeforeDropHooks, *sessions, *planning}
+    assert imitators | {*Db.__subclasses__()} == {_DbForBeforeDropHooks, *sessions, *planning}
 
 
 def test_a_subclass_has_the_parameters_of_db():

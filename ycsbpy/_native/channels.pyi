@@ -48,9 +48,12 @@ class NativeDbConnection:
     def close(self) -> None:
         """Close the connection immediately, and fail its pending calls."""
 
+    def close_when_idle(self) -> None:
+        """Close a connection that clients share, as soon as its pending calls have ended."""
+
 @final
-class SqlPoller:
-    """Reads the responses of an event loop's SQL connections, and then sends their next statements. Internal."""
+class ChannelPoller:
+    """Reads the responses of an event loop's connections, and then sends their next requests. Internal."""
 
 class Rows(list[tuple[Any, ...]]):
     """The rows that an SQL statement returned. ``changed`` is the number of rows inserted, updated or deleted.
@@ -329,7 +332,7 @@ def encode_copy_data(batch: InsertBatch, fields: list[tuple[int, object, Any]]) 
 def encode_argument(word: object) -> bytes:
     """Encode one argument of a Redis command. Raises ``TypeError`` unless it is a string, bytes or a number."""
 
-def encode_command(words: Iterable[object]) -> bytes:
+def encode_command(words: Sequence[object]) -> bytes:
     """Encode a command in the Redis protocol. Raises ``TypeError`` as ``encode_argument`` does."""
 
 @final
@@ -360,4 +363,78 @@ class NativeRedisConnection(NativeDbConnection):
     def send_commands(self, commands: bytes, count: int) -> RedisRequest:
         """Queue ``count`` encoded commands (at least one), and return an awaitable for their replies."""
 
-    def close_when_idle(self) -> None: ...
+def is_key_found(reply: object, is_position: bool) -> bool:
+    """Return whether a read's reply shows that the key, field or member exists.
+
+    0 and -2, which ``TTL`` returns, mean a miss, unless the reply ``is_position``, such as a rank.
+    """
+
+@final
+class CountedCommand:
+    """A type of Redis command, such as ``GET``, with its statistics. ``info`` is its ``CommandInfo``."""
+
+    def __init__(self, info: Any, stats: PerStatementStats) -> None: ...
+    @property
+    def info(self) -> Any: ...
+    @property
+    def stats(self) -> PerStatementStats: ...
+    @property
+    def may_write(self) -> bool: ...
+
+def count_replies(
+    commands: list[CountedCommand], sizes: list[int], replies: list[Any], ns_each: int, has_failed: bool
+) -> None:
+    """Add commands that were sent together to their statistics. ``has_failed`` is about their whole call."""
+
+class RedisSender:
+    """Sends one scenario operation's Redis commands.
+
+    ``release`` appends ``connections`` to ``idle_connection_sets``, if that is given. The Python subclass,
+    ``RedisSession``, must provide ``_cluster_node_for``, ``_check_multi_exec_pairs``, ``_validate_and_send``,
+    ``_pipeline_type`` and ``_handle_failure``.
+    """
+
+    _sessions: Any
+    _connections: Any
+    _possible_write_count: int
+    """The number of commands that may have written something."""
+
+    def __init__(
+        self, sessions: object, connections: object, idle_connection_sets: list[Any] | None = None
+    ) -> None: ...
+    def command(self, arguments: tuple[object, ...]) -> Awaitable[Any]:
+        """Send a command or a pipeline when the result is awaited, and return the reply."""
+
+    def release(self) -> None: ...
+
+@final
+class GrpcMethod:
+    """The encoded headers of a gRPC method's requests. ``token`` is etcd's auth token, or empty."""
+
+    def __init__(self, path: bytes, authority: bytes, is_secure: bool, token: bytes) -> None: ...
+
+@final
+class GrpcRequest:
+    """A unary gRPC call. Awaiting it returns the response's message, and cancelling it resets its stream.
+
+    It raises the server's status if that is an error, and ``ConnectionError`` if the call has ended without one.
+    """
+
+    def __await__(self) -> Generator[Any, None, bytes]: ...
+
+@final
+class NativeGrpcConnection(NativeDbConnection):
+    """An HTTP/2 connection that sends all gRPC calls of one event loop iteration in one write. It has no timeouts.
+
+    ``make_status_error`` converts the code and the message of a status to an exception.
+    """
+
+    def __init__(
+        self, wire: NonBlockingSocket, fd: int, server: str, make_status_error: Callable[[int, str], Exception]
+    ) -> None: ...
+    @property
+    def is_usable(self) -> bool:
+        """Whether the connection is open, and the server has not announced its end."""
+
+    def try_send(self, method: GrpcMethod, message: bytes) -> GrpcRequest | None:
+        """Queue a call, or return ``None`` if the connection has no stream for it now."""

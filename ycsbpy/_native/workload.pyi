@@ -696,6 +696,14 @@ class DbHandleBase:
         Return the rows as a list of tuples. The list's ``changed`` is the number of rows inserted, updated or
         deleted."""
 
+    def command(self, *words: object) -> Coroutine[Any, Any, Any]:
+        """Send a Redis or MongoDB command, and return the response.
+
+        - Redis: pass the command and its arguments, as in ``db.command("GET", key)``, or a list of commands to send as
+          one pipeline. The response consists of ``bytes``, numbers, lists and ``None``.
+        - MongoDB: pass a command document. The response is a document.
+        """
+
     def _measure_db_request[Item](self, call: Awaitable[Item]) -> Coroutine[Any, Any, Item]: ...
     def _wrap_scan_with_metrics[Item](self, call: Awaitable[Item]) -> Coroutine[Any, Any, Item]: ...
     def _wrap_with_error_tracking[Item](self, calls: Awaitable[Item], writes: int) -> Coroutine[Any, Any, Item]:

@@ -163,22 +163,6 @@ class Db(DbHandleBase):
         statement: Any = make_named_text(name, text, values, prepare=prepare, secret=secret)
         return self.sql(statement, *values)  # the sessions take it in place of a text
 
-    def command(self, *words: object) -> Coroutine[Any, Any, Any]:
-        """Send a Redis or MongoDB command, and return the response.
-
-        - Redis: pass the command and its arguments, as in ``db.command("GET", key)``, or a list of commands to send as
-          one pipeline. The response consists of ``bytes``, numbers, lists and ``None``.
-        - MongoDB: pass a command document. The response is a document.
-        """
-        try:
-            command = self._session.command
-        except AttributeError:
-            database = self._table.database
-            raise NotSupportedError(f"{database} has no commands; db.command needs Redis or MongoDB") from None
-        if self._unhandled_db_error is not None and _script_tolerates_error(self, self._unhandled_db_error):
-            raise aborted_transaction_error(self._unhandled_db_error)
-        return self._measure_db_request(command(words))
-
     def transaction[ResultT](
         self,
         work: Callable[..., Awaitable[ResultT]],
@@ -236,6 +220,13 @@ class Db(DbHandleBase):
 
     def _sql_unsupported_error(self) -> NotSupportedError:
         return NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL")
+
+    def _commands_unsupported_error(self) -> NotSupportedError:
+        return NotSupportedError(f"{self._table.database} has no commands; db.command needs Redis or MongoDB")
+
+    def _raise_if_transaction_aborted(self) -> None:
+        if self._unhandled_db_error is not None and _script_tolerates_error(self, self._unhandled_db_error):
+            raise aborted_transaction_error(self._unhandled_db_error)
 
     def _record_failure(self, error: BaseException, writes: int) -> None:
         if isinstance(error, asyncio.CancelledError):

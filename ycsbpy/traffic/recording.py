@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ycsbpy._native.channels import is_key_found
 from ycsbpy.config.input_files import MIB, numbered_lines, parse_json, path_for_display
 from ycsbpy.databases.redis.scenario_commands import CommandInfo
 from ycsbpy.drivers.access import AccessError
@@ -140,6 +141,5 @@ async def _send_commands(db: Db, statements: Sequence[RecordedStatement]) -> Non
         statements, replies = statements[1:-1], replies[-1]
     for statement, reply in zip(statements, replies or (), strict=False):
         if statement.role == "read":
-            db.count(
-                READS_WITH_DATA_EVENT if CommandInfo(statement.text.upper()).is_key_found(reply) else EMPTY_READS_EVENT
-            )
+            is_found = is_key_found(reply, CommandInfo(statement.text.upper()).returns_position)
+            db.count(READS_WITH_DATA_EVENT if is_found else EMPTY_READS_EVENT)

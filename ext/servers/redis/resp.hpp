@@ -35,6 +35,11 @@ inline void write_bulk_string(SendBuffer& out, std::string_view word) {
     word.copy(reserve_bulk_string(out, word.size()), word.size());
 }
 
+inline void write_bulk_integer(SendBuffer& out, std::int64_t number) {
+    char digits[20];
+    write_bulk_string(out, {digits, std::to_chars(digits, digits + sizeof digits, number).ptr});
+}
+
 /// A parsed reply without nested arrays. Its strings point into the input.
 class Reply {
   public:

@@ -87,13 +87,9 @@ class CommandInfo:
         """
         return " " not in self.name and self.name not in (*_COMMANDS_WITH_SUBCOMMANDS, *_STREAM_READ_COMMANDS)
 
-    def is_key_found(self, reply: object) -> bool:
-        """Return whether a read's reply shows that the key, field or member exists. ``TTL`` returns -2 for a miss."""
-        if type(reply) is bytes:
-            return True
-        if type(reply) is list:
-            return reply.count(None) < len(reply)
-        return reply is not None and (reply not in (0, -2) or self.name in _COMMANDS_RETURNING_POSITION)
+    @property
+    def returns_position(self) -> bool:
+        return self.name in _COMMANDS_RETURNING_POSITION
 
     def first_key(self, args: CommandArgs) -> bytes | None:
         """Return the command's first key, which selects the cluster node."""

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from time import monotonic_ns
 from typing import TYPE_CHECKING, Any, Self
 
-from ycsbpy._native.channels import encode_argument, encode_command
+from ycsbpy._native.channels import CountedCommand, RedisSender, count_replies, encode_argument, encode_command
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
@@ -44,10 +44,10 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy._native.channels import NativeRedisConnection, PerStatementStats, RedisRequest
+    from ycsbpy._native.channels import NativeRedisConnection, RedisRequest
     from ycsbpy.databases.redis.properties import RedisSettings
     from ycsbpy.databases.redis.router import Router, ServerConnections
-    from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
+    from ycsbpy.databases.redis.scenario_commands import CommandArgs
 
 NO_TRANSACTIONS_MESSAGE = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMICITY_ADVICE}"
 
@@ -66,36 +66,23 @@ _BROADCAST_COMMANDS = frozenset(
 """Commands that go to every master of a cluster, because each node applies them only to itself."""
 
 
-@dataclass(frozen=True, slots=True)
-class _CommandWithStats:
-    """A type of command, such as ``GET``, with its statistics."""
-
-    info: CommandInfo
-    stats: PerStatementStats
-    writes_per_call: int
-    """1 if the command may write, otherwise 0. A session sums these values to track whether it may have changed
-    data."""
-    counts_as_hit_or_miss: bool
-    """Whether the command is a read-only lookup of a key, whose reply counts as a hit or a miss. False for Lua
-    scripts."""
-
-    def count_success(self, reply: object, ns: int) -> None:
-        self.stats.record_call(ns, False)
-        if self.counts_as_hit_or_miss and self.info.is_key_found(reply):
-            self.stats.keys_found += 1
-        elif self.counts_as_hit_or_miss:
-            self.stats.keys_absent += 1
-
-
 @dataclass(slots=True)
 class _PerServerPipeline:
     """The commands of a pipeline that are sent to one server as a unit."""
 
     server: ServerConnections
-    commands: Sequence[_CommandWithStats]
+    commands: list[CountedCommand]
     encoded_commands: bytes
+    sizes: list[int]
+    """The size of each encoded command."""
     routing_key: bytes = b""
     """The key whose hash slot selects the cluster node for these commands."""
+
+    @classmethod
+    def join(
+        cls, server: ServerConnections, commands: list[CountedCommand], encoded: list[bytes], key: bytes = b""
+    ) -> Self:
+        return cls(server, commands, b"".join(encoded), list(map(len, encoded)), key)
 
 
 class RedisSessionFactory(SessionFactory):
@@ -104,11 +91,12 @@ class RedisSessionFactory(SessionFactory):
     def __init__(self, settings: RedisSettings, router: Router) -> None:
         self.router, self.command_table = router, CommandTable()
         self.is_cluster, self.redirects = settings.is_cluster, settings.max_redirects
+        self.only_server = None if self.is_cluster else router.master_for_key(b"")
         self.call_timeout_s = self.connect_seconds = settings.call_timeout_s
         self.statement_counters = StatementCountersByText()
-        self.command_cache: dict[object, _CommandWithStats] = {}
+        self.command_cache: dict[object, CountedCommand] = {}
         """The cache of validated commands, keyed by the name as the user wrote it."""
-        self.multi_exec_cache: dict[object, _CommandWithStats] = {}
+        self.multi_exec_cache: dict[object, CountedCommand] = {}
         """A separate cache for ``MULTI`` and ``EXEC``, which are valid only in a pipeline and without arguments."""
         self._max_connection_sets = settings.pool_size or 1
         self.connection_sets = [ConnectionSet(router, self.call_timeout_s)]
@@ -121,10 +109,8 @@ class RedisSessionFactory(SessionFactory):
 
     def session(self) -> RedisSession:
         if self.idle_connection_sets:
-            return RedisSession(self, self.idle_connection_sets.pop(0), is_exclusive=True)
-        return RedisSession(
-            self, self.connection_sets[next(self._round_robin) % len(self.connection_sets)], is_exclusive=False
-        )
+            return RedisSession(self, self.idle_connection_sets.pop(0), self.idle_connection_sets)
+        return RedisSession(self, self.connection_sets[next(self._round_robin) % len(self.connection_sets)])
 
     def check_isolation_supported(self, isolation: str) -> None:
         raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
@@ -154,7 +140,7 @@ class RedisSessionFactory(SessionFactory):
         for connections in (*self.connection_sets, self._unmeasured_connections):
             connections.close()
 
-    def resolve_command(self, args: CommandArgs) -> _CommandWithStats:
+    def resolve_command(self, args: CommandArgs) -> CountedCommand:
         """Validate a Redis command, and return its metadata along with the object that records its latencies.
 
         Frequently used commands are cached by name, so that later calls can skip validation. Raises ``UsageError`` if
@@ -164,10 +150,7 @@ class RedisSessionFactory(SessionFactory):
         if self.only_reads and not info.only_reads:
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
             raise UsageError(f"{READ_ONLY_HOOK_MESSAGE}; {advice}")
-        reads_key = info.only_reads and info.key_index > 0 and not info.is_script
-        command = _CommandWithStats(
-            info, self.statement_counters.counter_for_statement(info.name), int(not info.only_reads), reads_key
-        )
+        command = CountedCommand(info, self.statement_counters.counter_for_statement(info.name))
         if info.name in ("MULTI", "EXEC"):
             self.multi_exec_cache[args[0]] = command
         elif self.rename_check is not None:
@@ -182,43 +165,30 @@ class RedisSessionFactory(SessionFactory):
         return command
 
 
-class RedisSession(Session):
-    """Sends the Redis commands of one scenario operation."""
+class RedisSession(RedisSender, Session):
+    """Sends the Redis commands of one scenario operation.
 
-    def __init__(self, sessions: RedisSessionFactory, connections: ConnectionSet, *, is_exclusive: bool) -> None:
-        self._sessions, self._connections, self._owns_connections = sessions, connections, is_exclusive
-        self._possible_write_count = 0
-        """The number of commands that may have written something."""
+    The base class sends commands that are known already, if their connection is open. The other cases are here.
+    """
 
-    async def command(self, args: CommandArgs) -> Any:
-        """Send a Redis command or a pipeline, and return the reply.
+    _sessions: RedisSessionFactory
+    _connections: ConnectionSet
+    _pipeline_type = _PerServerPipeline
 
-        The common case is inlined for speed: a single, already validated command on an open connection.
-        """
-        sessions = self._sessions
-        command = sessions.command_cache.get(args[0]) if args and type(args[0]) in (str, bytes) else None
-        if command is None:
-            return await self._validate_and_send(args)
-        data = encode_command(args)
-        server = sessions.router.master_for_key((sessions.is_cluster and command.info.first_key(args)) or b"")
-        channel = self._connections[server].take_idle()
-        if channel is None:
-            return await self._validate_and_send(args)
-        began_ns = monotonic_ns()
-        exchange = channel.send_commands(data, 1)
-        self._possible_write_count += command.writes_per_call
-        try:
-            [reply] = await exchange
-        except StatementError:
-            pass  # `_collect_replies` handles the error
-        else:
-            if not exchange.has_errors:
-                command.count_success(reply, monotonic_ns() - began_ns)
-                command.stats.bytes_read += exchange.bytes_read
-                command.stats.bytes_written += len(data) if command.writes_per_call else 0
-                return reply
-        [reply] = await self._collect_replies([_PerServerPipeline(server, [command], data)], [exchange], began_ns)
-        return reply
+    # -- called by the native part
+
+    def _cluster_node_for(self, command: CountedCommand, args: CommandArgs) -> ServerConnections:
+        return self._sessions.router.master_for_key(command.info.first_key(args) or b"")
+
+    def _check_multi_exec_pairs(self, commands: list[CountedCommand]) -> None:
+        check_multi_exec_pairs([command.info.name for command in commands])
+
+    async def _handle_failure(
+        self, part: _PerServerPipeline, request: RedisRequest, began_ns: int, is_pipeline: bool
+    ) -> Any:
+        """Finish a call that got an error reply or lost its connection. After a redirect, it may still succeed."""
+        replies = await self._collect_replies([part], [request], began_ns)
+        return replies if is_pipeline else replies[0]
 
     async def _validate_and_send(self, args: CommandArgs) -> Any:
         """Validate and send any Redis command or pipeline, and return the reply.
@@ -237,14 +207,11 @@ class RedisSession(Session):
         [reply] = await self._send_subpipelines(self._split_pipeline([args]))
         return reply
 
+    # --
+
     @property
     def has_committed(self) -> bool:
         return self._possible_write_count > 0
-
-    def release(self) -> None:
-        if self._owns_connections:
-            self._owns_connections = False
-            self._sessions.idle_connection_sets.append(self._connections)
 
     def _key_value_unsupported_error(self) -> NotSupportedError:
         return NotSupportedError('Redis has no key-value API; write db.command("GET", key) and the like')
@@ -262,12 +229,8 @@ class RedisSession(Session):
         names = [command.info.name for command in commands]
         if "MULTI" in names or "EXEC" in names:
             check_multi_exec_pairs(names)
-        if not sessions.is_cluster:
-            return (
-                [_PerServerPipeline(sessions.router.master_for_key(b""), commands, b"".join(packed))]
-                if commands
-                else []
-            )
+        if sessions.only_server is not None:
+            return [_PerServerPipeline.join(sessions.only_server, commands, packed)] if commands else []
         if not _BROADCAST_COMMANDS.isdisjoint(names):
             name = min(_BROADCAST_COMMANDS.intersection(names))
             raise NotSupportedError(f"{name} goes to all masters of a cluster; send it alone, not in a pipeline")
@@ -275,33 +238,32 @@ class RedisSession(Session):
         parts = []
         for unit in _split_at_multi_exec_blocks(names):
             key = _routing_key(keys[unit])
-            parts.append(
-                _PerServerPipeline(sessions.router.master_for_key(key), commands[unit], b"".join(packed[unit]), key)
-            )
+            master = sessions.router.master_for_key(key)
+            parts.append(_PerServerPipeline.join(master, commands[unit], packed[unit], key))
         return parts
 
-    async def _broadcast(self, command: _CommandWithStats, args: CommandArgs) -> Any:
+    async def _broadcast(self, command: CountedCommand, args: CommandArgs) -> Any:
         """Send a command to each master of a cluster, and merge the replies as if from a single server."""
         masters, name = self._sessions.router.masters(), command.info.name
         if name == "SCAN":
             return await self._scan_cluster(command, args, masters)
         replies = await self._send_subpipelines(
-            [_PerServerPipeline(master, [command], encode_command(args)) for master in masters]
+            [_PerServerPipeline.join(master, [command], [encode_command(args)]) for master in masters]
         )
         if name == "DBSIZE":
             return sum(replies)
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
 
     async def _scan_cluster(
-        self, command: _CommandWithStats, args: CommandArgs, masters: Sequence[ServerConnections]
+        self, command: CountedCommand, args: CommandArgs, masters: Sequence[ServerConnections]
     ) -> Any:
         """Run one step of a cluster-wide ``SCAN``. The user's cursor encodes a master's index and that master's
         cursor."""
         if len(args) < 2 or not encode_argument(args[1]).isdigit():
             raise UsageError("SCAN needs a cursor: 0, or the one from its last response")
         cursor, number = divmod(int(encode_argument(args[1])), len(masters))
-        data = encode_command([args[0], cursor, *args[2:]])
-        [(next_cursor, keys)] = await self._send_subpipelines([_PerServerPipeline(masters[number], [command], data)])
+        part = _PerServerPipeline.join(masters[number], [command], [encode_command([args[0], cursor, *args[2:]])])
+        [(next_cursor, keys)] = await self._send_subpipelines([part])
         if int(next_cursor) == 0:
             number = (number + 1) % len(masters)
         return [b"%d" % (int(next_cursor) * len(masters) + number), keys]
@@ -319,7 +281,7 @@ class RedisSession(Session):
         for part, channel in zip(parts, channels, strict=True):
             exchanges.append(channel.send_commands(part.encoded_commands, len(part.commands)))
             for command in part.commands:
-                self._possible_write_count += command.writes_per_call
+                self._possible_write_count += command.may_write
         return await self._collect_replies(parts, exchanges, began_ns)
 
     async def _collect_replies(
@@ -416,29 +378,21 @@ class RedisSession(Session):
             failures.append(failure)
             command.stats.failed += 1
             if failure.result.outcome is Outcome.FAILED and error is result:  # a nested error means a partial success
-                self._possible_write_count -= command.writes_per_call
+                self._possible_write_count -= command.may_write
             if (refused := classify_error(error)) is not None and sessions.router.renewals.is_failover_error(refused):
                 sessions.router.renewals.record_failover_error(part.server.connector.server_label, refused.detail)
         return sorted(failures, key=lambda failure: failure.result.error == "execabort")
 
 
 def _update_command_stats(
-    parts: Sequence[_PerServerPipeline], replies: Sequence[Any], ns: int, *, has_failed: bool
+    parts: Sequence[_PerServerPipeline], replies: list[Any], ns: int, *, has_failed: bool
 ) -> None:
     """Record statistics for a pipeline's commands, dividing the elapsed time evenly among them."""
-    each_reply, share_ns = iter(replies), ns // max(1, len(replies))
+    ns_each, first = ns // max(1, len(replies)), 0
     for part in parts:
-        writer = None
-        for command in part.commands:
-            reply = next(each_reply)
-            if has_failed or (len(part.commands) > 1 and reply == b"QUEUED"):
-                command.stats.record_call(share_ns, False)  # failures are counted apart
-            else:
-                command.count_success(reply, share_ns)
-            if command.writes_per_call:
-                writer = command
-        if writer is not None and not has_failed:
-            writer.stats.bytes_written += len(part.encoded_commands)
+        end = first + len(part.commands)
+        count_replies(part.commands, part.sizes, replies[first:end], ns_each, has_failed)
+        first = end
 
 
 def _was_rejected(replies: Sequence[Any]) -> bool:
