@@ -59,6 +59,7 @@ class EtcdDriver(Driver):
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
         self._catalog = EtcdCatalog(self.request, config)
         self._info: dict[str, str] = {}
+        self._serves_scenario = False
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -93,7 +94,12 @@ class EtcdDriver(Driver):
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> EtcdKeyValueApi:
         """Return the key-value API for a table. ``atomic`` enables compare-and-swap."""
+        self._serves_scenario = True
         return EtcdKeyValueApi(self._calls, self.members, self.config, table, atomic=atomic)
+
+    async def expect_clients(self, count: int) -> None:
+        if self._serves_scenario:
+            await self.members.send_natively()
 
     @property
     def _uses_serializable_reads(self) -> bool:

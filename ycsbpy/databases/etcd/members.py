@@ -1,4 +1,7 @@
-"""Keeps one gRPC channel to each etcd member. Requests go round-robin, and skip unreachable members."""
+"""Keeps one gRPC channel to each etcd member. Requests go round-robin, and skip unreachable members.
+
+For a scenario, a channel also has a native connection (``native_calls.py``), which takes over the requests for keys.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
+    from ycsbpy.databases.etcd.native_calls import NativeCalls
 
 _CHANNEL_OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -106,6 +110,7 @@ class Channel:
         }
         self._token: tuple[tuple[str, str], ...] | None = None
         self._login_lock = asyncio.Lock()
+        self.native_calls: NativeCalls | None = None
 
     @property
     def auth_token(self) -> str:
@@ -116,6 +121,8 @@ class Channel:
         retry once."""
         token = self._token
         try:
+            if self.native_calls is not None and (sent := self.native_calls.try_send(request, token)) is not None:
+                return _GRPC_METHOD_BY_REQUEST[type(request)][1].FromString(await sent)
             return await self._methods[type(request)](request, metadata=token)
         except grpc.aio.AioRpcError as error:
             if classify_error(error) is None:
@@ -155,6 +162,7 @@ class EtcdConnector(Connector[Channel]):
         self.connect_timeout_s = read_go_duration_s(config, "etcd.dial_timeout")
         self.version = "unknown"
         self._has_connected = False
+        self.sends_natively = False
         self.connect_error = ""
         """The last connection error. Cleared when a phase begins while this member is connected."""
         self.close_tasks: set[asyncio.Task[None]] = set()
@@ -177,11 +185,19 @@ class EtcdConnector(Connector[Channel]):
             with suppress(grpc.aio.AioRpcError):  # the status may require the root user
                 self.version = (await channel.call(etcdpb.StatusRequest())).version
             await self.check_serves_reads(channel)
+            if self.sends_natively:
+                await self.add_native_calls(channel)
         except BaseException:
             self.abort(channel)
             raise
         self._has_connected = True
         return channel
+
+    async def add_native_calls(self, channel: Channel) -> None:
+        from ycsbpy.databases.etcd.native_calls import NativeCalls  # only scenarios need it
+
+        paths = {request: path for request, (path, _) in _GRPC_METHOD_BY_REQUEST.items() if path.startswith("KV/")}
+        channel.native_calls = await NativeCalls.connect(self.host, self.port, self.tls, paths)
 
     async def connect_with_timeout(self) -> Channel:
         try:
@@ -203,6 +219,8 @@ class EtcdConnector(Connector[Channel]):
 
     def abort(self, connection: Channel) -> None:
         """Close a channel in the background, after its pending calls have completed or timed out."""
+        if connection.native_calls is not None:
+            connection.native_calls.connection.close_when_idle()
         task = asyncio.create_task(connection.channel.close(self._close_grace_s))
         self.close_tasks.add(task)
         task.add_done_callback(self.close_tasks.discard)
@@ -211,6 +229,8 @@ class EtcdConnector(Connector[Channel]):
         return connection.member.server_label
 
     def is_open(self, connection: Channel) -> bool:
+        if connection.native_calls is not None:
+            return connection.native_calls.connection.is_usable
         return connection.channel.get_state() is grpc.ChannelConnectivity.READY
 
     def explain_connect_error(self, error: Exception) -> str:
@@ -255,6 +275,21 @@ class MemberConnections(ConnectionSource[Channel]):
         errors = [response for response in results if isinstance(response, BaseException)]
         if len(errors) == len(results):
             raise errors[0]
+
+    async def send_natively(self) -> None:
+        """Give each channel a native connection, from now on. A member that refuses one counts as disconnected."""
+        await asyncio.gather(*(self._add_native_calls(*pair) for pair in self._members.items()))
+
+    async def _add_native_calls(self, connector: EtcdConnector, member: SharedConnection[Channel]) -> None:
+        connector.sends_natively = True
+        channel = member.take_idle()
+        if channel is None or channel.native_calls is not None:
+            return
+        try:
+            async with asyncio.timeout(connector.connect_timeout_s):
+                await connector.add_native_calls(channel)
+        except OSError:
+            member.discard(channel)
 
     def take_idle(self) -> Channel | None:
         for _ in self._members:

@@ -167,7 +167,10 @@ class EtcdKeyValueApi(AutoCommitKeyValueApi):
         return _Transaction(self._table, pessimistic=pessimistic)
 
     async def get(self, key: bytes, *, for_update: bool = False) -> bytes | None:
-        return (await self.get_many([key])).get(key)
+        validate_and_sort_keys([key])
+        request = RangeRequest(key=self._table.prefix + key, serializable=self._uses_serializable_reads)
+        found = (await self._table.send_request(READ_OUTCOME_IF_NO_RESPONSE, request)).kvs
+        return found[0].value if found else None
 
     async def get_many(self, keys: Iterable[bytes], *, for_update: bool = False) -> dict[bytes, bytes]:
         return (
@@ -181,6 +184,12 @@ class EtcdKeyValueApi(AutoCommitKeyValueApi):
             start, end, count, reverse=reverse, keys_only=keys_only, serializable=self._uses_serializable_reads
         )
         return list(found.values.items())
+
+    async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
+        """Write one key without a transaction, which etcd runs more slowly."""
+        validate_and_sort_key_values({key: value})
+        request = PutRequest(key=self._table.prefix + key, value=value, lease=await self._lease_id_for(ttl))
+        await self._table.send_request(WRITE_OUTCOME_IF_NO_RESPONSE, request)
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         values = validate_and_sort_key_values(pairs)

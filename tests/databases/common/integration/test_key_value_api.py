@@ -37,6 +37,8 @@ def with_access(server, table):
                 await access.connect(8)
                 access = access.session()
                 stack.callback(access.release)
+            else:
+                await driver.expect_clients(8)
             await test(access)
 
     return lambda test, **options: asyncio.run(opened(test, options))
