@@ -53,7 +53,7 @@ _RATE_PROPERTIES = ("target", "stages")
 """Either of these replaces a scenario's default for both."""
 _UNSUPPORTED_PROPERTIES = {
     "workload": "the scenario is the workload",
-    "batch.size": "a scenario makes its own batches, with get_many and put_many",
+    "batch.size": "a scenario makes its own batches, with get_many, put_many or a list in db.command",
     "dataintegrity": "a scenario has its own checks, which verify data runs",
     "history": "only operations on single records can be recorded, not those of a scenario",
 }

@@ -1,6 +1,7 @@
 """``db.command`` on Redis: replies, pipelines, refusals, outcomes and counts."""
 
 import asyncio
+import contextlib
 import re
 import signal
 from decimal import Decimal
@@ -15,10 +16,30 @@ from servers import Redis, RedisCluster
 from shared_servers import on
 
 import ycsbpy
-from ycsbpy.errors import UsageError
+from ycsbpy.databases.redis.sessions import RedisSession
+from ycsbpy.errors import UsageError, YcsbpyError
 
 on_one = on(Redis)
 on_both = on(Redis, RedisCluster)
+
+
+@pytest.fixture(params=["new", "known"])
+def new_and_known_commands(request, monkeypatch):
+    """Commands that have been sent often take another way than new ones. This lets a test's commands take each."""
+    if request.param == "new":
+        return
+    send = RedisSession.command
+
+    def command(session, arguments):
+        with contextlib.suppress(YcsbpyError, TypeError):
+            session._split_pipeline(arguments[0] if isinstance(next(iter(arguments), 0), list) else [arguments])
+        return send(session, arguments)
+
+    monkeypatch.setattr("ycsbpy.databases.redis.sessions.MAX_CALL_SITE_SAMPLES", 0)
+    monkeypatch.setattr(RedisSession, "command", command)
+
+
+both_ways = pytest.mark.usefixtures("new_and_known_commands")
 
 
 def failure_of(server, function, **properties):
@@ -31,6 +52,7 @@ def failure_of(server, function, **properties):
 
 @on_both
 @pytest.mark.sanitized
+@both_ways
 def test_replies_are_bytes_numbers_lists_and_none(server, table):
     large = bytes(range(256)) * 5000
 
@@ -43,12 +65,15 @@ def test_replies_are_bytes_numbers_lists_and_none(server, table):
         assert await db.command("LRANGE", f"{table}:list", 0, -1) == ["ä".encode(), *b"\r\n,1,0.5,100,x,".split(b",")]
         assert await db.command("LPOP", f"{table}:absent", 2) is None
         assert await db.command([]) == []
+        for number in (0, -(2**63), 2**63 - 1, 2**63, -(10**30)):
+            assert await db.command("ECHO", number) == str(number).encode()
         return await db.command("EVAL", "return {1, {}, {{'a', false}, 2}, 'b'}", 0)
 
     assert answer_of(server, work) == [1, [], [[b"a", None], 2], b"b"]
 
 
 @on(Redis, RedisCluster, fixture="secured")
+@both_ways
 def test_a_pipeline_keeps_its_order_and_can_have_transactions(secured, table):
     keys = [f"{table}:{number}" for number in range(20)]
     atomic = [("MULTI",), ("INCR", f"{{{table}}}a"), ("GET", f"{{{table}}}b"), ("EXEC",)]
@@ -77,6 +102,7 @@ def test_clients_share_connections_and_get_their_own_replies(server, table, pool
 
 
 @on_one
+@both_ways
 def test_keys_and_bytes_are_counted(server, table):
     async def work(db):
         await db.command("SET", table, "x" * 100)
@@ -89,6 +115,27 @@ def test_keys_and_bytes_are_counted(server, table):
 
 
 @on_one
+@both_ways
+def test_only_the_writes_of_a_pipeline_count_as_written(server, table):
+    pipeline = [("GET", "k" * 1000), ("SET", table, "x"), ("GET", "k" * 1000)]
+    calls = perform(server, lambda db: db.command(pipeline))[0].calls["single"]
+    assert calls.bytes_written == len(f"*3\r\n$3\r\nSET\r\n${len(table)}\r\n{table}\r\n$1\r\nx\r\n")
+
+
+@on_one
+@both_ways
+def test_a_command_is_sent_when_it_is_awaited(server, table):
+    async def work(db):
+        later = db.command("APPEND", table, "b")
+        await db.command("APPEND", table, "a")
+        await later
+
+    answer_of(server, work)
+    assert server.cli("get", table) == "ab"
+
+
+@on_one
+@both_ways
 def test_what_would_harm_other_clients_is_refused_with_advice(server):
     refused = [
         (("BLPOP", "list", 0), "write LPOP"),
@@ -145,6 +192,7 @@ WRITE = ("INCR", "KEY")
     ],
 )
 @on_one
+@both_ways
 def test_a_wrong_command_names_its_line_and_is_unknown_if_something_was_written(
     server, table, pipeline, outcome, text, stored
 ):
@@ -157,6 +205,7 @@ def test_a_wrong_command_names_its_line_and_is_unknown_if_something_was_written(
 
 
 @pytest.mark.parametrize(("command", "outcome"), [("GET", "failed"), ("INCR", "unknown")])
+@both_ways
 def test_a_lost_answer_is_unknown_only_for_a_write(table, command, outcome):
     with Redis() as server:
 
@@ -167,6 +216,7 @@ def test_a_lost_answer_is_unknown_only_for_a_write(table, command, outcome):
         assert failure_of(server, work, **{"redis.read_timeout": "1s"}) == (outcome, "no response within 1 s")
 
 
+@both_ways
 def test_a_script_that_a_replica_refuses_has_failed_and_renews_the_connection(table):
     with Redis() as server:
 
@@ -180,6 +230,7 @@ def test_a_script_that_a_replica_refuses_has_failed_and_renews_the_connection(ta
 
 
 @on_one
+@both_ways
 def test_a_lost_connection_is_counted_and_made_again(server):
     scenario = ycsbpy.Scenario("cut")
 
@@ -196,6 +247,7 @@ def test_a_lost_connection_is_counted_and_made_again(server):
 
 
 @on_one
+@both_ways
 def test_a_result_has_a_limit(server, monkeypatch):
     monkeypatch.setattr("ycsbpy.databases.redis.channels.MAX_RESULT_BYTES", 1 << 20)
     for script, text in (
@@ -207,6 +259,7 @@ def test_a_result_has_a_limit(server, monkeypatch):
 
 
 @on(RedisCluster)
+@both_ways
 def test_each_command_goes_to_the_master_of_its_key_at_once(server, table):
     async def work(db):
         for key in (f"{table}:{number}" for number in range(12)):
@@ -238,6 +291,7 @@ def test_commands_about_all_keys_and_scripts_reach_all_masters(server, table):
 
 
 @on(RedisCluster)
+@both_ways
 def test_commands_follow_a_slot_that_moves(server, table):
     cli, moved, left = server.cli, f"{{{table}}}moved", f"{{{table}}}left"
     slot = cli("cluster", "keyslot", moved)
@@ -429,3 +483,15 @@ def test_the_example_of_the_manual(server, tmp_path):
     for command in ("load", "run", "drop --yes"):
         said(server, f"{command} -P {tmp_path / 'blog.py'}", recordcount=20, operationcount=20)
     assert server.cli("keys", "post:*") == ""
+
+
+@on_one
+def test_the_scenario_of_the_manual_does_the_work_of_memtier_benchmark(server, tmp_path):
+    manual = (Path(__file__).parents[4] / "docs/coming-from/memtier.md").read_text()
+    (tmp_path / "memtier.py").write_text(re.search(r"```python\n(.*?)```", manual, re.DOTALL)[1])
+    summary = run(server, tmp_path / "memtier.py", pipeline=11, operationcount=200, seed=1)
+    counts = {name: statement.count for name, statement in summary.calls["request"].statements.items()}
+    assert counts == pytest.approx({"SET": 200, "GET": 2000}, abs=50)
+    keys = server.cli("keys", "memtier-*").split()
+    assert (len(keys), server.cli("strlen", keys[0])) == (counts["SET"], "32")
+    said(server, f"drop --yes -P {tmp_path / 'memtier.py'}")
