@@ -53,6 +53,7 @@ LINK: list[str] = []
 OPENSSL = ["-lssl", "-lcrypto"]
 UNDEFINE: list[str] = []
 COMPILE_BINDINGS: list[str] = []  # after COMPILE, for the code that Cython generates
+FULLY_OPTIMISED_BINDING = "ext/bindings/calls.pyx"  # small, and with -O1 a transaction on TiKV costs 4 % more
 
 if switch("DEBUG") or switch("SANITIZE") or switch("COVERAGE"):
     COMPILE += ["-O0", "-g1" if switch("SANITIZE") else "-g"]
@@ -60,7 +61,7 @@ if switch("DEBUG") or switch("SANITIZE") or switch("COVERAGE"):
     UNDEFINE += ["NDEBUG"]
 else:
     COMPILE += ["-O2", "-g0"]
-    COMPILE_BINDINGS += ["-O1"]
+    COMPILE_BINDINGS += ["-O1", "-finline-functions", "-finline-small-functions", "-fno-plt"]
 if switch("SANITIZE"):
     flags = ["-fsanitize=address,undefined", "-fno-sanitize-recover=undefined"]
     COMPILE += flags
@@ -216,7 +217,8 @@ class BuildExt(build_ext):
     def _compile(self, ext: Extension, source: str, force: bool) -> str:
         flags = list(ext.extra_compile_args)
         if source.endswith(".pyx"):
-            flags += COMPILE_BINDINGS
+            if source != FULLY_OPTIMISED_BINDING:
+                flags += COMPILE_BINDINGS
             translation = Path(source).with_suffix(".cpp")
             recipe = repr([Cython.__version__, ext.name, TRANSLATE])
             update(translation, recipe, partial(self._translate, ext, source), force)
