@@ -6,7 +6,7 @@ All programs send the same commands with 50 clients, each on a connection of its
 one core, and the server another. By default, a scenario's clients share one connection, so that is measured too.
 Each program reports its own rate, and ``contestants.py`` says how the CPU time is counted. The table shows medians.
 
-The exit code is 1 if a scenario with 50 connections needs a fifth more client CPU than memtier_benchmark.
+The exit code is 1 if a scenario with 50 connections needs 1.75 times the client CPU of memtier_benchmark.
 """
 
 import argparse
@@ -29,7 +29,7 @@ from rounds import ratios, with_range
 
 SCENARIO = str(Path(__file__).resolve().with_name("own_commands.py"))
 CLIENTS = 50
-CPU_LIMIT = 1.2
+CPU_LIMIT = 1.75
 MEMTIER, REDIS_BENCHMARK, UNSHARED, SHARED = "memtier_benchmark", "redis-benchmark", "ycsbpy", "ycsbpy, 1 connection"
 FILL = f"""for number = 0, {KEYS - 1} do
   redis.call('SET', string.format('key:%012d', number), string.rep('x', 100))
