@@ -19,7 +19,6 @@ __all__ = ["RawClient", "channel", "region_error"]
 
 OPTIONS = [("grpc.use_local_subchannel_pool", 1), ("grpc.max_receive_message_length", -1)]
 UNARY_MESSAGES: dict[str, tuple[Any, Any]] = {
-    "ReportMinResolvedTS": (pdpb.ReportMinResolvedTsRequest, pdpb.ReportMinResolvedTsResponse),
     "GetPrevRegion": (pdpb.GetRegionRequest, pdpb.GetRegionResponse),
     "GetRegionByID": (pdpb.GetRegionByIDRequest, pdpb.GetRegionResponse),
 }

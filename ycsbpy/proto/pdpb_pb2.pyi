@@ -55,11 +55,6 @@ class OperatorStatus(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CANCEL: _ClassVar[OperatorStatus]
     REPLACE: _ClassVar[OperatorStatus]
     RUNNING: _ClassVar[OperatorStatus]
-
-class EventType(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
-    __slots__ = ()
-    PUT: _ClassVar[EventType]
-    DELETE: _ClassVar[EventType]
 OK: ErrorType
 UNKNOWN: ErrorType
 NOT_BOOTSTRAPPED: ErrorType
@@ -90,8 +85,6 @@ TIMEOUT: OperatorStatus
 CANCEL: OperatorStatus
 REPLACE: OperatorStatus
 RUNNING: OperatorStatus
-PUT: EventType
-DELETE: EventType
 
 class RequestHeader(_message.Message):
     __slots__ = ("cluster_id",)
@@ -830,50 +823,6 @@ class UpdateServiceGCSafePointResponse(_message.Message):
     min_safe_point: int
     def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., service_id: _Optional[bytes] = ..., TTL: _Optional[int] = ..., min_safe_point: _Optional[int] = ...) -> None: ...
 
-class ReportMinResolvedTsRequest(_message.Message):
-    __slots__ = ("header", "store_id", "min_resolved_ts")
-    HEADER_FIELD_NUMBER: _ClassVar[int]
-    STORE_ID_FIELD_NUMBER: _ClassVar[int]
-    MIN_RESOLVED_TS_FIELD_NUMBER: _ClassVar[int]
-    header: RequestHeader
-    store_id: int
-    min_resolved_ts: int
-    def __init__(self, header: _Optional[_Union[RequestHeader, _Mapping]] = ..., store_id: _Optional[int] = ..., min_resolved_ts: _Optional[int] = ...) -> None: ...
-
-class ReportMinResolvedTsResponse(_message.Message):
-    __slots__ = ("header",)
-    HEADER_FIELD_NUMBER: _ClassVar[int]
-    header: ResponseHeader
-    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ...) -> None: ...
-
-class SetExternalTimestampRequest(_message.Message):
-    __slots__ = ("header", "timestamp")
-    HEADER_FIELD_NUMBER: _ClassVar[int]
-    TIMESTAMP_FIELD_NUMBER: _ClassVar[int]
-    header: RequestHeader
-    timestamp: int
-    def __init__(self, header: _Optional[_Union[RequestHeader, _Mapping]] = ..., timestamp: _Optional[int] = ...) -> None: ...
-
-class SetExternalTimestampResponse(_message.Message):
-    __slots__ = ("header",)
-    HEADER_FIELD_NUMBER: _ClassVar[int]
-    header: ResponseHeader
-    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ...) -> None: ...
-
-class GetExternalTimestampRequest(_message.Message):
-    __slots__ = ("header",)
-    HEADER_FIELD_NUMBER: _ClassVar[int]
-    header: RequestHeader
-    def __init__(self, header: _Optional[_Union[RequestHeader, _Mapping]] = ...) -> None: ...
-
-class GetExternalTimestampResponse(_message.Message):
-    __slots__ = ("header", "timestamp")
-    HEADER_FIELD_NUMBER: _ClassVar[int]
-    TIMESTAMP_FIELD_NUMBER: _ClassVar[int]
-    header: ResponseHeader
-    timestamp: int
-    def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., timestamp: _Optional[int] = ...) -> None: ...
-
 class GetMinTSRequest(_message.Message):
     __slots__ = ("header",)
     HEADER_FIELD_NUMBER: _ClassVar[int]
@@ -887,65 +836,3 @@ class GetMinTSResponse(_message.Message):
     header: ResponseHeader
     timestamp: Timestamp
     def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., timestamp: _Optional[_Union[Timestamp, _Mapping]] = ...) -> None: ...
-
-class GlobalConfigItem(_message.Message):
-    __slots__ = ("name", "value", "error", "kind", "payload")
-    NAME_FIELD_NUMBER: _ClassVar[int]
-    VALUE_FIELD_NUMBER: _ClassVar[int]
-    ERROR_FIELD_NUMBER: _ClassVar[int]
-    KIND_FIELD_NUMBER: _ClassVar[int]
-    PAYLOAD_FIELD_NUMBER: _ClassVar[int]
-    name: str
-    value: str
-    error: Error
-    kind: EventType
-    payload: bytes
-    def __init__(self, name: _Optional[str] = ..., value: _Optional[str] = ..., error: _Optional[_Union[Error, _Mapping]] = ..., kind: _Optional[_Union[EventType, str]] = ..., payload: _Optional[bytes] = ...) -> None: ...
-
-class StoreGlobalConfigRequest(_message.Message):
-    __slots__ = ("changes", "config_path")
-    CHANGES_FIELD_NUMBER: _ClassVar[int]
-    CONFIG_PATH_FIELD_NUMBER: _ClassVar[int]
-    changes: _containers.RepeatedCompositeFieldContainer[GlobalConfigItem]
-    config_path: str
-    def __init__(self, changes: _Optional[_Iterable[_Union[GlobalConfigItem, _Mapping]]] = ..., config_path: _Optional[str] = ...) -> None: ...
-
-class StoreGlobalConfigResponse(_message.Message):
-    __slots__ = ("error",)
-    ERROR_FIELD_NUMBER: _ClassVar[int]
-    error: Error
-    def __init__(self, error: _Optional[_Union[Error, _Mapping]] = ...) -> None: ...
-
-class LoadGlobalConfigRequest(_message.Message):
-    __slots__ = ("names", "config_path")
-    NAMES_FIELD_NUMBER: _ClassVar[int]
-    CONFIG_PATH_FIELD_NUMBER: _ClassVar[int]
-    names: _containers.RepeatedScalarFieldContainer[str]
-    config_path: str
-    def __init__(self, names: _Optional[_Iterable[str]] = ..., config_path: _Optional[str] = ...) -> None: ...
-
-class LoadGlobalConfigResponse(_message.Message):
-    __slots__ = ("items", "revision")
-    ITEMS_FIELD_NUMBER: _ClassVar[int]
-    REVISION_FIELD_NUMBER: _ClassVar[int]
-    items: _containers.RepeatedCompositeFieldContainer[GlobalConfigItem]
-    revision: int
-    def __init__(self, items: _Optional[_Iterable[_Union[GlobalConfigItem, _Mapping]]] = ..., revision: _Optional[int] = ...) -> None: ...
-
-class WatchGlobalConfigRequest(_message.Message):
-    __slots__ = ("config_path", "revision")
-    CONFIG_PATH_FIELD_NUMBER: _ClassVar[int]
-    REVISION_FIELD_NUMBER: _ClassVar[int]
-    config_path: str
-    revision: int
-    def __init__(self, config_path: _Optional[str] = ..., revision: _Optional[int] = ...) -> None: ...
-
-class WatchGlobalConfigResponse(_message.Message):
-    __slots__ = ("changes", "revision", "header")
-    CHANGES_FIELD_NUMBER: _ClassVar[int]
-    REVISION_FIELD_NUMBER: _ClassVar[int]
-    HEADER_FIELD_NUMBER: _ClassVar[int]
-    changes: _containers.RepeatedCompositeFieldContainer[GlobalConfigItem]
-    revision: int
-    header: ResponseHeader
-    def __init__(self, changes: _Optional[_Iterable[_Union[GlobalConfigItem, _Mapping]]] = ..., revision: _Optional[int] = ..., header: _Optional[_Union[ResponseHeader, _Mapping]] = ...) -> None: ...

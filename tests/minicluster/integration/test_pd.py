@@ -18,7 +18,6 @@ from processes import until
 from rawclient import RawClient
 
 from ycsbpy.minicluster import MiniCluster
-from ycsbpy.proto import meta_storagepb_pb2 as storagepb
 from ycsbpy.proto import metapb_pb2 as metapb
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
@@ -147,10 +146,7 @@ def test_clients_can_tell_which_calls_are_not_there(client: RawClient, method: s
 
 def test_no_other_servers_are_registered(client: RawClient) -> None:
     """client-go asks for them when it starts and once a minute."""
-    request = storagepb.GetRequest(key=b"/ms/", range_end=b"/ms0").SerializeToString()
-    answer = client.pd_channel.unary_unary("/meta_storagepb.MetaStorage/Get")(request, timeout=10)
-    response = storagepb.GetResponse.FromString(answer)
-    assert (list(response.kvs), response.header.HasField("error")) == ([], False)
+    assert client.pd_channel.unary_unary("/meta_storagepb.MetaStorage/Get")(b"\x12\x04/ms/", timeout=10) == b""
 
 
 def test_an_invalid_request(client: RawClient) -> None:

@@ -196,9 +196,6 @@ def test_bodies_that_are_none(pd: PlayedPd, path: str, body: str) -> None:
         ("/operators?kind=nope", "unknown operator kind"),
         ("/regions/size?limit=--5", "strconv.Atoi"),
         ("/regions/check/hist-size?bound=x", "invalid bound 'x'"),
-        ("/min-resolved-ts/x", "invalid store id 'x'"),
-        ("/min-resolved-ts?scope=1,x", "invalid store ids '1,x'"),
-        ("/hotspot/regions/read?store_id=x", "invalid store id: x"),
     ],
 )
 def test_numbers_that_are_none(pd: PlayedPd, path: str, text: str) -> None:
@@ -305,33 +302,6 @@ def test_a_schedulers_own_settings(pd: PlayedPd) -> None:
     for wrong in (0, 101, 1.5, "4"):
         assert pd.post(f"{path}/config", {"batch": wrong})[0] == 400
     assert pd.post(f"{path}/config", {"nope": 4}) == (400, "Config item is not found.")
-
-
-def test_safe_points_and_resolved_timestamps(pd: PlayedPd) -> None:
-    assert pd.get("/gc/safepoint") == {"service_gc_safe_points": [], "gc_safe_point": 0}
-    with RawClient(pd.address) as client:
-        client.pd("UpdateServiceGCSafePoint", service_id=b"gc_worker", TTL=(1 << 63) - 1, safe_point=200)
-        client.pd("UpdateServiceGCSafePoint", service_id=b"br", TTL=600, safe_point=300)
-        client.pd("UpdateGCSafePoint", safe_point=9)
-        client.pd("ReportMinResolvedTS", store_id=1, min_resolved_ts=50)
-    found = pd.get("/gc/safepoint")
-    assert (found["gc_safe_point"], found["min_service_gc_safe_point"]) == (9, 200)
-    assert [each["service_id"] for each in found["service_gc_safe_points"]] == ["br", "gc_worker"]
-    for service in ("br", "nobody"):
-        assert pd.delete(f"/gc/safepoint/{service}") == (200, "Delete service GC safepoint successfully.")
-    assert pd.delete("/gc/safepoint/gc_worker") == (500, "cannot remove service safe point of gc_worker")
-    assert len(pd.get("/gc/safepoint")["service_gc_safe_points"]) == 1
-
-    marks = pd.get("/min-resolved-ts")
-    assert (marks["min_resolved_ts"], marks["is_real_time"], marks["persist_interval"]) == (50, True, "1s")
-    assert marks["stores_min_resolved_ts"] is None
-    unknown = (1 << 64) - 1
-    assert pd.get("/min-resolved-ts?scope=cluster")["stores_min_resolved_ts"] == {
-        "1": 50, "4": unknown, "5": unknown, "6": unknown,
-    }  # fmt: skip
-    some = pd.get("/min-resolved-ts?scope=4,9")
-    assert (some["min_resolved_ts"], some["stores_min_resolved_ts"]) == (unknown, {"4": unknown, "9": unknown})
-    assert pd.get("/min-resolved-ts/1")["min_resolved_ts"] == 50
 
 
 # ---- on stores that do what they are told ----
@@ -479,9 +449,10 @@ def test_a_file_without_weights_and_service_safe_points_is_migrated(tmp_path):
     with closing(sqlite3.connect(next(tmp_path.rglob("pd.sqlite")))) as file:
         file.executescript(
             "ALTER TABLE stores DROP leader_weight; ALTER TABLE stores DROP region_weight;"
-            "DROP TABLE items; DROP TABLE last_change; INSERT INTO facts VALUES ('gc_safe_point', '9');"
+            "INSERT INTO facts VALUES ('gc_safe_point', '9');"
         )
     with running_pd(tmp_path) as address:
         assert told(address, "/store/1")[1]["status"]["region_weight"] == 1
-        assert told(address, "/gc/safepoint")[1]["gc_safe_point"] == 9
+        with RawClient(address) as client:
+            assert client.pd("GetGCSafePoint").safe_point == 9
         assert told(address, "/store/1/weight", "POST", {"leader": 2})[0] == 200

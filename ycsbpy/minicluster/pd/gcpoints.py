@@ -51,10 +51,6 @@ class GcPoints:
             self._save(safe_point, self._points)
         return self.safe_point
 
-    def services(self) -> list[ServicePoint]:
-        """Those that are registered, expired ones included until somebody looks for the lowest."""
-        return sorted(self._points.values())
-
     def lowest(self) -> ServicePoint:
         """The lowest safe point in force. ``gc_worker`` gets one if it has none: the lowest of the others, or 0."""
         now = self.now_s()

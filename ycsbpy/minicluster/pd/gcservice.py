@@ -1,4 +1,4 @@
-"""PD's calls about garbage collection and resolved timestamps, and the calls of etcd that transactional clients use.
+"""PD's calls about garbage collection, and the calls of etcd that transactional clients use.
 
 Clients ask for the safe point every ten seconds, because reads before it fail. Older clients read it from a key in
 etcd, which a real PD serves on the same port.
@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.minicluster.pd.calls import CallError, CallFactory, parse
 from ycsbpy.minicluster.pd.gcpoints import GcPointsError
-from ycsbpy.minicluster.pd.state import ErrorType, PdError
 from ycsbpy.proto import etcdpb_pb2 as etcdpb
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
@@ -42,15 +41,6 @@ class GcService:
             "/pdpb.PD/GetGCState": call(pdpb.GetGCStateRequest, pdpb.GetGCStateResponse, self._get_gc_state),
             "/pdpb.PD/UpdateServiceGCSafePoint": call(
                 pdpb.UpdateServiceGCSafePointRequest, pdpb.UpdateServiceGCSafePointResponse, self._update_service
-            ),
-            "/pdpb.PD/ReportMinResolvedTS": call(
-                pdpb.ReportMinResolvedTsRequest, pdpb.ReportMinResolvedTsResponse, self._report_resolved
-            ),
-            "/pdpb.PD/SetExternalTimestamp": call(
-                pdpb.SetExternalTimestampRequest, pdpb.SetExternalTimestampResponse, self._set_external
-            ),
-            "/pdpb.PD/GetExternalTimestamp": call(
-                pdpb.GetExternalTimestampRequest, pdpb.GetExternalTimestampResponse, self._get_external
             ),
             "/pdpb.PD/GetMinTS": call(pdpb.GetMinTSRequest, pdpb.GetMinTSResponse, self._min_timestamp),
             "/etcdserverpb.Cluster/MemberList": self._list_members,
@@ -84,22 +74,6 @@ class GcService:
         response.service_id = lowest.service_id.encode(errors="surrogateescape")
         response.TTL = lowest.expires_s - self._state.gc.now_s()
         response.min_safe_point = lowest.safe_point
-
-    def _report_resolved(self, request: pdpb.ReportMinResolvedTsRequest, _response: Any) -> None:
-        self._state.require_bootstrapped()
-        if request.store_id not in self._state.stores:
-            raise CallError(f"[PD:core:ErrStoreNotFound]store {request.store_id} not found")
-        self._state.watermarks.report(request.store_id, request.min_resolved_ts, self._state.leading_stores())
-
-    def _set_external(self, request: pdpb.SetExternalTimestampRequest, _response: Any) -> None:
-        now = self._state.tso.take(1).number
-        self._state.require_bootstrapped()
-        problem = self._state.watermarks.set_external(request.timestamp, now)
-        if problem:
-            raise PdError(ErrorType.INVALID_VALUE, problem)
-
-    def _get_external(self, _request: Any, response: pdpb.GetExternalTimestampResponse) -> None:
-        response.timestamp = self._state.watermarks.external
 
     def _min_timestamp(self, _request: Any, response: pdpb.GetMinTSResponse) -> None:
         response.timestamp.physical, response.timestamp.logical = self._state.tso.take(1)

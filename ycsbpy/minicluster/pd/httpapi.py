@@ -13,9 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.minicluster.pd import httpjson
 from ycsbpy.minicluster.pd.configuration import ConfigurationError
-from ycsbpy.minicluster.pd.httphot import hot_routes
 from ycsbpy.minicluster.pd.httpkit import Json, RequestError, json_response
-from ycsbpy.minicluster.pd.httpmarks import resolved_routes, safe_point_routes
 from ycsbpy.minicluster.pd.httpoperators import operator_routes
 from ycsbpy.minicluster.pd.httpregions import region_routes
 from ycsbpy.minicluster.pd.httpschedule import schedule_routes
@@ -62,9 +60,8 @@ def _routes(pd: Pd) -> list[Route]:
         ("GET", "/status", lambda _: json_response(_status(pd))),
         ("GET", "/cluster", lambda _: json_response(_cluster(pd))),
         ("GET", "/cluster/status", lambda _: json_response(_cluster_status(pd))),
-        *safe_point_routes(pd),
     ]
-    for group in (store_routes, region_routes, operator_routes, schedule_routes, hot_routes, resolved_routes):
+    for group in (store_routes, region_routes, operator_routes, schedule_routes):
         routes += [(method, path, _needs_cluster(pd, answer)) for method, path, answer in group(pd)]
     return [
         *((method, BASE + path, answer) for method, path, answer in routes),

@@ -18,9 +18,7 @@ from ycsbpy.minicluster.pd import responses
 from ycsbpy.minicluster.pd.calls import CallFactory, convert_known, parse
 from ycsbpy.minicluster.pd.coordinator import Coordinator
 from ycsbpy.minicluster.pd.gcservice import GcService
-from ycsbpy.minicluster.pd.globalconfig import GlobalConfig
 from ycsbpy.minicluster.pd.jobservice import JobService
-from ycsbpy.minicluster.pd.metaservice import MetaService
 from ycsbpy.minicluster.pd.regionjobs import RegionJobs
 from ycsbpy.minicluster.pd.state import ClusterState, ErrorType, PdError
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -34,6 +32,11 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 MAX_SPLIT_COUNT = 1 << 16
+
+
+async def _list_no_keys(_request: bytes, _context: Context) -> bytes:
+    """Respond to client-go, which looks for PD's microservices at its start and once a minute. There are none."""
+    return b""
 
 
 class PdService:
@@ -53,8 +56,6 @@ class PdService:
         self._heartbeats = heartbeats
         self._calls = CallFactory(state.cluster_id)
         self._gc_calls = GcService(self._calls, state, member)
-        self._meta_calls = MetaService(state.cluster_id, state.meta)
-        self._global_config = GlobalConfig(self._calls, state.meta)
         self._job_calls = JobService(self._calls, state, jobs or RegionJobs(self._coordinator))
 
     def unary(self) -> dict[str, UnaryHandler]:
@@ -92,14 +93,12 @@ class PdService:
                 self._is_snapshot_recovering,
                 any_cluster=True,
             ),
-            "LoadGlobalConfig": self._global_config.load,
-            "StoreGlobalConfig": self._global_config.store,
             **self._job_calls.unary(),
         }
         return {
             **{f"/pdpb.PD/{name}": handler for name, handler in table.items()},
             **self._gc_calls.unary(),
-            **self._meta_calls.unary(),
+            "/meta_storagepb.MetaStorage/Get": _list_no_keys,
         }
 
     def streams(self) -> dict[str, StreamHandler]:
@@ -109,9 +108,8 @@ class PdService:
             "QueryRegion": self._query_region,
             "RegionHeartbeat": self._region_heartbeat,
             "ReportBuckets": self._report_buckets,
-            "WatchGlobalConfig": self._global_config.watch,
         }
-        return {f"/pdpb.PD/{name}": handler for name, handler in table.items()} | self._meta_calls.streams()
+        return {f"/pdpb.PD/{name}": handler for name, handler in table.items()}
 
     # ---- members, ids ----
 

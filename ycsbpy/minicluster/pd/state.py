@@ -17,10 +17,8 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND, Clock
 from ycsbpy.minicluster.model import NodeState, Region, Role, SplitIds, Store, StoreState
 from ycsbpy.minicluster.pd.gcpoints import GcPoints
-from ycsbpy.minicluster.pd.metastore import Change, KeptItems, MetaStore
 from ycsbpy.minicluster.pd.regiontree import RegionTree, StaleRegionError
 from ycsbpy.minicluster.pd.tso import TimestampOracle
-from ycsbpy.minicluster.pd.watermarks import Watermarks
 from ycsbpy.minicluster.placement.view import RegionInfo
 
 if TYPE_CHECKING:
@@ -89,8 +87,6 @@ class StateSink:
 
     def drop_store(self, store_id: int) -> None: ...
 
-    def save_items(self, change: Change) -> None: ...
-
     def save(self, name: str, value: Any) -> None: ...
 
 
@@ -103,7 +99,6 @@ class StoredState:
     regions: Sequence[RegionInfo] = ()
     next_id: int = 1
     timestamp_ms: int = 0
-    items: KeptItems | None = None
     facts: Mapping[str, Any] = field(default_factory=dict)
     """The values of ``StateSink.save`` by name."""
 
@@ -145,8 +140,6 @@ class ClusterState:
         self.tso = TimestampOracle(clock, restored.timestamp_ms if restored else 0, self._sink.save_timestamp)
         facts = restored.facts if restored else {}
         self.gc = GcPoints(clock, facts.get("gc"), partial(self._sink.save, "gc"))
-        self.watermarks = Watermarks(facts.get("watermarks"), partial(self._sink.save, "watermarks"))
-        self.meta = MetaStore(restored.items if restored else None, self._sink.save_items)
         self.started_wall_ns = clock.wall_ns()
         if restored is not None:
             self.bootstrapped_wall_ns = restored.bootstrapped_wall_ns
@@ -362,10 +355,6 @@ class ClusterState:
             if 0 < limit <= len(regions):
                 break
         return list(regions.values())[: limit if limit > 0 else None]
-
-    def leading_stores(self) -> set[int]:
-        """The stores that lead Regions."""
-        return {info.leader.store_id for info in self.regions if info.leader is not None}
 
     def loads(self) -> dict[int, StoreLoad]:
         """The load of each known store."""

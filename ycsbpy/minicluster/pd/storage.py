@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster import wire
-from ycsbpy.minicluster.pd.metastore import Change, Event, Item, KeptItems
 from ycsbpy.minicluster.pd.state import StateSink, StoredState, StoreInfo
 from ycsbpy.minicluster.placement.view import RegionInfo
 from ycsbpy.proto import metapb_pb2 as metapb
@@ -29,14 +28,6 @@ _SCHEMA = """
 CREATE TABLE IF NOT EXISTS facts (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS stores (id TEXT PRIMARY KEY, meta BLOB NOT NULL, leader_weight REAL, region_weight REAL);
 CREATE TABLE IF NOT EXISTS regions (id TEXT PRIMARY KEY, described BLOB NOT NULL);
-CREATE TABLE IF NOT EXISTS items (
-    key BLOB PRIMARY KEY, value BLOB NOT NULL, create_revision INTEGER, mod_revision INTEGER, version INTEGER
-) WITHOUT ROWID;
-CREATE TABLE IF NOT EXISTS last_change (
-    number INTEGER PRIMARY KEY, revision INTEGER, key BLOB NOT NULL,
-    value BLOB, create_revision INTEGER, version INTEGER,
-    old_value BLOB, old_create_revision INTEGER, old_mod_revision INTEGER, old_version INTEGER
-);
 """
 
 
@@ -90,9 +81,8 @@ class Storage(StateSink):
             )
         ]
         regions = [self._region(blob) for (blob,) in self._db.execute("SELECT described FROM regions")]
-        values = {name: self.load(name) for name in ("bootstrapped_ns", "next_id", "timestamp_ms", "gc", "watermarks")}
-        items = self._items()
-        if items is None and all(value is None for value in values.values()):
+        values = {name: self.load(name) for name in ("bootstrapped_ns", "next_id", "timestamp_ms", "gc")}
+        if all(value is None for value in values.values()):
             return None
         return StoredState(
             bootstrapped_wall_ns=values["bootstrapped_ns"],
@@ -100,22 +90,8 @@ class Storage(StateSink):
             regions=regions,
             next_id=values["next_id"] or 1,
             timestamp_ms=values["timestamp_ms"] or 0,
-            items=items,
             facts=values,
         )
-
-    def _items(self) -> KeptItems | None:
-        rows = self._db.execute("SELECT * FROM last_change ORDER BY number").fetchall()
-        if not rows:
-            return None
-        revision = rows[0][1]
-        events = []
-        for _, _, key, value, created, version, *old in rows:
-            after = None if value is None else Item(key, value, created, revision, version)
-            before = None if old[0] is None else Item(key, *old)
-            events.append(Event(key, before, after))
-        items = [Item(*row) for row in self._db.execute("SELECT * FROM items")]
-        return KeptItems(items, Change(revision, tuple(events)))
 
     def _region(self, blob: bytes) -> RegionInfo:
         message = pdpb.Region.FromString(blob)
@@ -142,21 +118,6 @@ class Storage(StateSink):
 
     def drop_store(self, store_id: int) -> None:
         self._db.execute("DELETE FROM stores WHERE id = ?", (str(store_id),))
-
-    def save_items(self, change: Change) -> None:
-        nothing = (None,) * 5
-        with self._transaction():
-            self._db.execute("DELETE FROM last_change")
-            for number, (key, before, after) in enumerate(change.events):
-                if after is None:
-                    self._db.execute("DELETE FROM items WHERE key = ?", (key,))
-                else:
-                    self._db.execute("INSERT OR REPLACE INTO items VALUES (?, ?, ?, ?, ?)", after)
-                _, value, created, _, version = after or nothing
-                self._db.execute(
-                    "INSERT INTO last_change VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                    (number, change.revision, key, value, created, version, *(before or nothing)[1:]),
-                )
 
     def save_region(self, info: RegionInfo, displaced: Sequence[RegionInfo]) -> None:
         message = pdpb.Region(region=wire.region_to_pb(info.region))
