@@ -73,7 +73,7 @@ def test_resume_begins_a_sweep_and_adds_only_new_values_and_repetitions():
 
 
 @pytest.mark.parametrize(
-    ("arguments", "is_same"), [({"ingest": True}, True), ({"properties": {"tikv.ingest": True}}, True), ({}, False)]
+    ("arguments", "is_same"), [({"ingest": True}, True), ({"properties": {"load.ingest": True}}, True), ({}, False)]
 )
 def test_the_settings_of_a_sweep_that_0_14_began_with_ingest_are_recognised(monkeypatch, arguments, is_same):
     stored = "04200e38"  # what 0.14.0 computed for this call with ingest=True

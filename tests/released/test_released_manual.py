@@ -15,7 +15,7 @@ from ycsbpy.docgen.properties import properties_page
 from ycsbpy.docgen.reference import render_cli_reference
 from ycsbpy.processes.child import python_environment
 
-REMOVED = set()
+REMOVED = {"tikv.ingest"}
 """The flags and properties that have gone on purpose. The changelog has an upgrade step for each."""
 NOT_PYTHON = {"fish", "properties", "saved", "tables", "workloads", "yaml"}
 """Files, tables and entry points whose names begin with ``ycsbpy.``."""

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 from ycsbpy.comparison.periods import period_warnings
 from ycsbpy.comparison.run import is_client_limited
 from ycsbpy.comparison.settings import (
+    INGEST_SETTINGS,
     TLS_PROPERTIES,
     differing_settings,
     differing_values,
     scenarios_with_changed_statements,
 )
 from ycsbpy.config.masking import sanitize_for_output
-from ycsbpy.config.settings import INGEST_PROPERTIES
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS, CHECKSUM_PROPERTY
@@ -91,7 +91,7 @@ def describe_changed_scenarios(
 
 
 def _unequal_connections_and_loads(runs: Sequence[Run], varied: Collection[str], name: NameRuns) -> Iterator[str]:
-    if len({run.is_table_ingested for run in runs}) > 1 and {*INGEST_PROPERTIES}.isdisjoint(varied):
+    if len({run.is_table_ingested for run in runs}) > 1 and {*INGEST_SETTINGS}.isdisjoint(varied):
         names = _names(runs, lambda run: run.is_table_ingested, name)
         yield f"only the table of {names} was ingested, so its layout on disk and its caches differ"
     if {"on", "off"} <= {run.tls for run in runs} and {*TLS_PROPERTIES}.isdisjoint(varied):

@@ -24,9 +24,8 @@ from ycsbpy.comparison.rows import (
     Metric,
 )
 from ycsbpy.comparison.run import is_client_limited
-from ycsbpy.comparison.settings import TLS_PROPERTIES, differing_values
+from ycsbpy.comparison.settings import INGEST_SETTINGS, TLS_PROPERTIES, differing_values
 from ycsbpy.comparison.work import WorkDifference, find_work_difference
-from ycsbpy.config.settings import INGEST_PROPERTIES
 from ycsbpy.errors import ObjectiveMissed
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import TOTAL
@@ -42,7 +41,7 @@ if TYPE_CHECKING:
 _SETTINGS_BY_CONDITION = {
     "target": ("target", "stages"),
     "tls": (*TLS_PROPERTIES, "etcd.endpoints", "mongodb.url"),  # these addresses say whether to use TLS
-    "ingested": INGEST_PROPERTIES,
+    "ingested": INGEST_SETTINGS,
 }
 """The settings that change one of ``Run.conditions``, if that is not just the one with its name."""
 

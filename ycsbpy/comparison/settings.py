@@ -9,6 +9,8 @@ from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
+INGEST_SETTINGS = ("load.ingest", "tikv.ingest")
+"""The settings that ask for ``load --ingest``. Only reports and sweeps up to version 0.15.0 have the second."""
 TLS_PROPERTIES = (
     "tikv.ca",
     "mysql.sslmode",

@@ -609,17 +609,6 @@ def allowed_misses(config: Config) -> AllowedErrors:
     return AllowedErrors(percent=1) if config.value("allowmisses") is None else config.allowed_errors("allowmisses")
 
 
-INGEST_PROPERTIES = ("load.ingest", "tikv.ingest")
-"""Both ask for ``load --ingest``, the second only on TiKV."""
-
-
-def ingest_property(config: Config, *, is_tikv: bool = True) -> str:
-    """Return which of ``INGEST_PROPERTIES`` decides: the one with the higher rank, or else the one that is true."""
-    if not is_tikv:
-        return "load.ingest"
-    return max(INGEST_PROPERTIES, key=lambda name: (config.rank(name), config.boolean(name)))
-
-
 def database_may_evict_records(config: Config) -> bool:
     """Return whether the database is treated as a cache that may evict data.
 

@@ -177,14 +177,6 @@ TIKV_PROPERTIES = (
         _applies_to_probes=False,
     ),
     Property(
-        "tikv.ingest",
-        Kind.BOOL,
-        "false",
-        "As load.ingest, but only on TiKV.",
-        _TIKV_DOC_SECTION,
-        _role=Role.CLIENT,
-    ),
-    Property(
         "tikv.cf",
         Kind.CHOICE,
         "default",

@@ -17,7 +17,6 @@ from ycsbpy.comparison.settings import differing_settings
 from ycsbpy.config.origins import Origin
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import Role, Section
-from ycsbpy.config.settings import ingest_property
 from ycsbpy.config.values import Kind
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.experiment.existing_data import PreloadedTableInfo, check_table_names_unused, find_existing_data
@@ -316,6 +315,6 @@ def _table_location_settings(case: SweepCase) -> list[object]:
 def _dataset_settings(config: Config) -> tuple[Any, ...]:
     """Return all settings that determine which records a load writes, beginning with the ``Manifest``."""
     own = [config.value(name) for name in workload_property_names(config)]
-    if config.boolean(ingest_property(config)):  # only then, so that the hashes of earlier releases stay
+    if config.boolean("load.ingest"):  # only then, so that the hashes of earlier releases stay
         own.append("ingested")
     return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM_PROPERTY), *own

@@ -5,7 +5,6 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.settings import ingest_property
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.table_queries import fetch_dataset_manifest, fetch_table_config, is_table_empty, query_table
@@ -100,7 +99,7 @@ def _fill_config_and_check_data_match(stored: Manifest, config: Config) -> tuple
         config,
         has_records
         and stored.properties_for_load_phase.items() <= wanted.properties_for_load_phase.items()
-        and (stored.is_ingested or not config.boolean(ingest_property(config)))
+        and (stored.is_ingested or not config.boolean("load.ingest"))
         and not config.was_set("presplit"),
     )
 

@@ -53,12 +53,14 @@ def may_be_same_build(saved: str, now: str) -> bool:
 
 
 def _settings_checksum_v0_14(plan: SweepPlan, case: SweepCase) -> str:
-    """Hash a run's settings as ycsbpy 0.14 did, in which ``ingest=True`` set ``tikv.ingest``."""
+    """Hash a run's settings as ycsbpy 0.14 did, in which ``ingest=True`` set the former ``tikv.ingest``."""
     config = case.config
     if case.database != "tikv" or not config.boolean("load.ingest"):
         return plan.hash_case_settings(case)
-    old = config.without("load.ingest").with_value("tikv.ingest", "true", "version 0.14.0")
-    return plan.hash_settings_and_script(case, old.non_default(), None)
+    settings = config.without("load.ingest").non_default() | {"tikv.ingest": "true"}
+    order = list(config.properties)
+    order.insert(order.index("tikv.cf"), "tikv.ingest")
+    return plan.hash_settings_and_script(case, {name: settings[name] for name in order if name in settings}, None)
 
 
 def _settings_checksum_v0_11(plan: SweepPlan, case: SweepCase) -> str:

@@ -14,7 +14,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import AUTO_CLIENTS, Role
-from ycsbpy.config.settings import INGEST_PROPERTIES, Command, RunSettings, WorkloadSettings, ingest_property
+from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.drivers.database import IngestBatches
 from ycsbpy.drivers.registry import declared_database
 from ycsbpy.errors import UsageError
@@ -278,13 +278,7 @@ class Job:
     @property
     def ingests(self) -> bool:
         """Whether this is a load with ``--ingest``."""
-        is_named = any(map(self.config.boolean, INGEST_PROPERTIES))  # which spares other loads a look at the driver
-        return self.command == "load" and is_named and self.config.boolean(self.ingest_property)
-
-    @property
-    def ingest_property(self) -> str:
-        """The name of the property that decides whether a load is ingested."""
-        return ingest_property(self.config, is_tikv=self.declared_database.needs_tikv)
+        return self.command == "load" and self.config.boolean("load.ingest")
 
     @property
     def loads_by_key_ranges(self) -> bool:

@@ -21,7 +21,7 @@ def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:  # noqa: PLR
     if not job.settings.shard.is_unsharded:
         return _conflict(job, "shard", "both divide the work; leave one of them out")
     if job.ingests and not job.declared_database.needs_isolated_worker:
-        return job.config.error(job.ingest_property, "cannot be combined with --workers; leave one of them out")
+        return job.config.error("load.ingest", "cannot be combined with --workers; leave one of them out")
     if job.outputs.history:
         return NotSupportedError("--workers and --history: one process must record all writes; leave one of them out")
     if job.outputs.raw or job.outputs.write_log:

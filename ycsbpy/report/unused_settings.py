@@ -5,7 +5,7 @@ from __future__ import annotations
 from fnmatch import filter as matching
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import INGEST_PROPERTIES
+from ycsbpy.comparison.settings import INGEST_SETTINGS
 from ycsbpy.report.document import is_table_ingested
 from ycsbpy.report.legacy import unused_settings_in_legacy_report
 from ycsbpy.workload.registry import CORE_WORKLOAD_NAMES
@@ -37,8 +37,8 @@ def _inapplicable_properties(document: Document) -> Iterator[tuple[str, str]]:
     value = document.everything.get
     if document.database == "tikv" and value("tikv.type") == "raw":
         yield "tikv.async_commit tikv.one_pc tikv.pessimistic txn.*", "it needs tikv.type=txn"
-    if document.command == "run" and ("true" in map(value, INGEST_PROPERTIES)) != is_table_ingested(document):
-        yield " ".join(INGEST_PROPERTIES), "it is for loads"
+    if document.command == "run" and ("true" in map(value, INGEST_SETTINGS)) != is_table_ingested(document):
+        yield " ".join(INGEST_SETTINGS), "it is for loads"
     if any(phase.engine == "python" for phase in document.phases[-1:]):
         yield "native.threads", "the clients ran in Python"
     if value("workload") in CORE_WORKLOAD_NAMES and "workload_class" not in document.environment:

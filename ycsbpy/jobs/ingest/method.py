@@ -24,7 +24,7 @@ _FOR_FILES = IngestBatches(max_records=1, clients=1)
 def check_job_can_be_ingested(job: Job) -> None:
     """Raise ``PropertyError`` if an ingest asks for something that only an ordinary load does."""
     if reason := why_job_cannot_be_ingested(job):
-        raise job.config.error(job.ingest_property, reason)
+        raise job.config.error("load.ingest", reason)
 
 
 def why_job_cannot_be_ingested(job: Job) -> str:

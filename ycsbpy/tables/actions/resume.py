@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin
-from ycsbpy.config.settings import RunSettings, ingest_property
+from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
@@ -84,9 +84,8 @@ async def build_config_to_resume_load(
         if await _are_all_records_missing(driver, table, config, this_part._replace(next=start)):
             return config.with_warning(_LOAD_RESTART_WARNING)
         start = await _resume_position_after_data_loss(driver, table, config, start)
-    elif manifest is not None and manifest.is_ingested:
-        name = ingest_property(config, is_tikv=driver.needs_tikv)
-        config = config if is_set_by_user(config, name) else config.with_value(name, "true", Origin.RESUME)
+    elif manifest is not None and manifest.is_ingested and not is_set_by_user(config, "load.ingest"):
+        config = config.with_value("load.ingest", "true", Origin.RESUME)
     return None if start == this_part.end else _with_record_range(config, start, this_part.end)
 
 

@@ -196,4 +196,4 @@ async def check_table_can_be_ingested(table: BenchmarkTable, job: ReadOnlyJobVie
     advice = "-p dropdata=true deletes a benchmark's records first, or choose another --table"
     if any(part is not None and part.next < part.end for part in read_checkpoints(table, job.config).values()):
         advice = f"--resume continues its unfinished load, {advice}"
-    raise job.config.error(job.ingest_property, f"needs an empty table, but {table} has records; {advice}")
+    raise job.config.error("load.ingest", f"needs an empty table, but {table} has records; {advice}")

@@ -153,11 +153,6 @@ def test_a_driver_without_batches_gets_clients(monkeypatch):
     assert (summary.records, summary.batch, summary.clients, summary.ingest_method) == (1000, 1, 16, "batches")
 
 
-def test_the_property_for_tikv_stays_without_effect_elsewhere(sqlite):
-    assert load(sqlite, "ordinary", recordcount=5, **{"tikv.ingest": True}).ingest_method == ""
-    assert load(sqlite, "sorted", **{"tikv.ingest": False, "load.ingest": True}).ingest_method == "key_order"
-
-
 @pytest.mark.parametrize(
     "flags", ["--workers 2", "--shard 1/2 --seed 1", "-p insertstart=5", "--target 10", "-p workload=closedeconomy"]
 )

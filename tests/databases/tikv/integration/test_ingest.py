@@ -189,7 +189,7 @@ def test_an_interrupted_load_resumes_with_the_ranges_that_are_left(table, servic
     assert table.command("verify", "data").exit_code == 0
 
 
-@pytest.mark.parametrize("name", ["ingest", "tikv.ingest"])
+@pytest.mark.parametrize("name", ["ingest", "load.ingest"])
 def test_an_ordinary_load_can_complete_it(table, service, name):
     interrupted_load(table, service)
     assert table.resume(**{name: False, "batch.size": 100}).records == RECORDS
@@ -298,14 +298,14 @@ def test_a_scenario_is_refused_and_keeps_a_parameter_of_that_name(table, service
         await db.put(b"key", b"value")
 
     with pytest.raises(UsageError, match="core workload"):
-        ycsbpy.load(scenario, properties={**table.where, "tikv.ingest": True}, force=True)
+        ycsbpy.load(scenario, properties={**table.where, "load.ingest": True}, force=True)
     ycsbpy.load(scenario, properties=table.where, ingest="mine", force=True)
     assert set(seen) == {"mine"}
 
 
 def test_a_driver_keeps_a_property_of_that_name():
     config = make_config({"ingest": "mine"}, extra=[Property("ingest", Kind.TEXT, "", "Its own.")])
-    assert (config.text("ingest"), config.boolean("tikv.ingest")) == ("mine", False)
+    assert (config.text("ingest"), config.boolean("load.ingest")) == ("mine", False)
 
 
 def test_a_table_with_records_is_refused(table, service):
@@ -363,12 +363,12 @@ def test_settings_that_files_cannot_follow_get_batches_even_with_force(propertie
 @pytest.mark.parametrize(
     ("properties", "flag", "method"),
     [
-        ({"tikv.ingest": True}, None, "files"),
-        ({"tikv.ingest": True}, False, ""),
-        ({"tikv.ingest": False}, True, "files"),
+        ({"load.ingest": True}, None, "files"),
+        ({"load.ingest": True}, False, ""),
+        ({"load.ingest": False}, True, "files"),
     ],
 )
-def test_the_property_for_tikv_asks_for_it_unless_the_flag_overrides_it(table, service, properties, flag, method):
+def test_the_property_asks_for_it_unless_the_flag_overrides_it(table, service, properties, flag, method):
     assert table.load(ingest=flag, **properties).ingest_method == method
 
 
@@ -428,14 +428,15 @@ def test_runs_ignore_it(table):
     assert summary.accounting.ok == 10
 
 
-@pytest.mark.parametrize("name", ["load.ingest", "tikv.ingest"])
-def test_a_sweep_loads_a_table_of_each_kind(table, service, tmp_path, name):
+def test_a_sweep_loads_a_table_of_each_kind(table, service, tmp_path):
     def put(pairs):
         table.name = pairs[0][0].partition(b":")[0].decode()
         table.put(pairs)
 
     service.on_ingest = put
     properties = {"tikv.pd": table.where["tikv.pd"], "recordcount": 100, "operationcount": 100, "force": True}
-    result = ycsbpy.sweep("workloadc", vary={name: [False, True]}, properties=properties, repeat=1, out=tmp_path)
+    result = ycsbpy.sweep(
+        "workloadc", vary={"load.ingest": [False, True]}, properties=properties, repeat=1, out=tmp_path
+    )
     assert sum(service.ingests) == 100
     assert "no effect" not in str(result)
