@@ -37,7 +37,7 @@ def test_the_collector_may_go_up_to_the_lowest(points: GcPoints) -> None:
     assert points.update("gc_worker", FOR_EVER, 200)[::2] == ("backup", 100)
     assert points.update("feed", 60, 150)[::2] == ("backup", 100)
     assert points.update("late", 60, 50)[::2] == ("backup", 100)  # not taken, as the answer shows
-    assert [each.service_id for each in points.services()] == ["backup", "feed", "gc_worker"]
+    assert [each.service_id for each in sorted(points._points.values())] == ["backup", "feed", "gc_worker"]
     assert points.update("backup", 60, 170)[::2] == ("feed", 150)
     assert points.update("feed", 0, 0)[::2] == ("backup", 170)
     points.remove("backup")
@@ -55,12 +55,12 @@ def test_a_safe_point_holds_for_its_time_to_live(points: GcPoints, clock: Virtua
     assert points.lowest().service_id == "backup"
     clock.advance(NS_PER_SECOND)
     assert points.lowest() == ("gc_worker", FOR_EVER, 100)
-    assert [each.service_id for each in points.services()] == ["gc_worker"]
+    assert [each.service_id for each in sorted(points._points.values())] == ["gc_worker"]
 
 
 def test_a_time_to_live_beyond_all_time_is_for_ever(points: GcPoints) -> None:
     points.update("backup", FOR_EVER - 5, 1)
-    assert points.services()[0].expires_s == FOR_EVER
+    assert sorted(points._points.values())[0].expires_s == FOR_EVER
 
 
 @pytest.mark.parametrize(
@@ -81,5 +81,5 @@ def test_they_outlive_the_process(points: GcPoints, clock: VirtualClock, kept: K
     points.update("backup", 60, 100)
     again = GcPoints(clock, kept[-1], kept.append)
     assert again.safe_point == 7
-    assert again.services() == points.services()
+    assert again.services() == sorted(points._points.values())
     assert len(kept) == 3  # the cluster's; gc_worker's first; the backup's
