@@ -3,8 +3,6 @@
 The public names are imported lazily, so that ``ycsbpy --help`` does not have to load event loops and client libraries.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING
 

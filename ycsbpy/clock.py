@@ -9,8 +9,6 @@ to a millisecond late and attribute that delay to the database. On Linux, ``Syst
 a timerfd, which is accurate to tens of microseconds. On other systems it uses the loop's timers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import itertools

@@ -1,7 +1,5 @@
 """The public names for TiKV clusters: playgrounds, and the checks of replication and balance."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:

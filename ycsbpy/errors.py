@@ -17,8 +17,6 @@ A message is one line that names the problem, its place and, if possible, a corr
 exceptions. They return an ``Outcome`` (``ycsbpy.ops``) and are counted, and the run continues.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

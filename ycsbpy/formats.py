@@ -1,7 +1,5 @@
 """Version checks for the data that ycsbpy stores. ``docs/reference/formats.md`` lists all formats."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

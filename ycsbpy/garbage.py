@@ -4,8 +4,6 @@ Collections at startup are useless, because imports create many objects but no g
 only if user or plugin code was loaded, which may rely on them to flush its open files.
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 

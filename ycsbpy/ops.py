@@ -4,8 +4,6 @@ A write whose response was lost has the outcome ``UNKNOWN``. The database may or
 as neither a success nor a failure.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

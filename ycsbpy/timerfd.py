@@ -1,7 +1,5 @@
 """Linux's timerfd: a timer with a file descriptor, on the clock of ``time.monotonic_ns``."""
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import os

@@ -1,7 +1,5 @@
 """Sends HTTP requests to the servers of a cluster. It uses no proxy and follows no redirect."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPException, HTTPSConnection

@@ -12,8 +12,6 @@ Curl, Prometheus, Grafana and ``pd-ctl`` pass both checks, because they send no 
 local host name.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ipaddress
 import json

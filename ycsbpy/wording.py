@@ -1,7 +1,5 @@
 """The common parts of messages: counts, times, commands, and the type of a warning."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Self
 
 if TYPE_CHECKING:

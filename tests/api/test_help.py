@@ -1,12 +1,14 @@
 """``help()`` shows a text and a signature for each public name."""
 
 import ast
+import importlib
 import inspect
 from functools import cached_property
 
 import pytest
 
 import ycsbpy
+from ycsbpy.docgen.api_pages import API_PAGES
 from ycsbpy.docgen.api_reference import parse_module
 
 
@@ -32,3 +34,12 @@ def test_compiled_classes_have_the_text_of_their_stubs(compiled):
             method.name.startswith("_") or method.decorator_list
         ):
             assert inspect.getdoc(getattr(compiled, method.name)) == ast.get_docstring(method)
+
+
+def test_the_signatures_of_all_documented_names_can_be_inspected():
+    """Without ``from __future__ import annotations``, that fails if a module imports a type only for checkers."""
+    for entry in (entry for page in API_PAGES for entry in page.names):
+        value = getattr(importlib.import_module(entry.module), entry.name)
+        methods = [method for name, method in inspect.getmembers_static(value) if not name.startswith("_")]
+        for function in filter(inspect.isfunction, [value, value.__init__, *methods]):
+            assert inspect.signature(function) is not None

@@ -4,8 +4,6 @@ The modules are built when ycsbpy is installed. In a checkout, they may be missi
 Importing this package then raises an error that says what to do.
 """
 
-from __future__ import annotations
-
 import sys
 from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path

@@ -4,7 +4,7 @@ Each connection runs on the event loop that created it.
 """
 
 from asyncio import Task
-from collections.abc import Awaitable, Callable, Generator, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Generator, Sequence
 from typing import Any, Self, final
 
 from ycsbpy._native.engine import NonBlockingSocket

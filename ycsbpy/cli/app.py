@@ -1,7 +1,5 @@
 """The ``ycsbpy`` command. Subcommands are imported only when they are called, which keeps ``--help`` fast."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import contextmanager, suppress

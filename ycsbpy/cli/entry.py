@@ -3,8 +3,6 @@
 The command-line modules are imported inside ``main``. Otherwise, Ctrl-C during these imports would print a traceback.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,8 +1,6 @@
 """The version and build information of ycsbpy. It is read from files, so it is available even if a native module is
 broken."""
 
-from __future__ import annotations
-
 import platform
 import re
 import sys

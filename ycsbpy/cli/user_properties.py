@@ -1,7 +1,5 @@
 """Finds the properties file that holds the user's defaults."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

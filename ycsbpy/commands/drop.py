@@ -1,7 +1,5 @@
 """Deletes one table: ``ycsbpy drop`` and ``ycsbpy.drop``."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING
 

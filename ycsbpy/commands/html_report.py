@@ -1,7 +1,5 @@
 """Implements ``ycsbpy report``: builds an HTML report from one or more JSON reports, or from a sweep's folder."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Builds the job that replays a trace: decides how much to read, at what speed to run, and what to preload."""
 
-from __future__ import annotations
-
 import math
 import time
 from contextlib import closing, contextmanager

@@ -4,8 +4,6 @@ Each record remains one ``READ`` with its own outcome, so counts and messages do
 limits an automatic batch size by the size of the records that it finds (``ext/common/phase/read_batch_size.hpp``).
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.no_effect_warnings import no_effect_warning

@@ -1,7 +1,5 @@
 """Verifies that the total account balance of the closed-economy workload (``workload.closed_economy``) is unchanged."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank

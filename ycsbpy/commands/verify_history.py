@@ -1,7 +1,5 @@
 """Checks that a recorded history is linearizable: ``ycsbpy verify history``."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

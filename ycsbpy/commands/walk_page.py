@@ -4,8 +4,6 @@ The page shows whether each of these steps passed, the latency while stores join
 single file, so it can be mailed and archived.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from html import escape
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The reasons to doubt a comparison or a sweep. Each rule looks at all runs, and names those that it concerns."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.periods import period_warnings

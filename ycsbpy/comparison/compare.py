@@ -1,7 +1,5 @@
 """Compares new runs with old ones. Every verdict on "A against B" comes from here."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The remarks below a comparison's table: what changed most, and how much the runs could have shown."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

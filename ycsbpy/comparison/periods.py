@@ -4,8 +4,6 @@ A failover happens once in a run, so a run is one sample of its cost. With sever
 a confidence interval (Welch's t-test). Otherwise only the observed difference is known.
 """
 
-from __future__ import annotations
-
 import math
 from statistics import fmean, variance
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ Conflicts and misses come in bursts, and their rate differs from run to run, so 
 samples. Chance therefore also includes the spread between the blocks of a run, and between runs.
 """
 
-from __future__ import annotations
-
 import math
 from statistics import fmean, variance
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Finds the settings in which runs differ."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.scenario.builtin_identity import BUILTIN_SCENARIO_VERSIONS

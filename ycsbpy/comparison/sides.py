@@ -1,7 +1,5 @@
 """Chooses the old runs with which new runs are compared, for ``ycsbpy compare`` and ``--baseline``."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

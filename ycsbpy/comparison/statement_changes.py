@@ -1,7 +1,5 @@
 """Finds the statement whose time differs most between runs."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable

@@ -1,7 +1,5 @@
 """Measures what each command of ``--during`` has cost, and judges the SLOs on its periods."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Derives what a result says about lost writes: the probes' verdict, or that a failover may have lost some."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.transient_errors import READ_ONLY_ERRORS

@@ -1,7 +1,5 @@
 """Warns if a phase has sent less than it should, and finds the likely cause."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Gives each outage or operation one account: the servers it affected, and the warnings and findings it explains."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

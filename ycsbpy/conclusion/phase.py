@@ -1,7 +1,5 @@
 """Derives the verdict of one phase: its SLOs, client, diagnosis, outages and problems, in this order."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 They follow only from the facts of the phase, so the same rules apply to every database.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ that misses its target puts less load on the database than was asked for. Either
 within the limit.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

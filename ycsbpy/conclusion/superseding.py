@@ -4,8 +4,6 @@ Two more rules depend on times or metrics. ``outages.py`` leaves out the symptom
 has caused, and ``find_problems`` derives nothing from the metrics of a scenario with a bug.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.problems import ProblemCause, ProblemKind

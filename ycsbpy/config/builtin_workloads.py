@@ -4,8 +4,6 @@ A source checkout or editable install has them in ``workloads/``. A wheel has a 
 ``setup.py``.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -7,8 +7,6 @@
 Error messages never quote the URL, because the password cannot be masked in a URL that does not parse.
 """
 
-from __future__ import annotations
-
 import re
 from urllib.parse import unquote
 

@@ -1,7 +1,5 @@
 """Properties that ycsbpy only passes on, because a binding of go-ycsb does not declare its own."""
 
-from __future__ import annotations
-
 from difflib import get_close_matches
 from typing import TYPE_CHECKING
 

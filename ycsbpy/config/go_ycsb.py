@@ -1,7 +1,5 @@
 """Compatibility with go-ycsb's property files, where their meaning differs from ycsbpy's."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Kind

@@ -7,8 +7,6 @@ Bytes that are not UTF-8 become lone surrogates, so that they do no harm in a co
 text that it uses to ``require_utf8``.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """Parses and validates JSON Lines records. Field names are case-insensitive, and errors are ``ValueError``."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

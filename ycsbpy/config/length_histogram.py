@@ -11,8 +11,6 @@ Columns are separated by a tab, spaces, a comma or a semicolon. As in go-ycsb, b
 buckets are empty.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -18,8 +18,6 @@ Use masked text only for display and storage, and never compare it: all secrets 
 sweep`` compares runs that differ in a secret value, it numbers the masks, as in ``*** (1)``.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

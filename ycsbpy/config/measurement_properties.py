@@ -1,7 +1,5 @@
 """The properties for measurement and output."""
 
-from __future__ import annotations
-
 from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.values import MAX_DURATION_S, Kind
 from ycsbpy.flag import Flag

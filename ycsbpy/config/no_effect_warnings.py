@@ -4,8 +4,6 @@ Each warning carries the settings' names, which are saved in the run's report. `
 with different settings, uses them to avoid recommending a value that cannot have mattered.
 """
 
-from __future__ import annotations
-
 
 class NoEffectWarning(str):
     """A warning message about settings that have no effect. ``reasons`` maps each setting's name to the reason."""

@@ -5,8 +5,6 @@ wording may change. Instead, compare it with a member of ``Origin`` using ``is``
 ``ConfigFileLocation``.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum, unique
 from typing import Self
 

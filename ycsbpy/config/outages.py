@@ -1,7 +1,5 @@
 """How long a load or a run waits for a database that has stopped responding."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

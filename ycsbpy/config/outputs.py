@@ -1,7 +1,5 @@
 """The settings for output: which measurements are written, in which format, and where."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Reads Java's ``.properties`` format with javaproperties, and keeps the line number of each value."""
 
-from __future__ import annotations
-
 import re
 import sys
 from functools import lru_cache

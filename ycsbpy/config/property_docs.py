@@ -1,7 +1,5 @@
 """Describes properties in words, for the generated documentation and for ``ycsbpy properties``."""
 
-from __future__ import annotations
-
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind, format_value
 

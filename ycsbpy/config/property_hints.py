@@ -1,7 +1,5 @@
 """Suggests the intended property for an unknown property name."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from difflib import get_close_matches

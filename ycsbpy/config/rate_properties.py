@@ -1,7 +1,5 @@
 """Defines the properties for a run's target rate and SLOs."""
 
-from __future__ import annotations
-
 from ycsbpy.config.property_class import Property, Role, Section, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.flag import Flag

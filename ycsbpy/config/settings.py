@@ -4,8 +4,6 @@ The values in a ``Config`` are valid individually. Here, combinations are checke
 and where each was set. Warnings are for combinations that work but are probably not intended.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from dataclasses import dataclass, fields

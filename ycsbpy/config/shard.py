@@ -1,7 +1,5 @@
 """Divides a load or run into shards for several load generators, and parses their common start time."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 

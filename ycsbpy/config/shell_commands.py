@@ -1,7 +1,5 @@
 """Names a user's shell command in results. Any argument may be a secret, so results show only the program."""
 
-from __future__ import annotations
-
 import re
 
 _SINGLE_QUOTED = r"'[^']*'"

@@ -4,8 +4,6 @@ In this example, the rate rises linearly from 0 to 1000 in 30 seconds, then to 5
 one minute. A stage of 0 seconds jumps straight to its rate.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import parse_duration, printable

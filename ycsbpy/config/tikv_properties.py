@@ -1,7 +1,5 @@
 """Defines the properties of the TiKV client and its connections."""
 
-from __future__ import annotations
-
 from ycsbpy.config.property_class import Property, Refusal, Role, Section, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.flag import Flag

@@ -1,7 +1,5 @@
 """Imports and instantiates the classes that users name as ``module:Class``, and locates the mistakes in their files."""
 
-from __future__ import annotations
-
 import inspect
 import re
 import sys

@@ -1,7 +1,5 @@
 """The user's folders for state, configuration and caches, by the XDG base directory standard."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

@@ -4,8 +4,6 @@
 unknown name expands to an empty string.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import contextmanager

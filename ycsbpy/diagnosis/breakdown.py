@@ -3,8 +3,6 @@
 Only sums and means are used, because percentiles do not add up.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

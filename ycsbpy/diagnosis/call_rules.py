@@ -1,7 +1,5 @@
 """Diagnosis rules that need only the client's measurements, and so apply to every database."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

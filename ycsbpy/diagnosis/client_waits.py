@@ -5,8 +5,6 @@ both are estimated from the thread's utilisation. The estimates never exceed the
 unexplained.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Messages and thresholds that the diagnosis rules of all databases share."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.diagnosis import Finding

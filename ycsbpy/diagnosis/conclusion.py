@@ -1,7 +1,5 @@
 """Builds the diagnosis of a phase from recorded metrics. Contacts no server, so it also works on saved reports."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Diagnoses lock waits and conflicts in a server, including the lock type and holder where known."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import TYPE_CHECKING
 

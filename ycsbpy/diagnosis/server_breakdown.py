@@ -4,8 +4,6 @@ Server time comes from the server's statistics, and network time from the number
 estimated from the latency that these two leave unexplained.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Builds the diagnosis of a phase from a database server's counters and from samples of its sessions."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ The sources are periodic samples of the server's sessions, the server's time cou
 inflate the counters. Each estimate is therefore capped at the latency that the client measured.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter, defaultdict

@@ -4,8 +4,6 @@ Even a healthy commit spends most of its time waiting for the log or a replica. 
 are also long in absolute terms.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND

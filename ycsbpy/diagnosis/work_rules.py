@@ -6,8 +6,6 @@ The rules use the server's counters of scanned rows instead. Other programs rais
 plausibility: a statement that takes 1 ms cannot have scanned a million rows.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, NamedTuple
 

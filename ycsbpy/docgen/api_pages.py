@@ -3,8 +3,6 @@
 A name is public only if it is listed here. The list has at most 120 names, so that each can be kept working.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

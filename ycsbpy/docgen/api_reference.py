@@ -1,7 +1,5 @@
 """Generates the pages of the API reference from signatures and docstrings."""
 
-from __future__ import annotations
-
 import ast
 import pkgutil
 from functools import cache

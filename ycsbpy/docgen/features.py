@@ -1,7 +1,5 @@
 """Generates the table of features by database, from what each one's subclass of ``Database`` declares."""
 
-from __future__ import annotations
-
 import pkgutil
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Generates the page that lists all problems and warnings, from their kinds in ``measure/problems.py``."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

@@ -7,8 +7,6 @@ The page includes each database driver's properties, so the drivers' libraries m
 is out of date.
 """
 
-from __future__ import annotations
-
 import argparse
 import pkgutil
 import sys

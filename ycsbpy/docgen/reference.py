@@ -3,8 +3,6 @@
 ``python -m ycsbpy.docgen.reference`` writes the pages; with ``--check`` it only checks that they are up to date.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

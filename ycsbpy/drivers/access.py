@@ -9,8 +9,6 @@ A failed call raises ``AccessError``. An unsupported call, such as a transaction
 Each call has the timeout ``tikv.timeout``. A transaction that is older than the timeout fails at its next call.
 """
 
-from __future__ import annotations
-
 import time
 from abc import abstractmethod
 from typing import TYPE_CHECKING, Protocol

@@ -1,7 +1,5 @@
 """Refuses a command that would reach a default server, although the user has given the address of another."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

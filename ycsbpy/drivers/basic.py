@@ -1,7 +1,5 @@
 """The database ``basic`` with ``verbose=true`` under the ``go-ycsb`` link: it prints each operation as go-ycsb does."""
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING, ClassVar, Self
 

@@ -1,7 +1,5 @@
 """Transactions that buffer their writes until the commit, as TiKV's do. Used for SQL servers and etcd."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from typing import TYPE_CHECKING
 

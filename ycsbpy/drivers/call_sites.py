@@ -1,7 +1,5 @@
 """Finds the source line in a scenario that made a database call, for display in the report."""
 
-from __future__ import annotations
-
 import sys
 from functools import cache
 from inspect import CO_ASYNC_GENERATOR, CO_COROUTINE

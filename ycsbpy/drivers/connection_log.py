@@ -1,8 +1,6 @@
 """Records a job's connection losses and reconnects. The log is in a context variable, so drivers need not pass it to
 their pools."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """A driver's missing features and size limits. Workloads that exceed them are rejected before they start."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

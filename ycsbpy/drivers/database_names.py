@@ -4,8 +4,6 @@
 ('pg', {'pg.host': 'db', 'pg.port': '6432', 'pg.user': 'ann', 'pg.db': 'bench', 'pg.sslmode': 'require'})
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

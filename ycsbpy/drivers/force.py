@@ -3,8 +3,6 @@
 The flag overrides all of them at once. So a job collects their refusals, and the user sees all before deciding.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager
 from contextvars import ContextVar

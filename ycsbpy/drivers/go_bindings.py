@@ -1,7 +1,5 @@
 """Names a binding in a checkout of go-ycsb. ``databases/go`` runs it."""
 
-from __future__ import annotations
-
 import os
 import re
 import string

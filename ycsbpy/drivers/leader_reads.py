@@ -4,8 +4,6 @@ Replicas lag, so a check that read from them would report unreplicated records a
 ``force_leader_reads()``, and drivers that support replica reads call ``must_read_from_leader()`` before each read.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Lets one version of a plugin import the modules that lie beside its file, in the processes that run only it."""
 
-from __future__ import annotations
-
 import pkgutil
 import sys
 from importlib.machinery import PathFinder

@@ -7,8 +7,6 @@ drivers are listed here, so that they work in a checkout that is not installed. 
 TiKV has several drivers, and the property ``tikv.driver`` selects one.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import importlib
 import importlib.metadata

@@ -1,7 +1,5 @@
 """The list of built-in databases other than TiKV. This module imports neither drivers nor client libraries."""
 
-from __future__ import annotations
-
 import importlib.util
 import re
 from pkgutil import resolve_name

@@ -4,8 +4,6 @@ Each benchmark operation gets a ``Session`` from the driver's ``SessionFactory``
 and implements the methods that its database supports. The other methods raise an error that suggests an alternative.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Self
 

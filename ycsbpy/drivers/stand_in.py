@@ -1,7 +1,5 @@
 """What a sweep's process has in place of a plugin that only processes of its own may import."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, ClassVar, cast
 
 from ycsbpy.drivers.database import Database, SelectedDriver

@@ -1,7 +1,5 @@
 """The errors that a load retries, by their names in ``Result.error``. All other errors are permanent."""
 
-from __future__ import annotations
-
 from ycsbpy.drivers.access import CONFLICT_ERRORS, AccessError
 from ycsbpy.errors import ClusterError
 

@@ -1,7 +1,5 @@
 """Imports the drivers that users name as ``module:Class``, and locates the mistakes in their files."""
 
-from __future__ import annotations
-
 import importlib
 import re
 import sys

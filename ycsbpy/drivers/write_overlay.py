@@ -1,7 +1,5 @@
 """Read-your-writes for all drivers: overlays a transaction's uncommitted writes on its snapshot, including in scans."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from heapq import merge
 from itertools import islice, takewhile

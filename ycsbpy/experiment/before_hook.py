@@ -1,7 +1,5 @@
 """Runs the user's ``--before`` command ahead of each run of a sweep, for example to change a server setting."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

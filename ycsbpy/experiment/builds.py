@@ -1,7 +1,5 @@
 """Keeps a sweep on one build of each database that ycsbpy builds from source, such as a binding of go-ycsb."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import AsyncExitStack, suppress
 from typing import TYPE_CHECKING

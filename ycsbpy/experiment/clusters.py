@@ -1,8 +1,6 @@
 """Finds the database clusters for a series of benchmark runs (a sweep). Any local test cluster is started once, and
 stays up for all runs."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING

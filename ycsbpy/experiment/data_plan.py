@@ -6,8 +6,6 @@ the others'.
 This module only reads from the servers; ``tables.py`` loads and drops.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from contextlib import suppress

@@ -4,8 +4,6 @@ On its own, a run chooses its engine threads and workers by the product, and by 
 local one. TiKV clusters keep their defaults, which fit the size of their stores; the result names a difference.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.registry import make_database

@@ -1,7 +1,5 @@
 """Executes a sweep and writes its results, for both the command line and the Python API."""
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Only another content proves a change. A file that was touched, moved or deleted 
 the sweep's own commands may have made, because a program can contain the time of its build.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections import defaultdict
 from contextlib import suppress

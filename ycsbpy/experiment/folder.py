@@ -4,8 +4,6 @@ If changed settings prevent that, their old values are read from a saved report,
 only their checksum.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import secrets

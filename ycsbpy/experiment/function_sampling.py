@@ -4,8 +4,6 @@ Sampling can cost a store much of its throughput. So it happens in further turns
 turns that give the verdict.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 import shutil

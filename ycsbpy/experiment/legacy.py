@@ -1,7 +1,5 @@
 """Reproduces the settings checksums of earlier releases, so that sweeps which they started can be resumed."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import TYPE_CHECKING

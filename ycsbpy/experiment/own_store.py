@@ -1,7 +1,5 @@
 """Gives one run of a sweep a store of its own: a new folder, a free port, and the server that ``--server`` starts."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

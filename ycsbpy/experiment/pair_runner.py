@@ -4,8 +4,6 @@ Both sides of a pair have equal histories: their stores start together, are load
 A store that has been running longer than the other can differ by 10 %, which no number of turns averages out.
 """
 
-from __future__ import annotations
-
 import secrets
 import time
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """Makes the remaining runs of a sweep in sequence, and saves their reports."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import sys

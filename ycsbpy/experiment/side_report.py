@@ -1,7 +1,5 @@
 """Makes the report of one side of an interleaved pair, with the totals of its turns instead of phases."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

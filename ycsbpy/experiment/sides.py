@@ -1,7 +1,5 @@
 """Chooses the varied setting whose values a sweep compares. ``settings`` has the varied values of each variant."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.sweep.comparability import choose_side_setting, find_side_setting

@@ -1,7 +1,5 @@
 """Decides which variants of a sweep get a store of their own, and refuses what such stores cannot do."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """Provides a loaded database table for each run of a parameter sweep, and drops the tables that were created for it."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from functools import partial

@@ -4,8 +4,6 @@ To send a message to a task, the coordinator calls ``_deliver_message_to_task`` 
 reply by publishing Dask events.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import pkgutil

@@ -3,8 +3,6 @@
 An interleaved sweep isolates each of its jobs too, so that it can suspend them.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Combines the reports of several load generators into one, for reports in ycsbpy's old file format (schema 1)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import reduce
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 Such sockets have neither a port nor a path, so nobody else can connect to them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

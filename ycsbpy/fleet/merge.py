@@ -4,8 +4,6 @@ Histograms and counts are added, so the percentiles are exact. The verdict is de
 Reports that do not belong together are rejected.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from itertools import chain, pairwise

@@ -3,8 +3,6 @@
 Unlike shards, they can have different workloads, limits and SLOs. So each keeps its own verdicts.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING

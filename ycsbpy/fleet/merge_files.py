@@ -4,8 +4,6 @@ The files are validated first, because they can be damaged or come from an earli
 treated as confidential (``is_private``) if any input is.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

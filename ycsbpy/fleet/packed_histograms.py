@@ -3,8 +3,6 @@
 A histogram has 33,792 counters, and few are used in one second. Only the nonzero counters are sent and added.
 """
 
-from __future__ import annotations
-
 import mmap
 from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple

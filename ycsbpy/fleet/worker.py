@@ -4,8 +4,6 @@ Dask may run a worker's task a second time. The duplicate sends no operations, b
 the parent does not send again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from contextvars import ContextVar

@@ -3,8 +3,6 @@
 If a worker dies, the others continue, and the measurements that it has already sent are kept.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import ExitStack, suppress

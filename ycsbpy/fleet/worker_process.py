@@ -4,8 +4,6 @@ Only the first worker is a new interpreter. It imports the shared modules, and f
 thread, connection or user code. The imports therefore cost time and memory only once.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import signal

@@ -7,8 +7,6 @@ A call is logged only when it ends, so the file of a killed run lacks the writes
 values would look like violations. To make such files recognisable, a complete history ends with a marker line.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from contextlib import closing

@@ -15,8 +15,6 @@ Each record is checked alone (Herlihy and Wing, 1990). Written values are unique
 write. This allows a check in O(n log n) (Gibbons and Korach, "Testing Shared Memories", 1997).
 """
 
-from __future__ import annotations
-
 import math
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple

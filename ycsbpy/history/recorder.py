@@ -1,7 +1,5 @@
 """Records a history for the linearizability check, by wrapping the driver and logging each call."""
 
-from __future__ import annotations
-
 from time import monotonic_ns
 from typing import TYPE_CHECKING, ClassVar
 

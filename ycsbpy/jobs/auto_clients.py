@@ -1,7 +1,5 @@
 """Decides how many clients ``--threads auto`` may start: so many that no operation has to wait for one."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND

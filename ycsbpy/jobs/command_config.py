@@ -3,8 +3,6 @@
 The command line, the library and sweeps all use this module, so each accepts the same plugins.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any

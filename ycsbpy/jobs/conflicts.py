@@ -4,8 +4,6 @@ Several clients on a small table always conflict. go-ycsb counts the conflicts a
 that.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import WRITE_CONFLICT

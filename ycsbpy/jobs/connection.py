@@ -1,7 +1,5 @@
 """Connects to the database for one-off requests outside a benchmark, such as reading a table's metadata."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """A context manager that opens and closes a database driver. A close that hangs or fails only causes a warning."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from concurrent.futures import Future

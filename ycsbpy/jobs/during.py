@@ -1,7 +1,5 @@
 """Steers a run with ``--during``: a steady period, a command, the wait for cluster and clients, and the next period."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 from statistics import median_high

@@ -1,7 +1,5 @@
 """The settings of a run that measures what operations on the database cost (``--during``)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Collects the events of a job: those that its database records, and stores that stop responding to the clients."""
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Runs the event loop of a job, and turns signals into requests to stop."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import threading

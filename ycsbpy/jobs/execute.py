@@ -7,8 +7,6 @@
 So nothing is written until every check has passed. Each worker takes these steps too (``jobs/worker_parent.py``).
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, nullcontext, suppress
 from dataclasses import replace

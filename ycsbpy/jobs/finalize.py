@@ -1,7 +1,5 @@
 """Finishes a job: compares its result with a baseline, and writes its reports."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 MySQL, MongoDB and SQLite skip a write that changes nothing, so a second run with the same seed would look faster.
 """
 
-from __future__ import annotations
-
 import secrets
 from typing import TYPE_CHECKING
 

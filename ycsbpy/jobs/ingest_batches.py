@@ -1,7 +1,5 @@
 """Chooses the batch size and the clients of an ingest, where the user has not."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin, is_setting_source_one_of

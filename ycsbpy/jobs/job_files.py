@@ -1,7 +1,5 @@
 """Lists the files that a job reads and writes, so that they can be checked together before it starts."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Runs the phases of a job on an open driver."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Saves the result of a job while it runs, so that ``ycsbpy report`` can recover it if the process is killed."""
 
-from __future__ import annotations
-
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import replace

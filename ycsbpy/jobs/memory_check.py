@@ -1,7 +1,5 @@
 """Rejects a job whose records do not fit into the memory of this process."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

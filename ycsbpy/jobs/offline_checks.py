@@ -1,7 +1,5 @@
 """Step 1 of a job: all validation that needs no server. ``--dry-run`` ends after this step."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

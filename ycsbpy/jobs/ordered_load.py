@@ -4,8 +4,6 @@ A step is one load function, such as "insert the customers". The ``after_load`` 
 run last.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Plans the phases of a job."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

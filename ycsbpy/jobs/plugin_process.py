@@ -3,8 +3,6 @@
 Two versions of a plugin may import different modules of the same name, so they must never share a process.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import subprocess

@@ -4,8 +4,6 @@ conflicts.
 These are a job's first writes to the database, and happen after validation.
 """
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 This distinguishes an outage from operations that are only blocked, by a lock or by a full connection pool.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import suppress

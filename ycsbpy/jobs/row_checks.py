@@ -1,7 +1,5 @@
 """The part of the admission that judges the rows of a table, for every job that may write to it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.drivers.force import has_refusal, is_forced

@@ -1,8 +1,6 @@
 """Step 2 of a job: its admission, which makes all checks that need the server. Every job passes it, whatever its
 command or workload, and nothing is written here."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Runs a command or function of ``--during``. It is never killed, as that could leave a cluster half scaled."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import threading

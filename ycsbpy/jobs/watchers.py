@@ -1,7 +1,5 @@
 """Attaches monitoring to a job: the metrics endpoint, and the ordered list of its watchers."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Detects jobs that cannot be divided among worker processes."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflicting_properties_error

@@ -4,8 +4,6 @@ Each worker runs its share of the operations. The parent does only what must hap
 drops the table, writes the output files, and merges the results.
 """
 
-from __future__ import annotations
-
 from contextlib import closing, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol

@@ -1,7 +1,5 @@
 """Runs a workload's consistency checks after a job (``--check``), and says what was not checked."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING

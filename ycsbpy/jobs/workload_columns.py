@@ -1,7 +1,5 @@
 """The steps that a job adds if it runs a user's ``Workload`` or a trace on a database whose tables have columns."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast

@@ -3,8 +3,6 @@
 They reveal what operation counts hide. For example, an operation can succeed although none of its reads finds a key.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, fields

@@ -4,8 +4,6 @@
 "Why", the capacity search, comparisons and sweeps only show it.
 """
 
-from __future__ import annotations
-
 import platform
 from dataclasses import replace
 from enum import StrEnum

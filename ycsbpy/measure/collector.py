@@ -4,8 +4,6 @@ Clients do not update the shared totals, which would need a lock. Instead, the c
 once a second. The time series is written to a file, to limit the memory use of long runs.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import LatencyCounts, LatencyRecorder

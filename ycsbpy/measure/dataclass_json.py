@@ -6,8 +6,6 @@ field's default if its key is missing.
 A class can define ``to_json`` and ``from_json`` to use a custom JSON format.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Events in the cluster during a phase, such as splits, leader changes and lost stores."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -5,8 +5,6 @@ The package computes percentiles and encodes histograms. Its counters are a ctyp
 other module imports ``hdrh``.
 """
 
-from __future__ import annotations
-
 import base64
 import copyreg
 import ctypes

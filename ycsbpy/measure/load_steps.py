@@ -3,8 +3,6 @@
 A load consists of steps, each with its own batch size. Writing one batch counts as one operation.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:

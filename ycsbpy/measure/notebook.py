@@ -1,7 +1,5 @@
 """Shows the metrics of a run in a notebook, as a data frame or a plot."""
 
-from __future__ import annotations
-
 import math
 from importlib import import_module
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The key metrics of a run, prepared for display in terminals, notebooks and HTML reports."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING, ClassVar, NamedTuple, Protocol

@@ -4,8 +4,6 @@ These messages appear at the top of a report and in its JSON fields ``problems``
 determines the exit code.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from enum import StrEnum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple, Self

@@ -1,7 +1,5 @@
 """The data type for the recovery from a fault, which ``measure.outages.recovery`` measures."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ycsbpy.clock import NS_PER_SECOND

@@ -4,8 +4,6 @@ Failures caused by such bugs are flagged in the error counts (``ErrorCount.is_mi
 counts, so it works for every database and for the merged results of several workers.
 """
 
-from __future__ import annotations
-
 import linecache
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Parses the names of latency series, such as ``READ`` (successful reads) and ``READ-FAILED``."""
 
-from __future__ import annotations
-
 _OUTCOME_SUFFIXES = ("-NOT_FOUND", "-FAILED", "-UNKNOWN")
 
 

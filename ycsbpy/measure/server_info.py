@@ -1,7 +1,5 @@
 """The server information in a report, for any database: settings, the growth of counters, and lost writes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ Skipped records are not reported as loaded. They do count towards the target rat
 reserved time for them.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -1,7 +1,5 @@
 """Defines the titles of the SQL throughput metrics (TPS, QPS, tpmC), and what counts as a query."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -4,8 +4,6 @@ JSON reports store each copy separately. HTML reports, comparisons and the diagn
 the table name ``sbtest*``.
 """
 
-from __future__ import annotations
-
 import re
 from statistics import median
 from string import digits

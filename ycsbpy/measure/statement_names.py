@@ -1,7 +1,5 @@
 """Normalises statements, to name them in results and to match them with a server's statement digests."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """Shows the progress of long statements, such as those that build indexes."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import contextmanager

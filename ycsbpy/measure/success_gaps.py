@@ -4,8 +4,6 @@ They are the basis of downtime. Histograms for each second cannot show them, bec
 successes in every second. The stretches are kept in memory while a phase runs, and are not part of a report.
 """
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_right
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The lines with which a result begins, the same on a terminal, on a page, in a notebook and in ``print(summary)``."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, has_problem

@@ -1,7 +1,5 @@
 """Wait statistics of the benchmark's server sessions, from samples taken during a phase."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
 from dataclasses import dataclass, field
 from enum import StrEnum

@@ -4,8 +4,6 @@ The full time series is in a temporary file, which takes seconds to read after a
 during the run to avoid such reads.
 """
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_left, bisect_right
 from itertools import repeat

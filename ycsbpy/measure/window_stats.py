@@ -1,7 +1,5 @@
 """Reads the time series of old reports (schema 1), which stored a count, a mean and six percentiles per second."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, cast
 

@@ -4,8 +4,6 @@ It is for tests, demos and learning, not for benchmarks. ``NullCluster`` stores 
 clients. See README.md in this folder for the structure of the code.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.minicluster.store.engine_choice import check_data_folder

@@ -10,8 +10,6 @@ once and a port conflict is detected immediately. A store that is ready before P
 cluster is ready when all stores are registered and PD knows the leader of every Region.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import signal

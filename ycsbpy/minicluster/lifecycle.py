@@ -6,8 +6,6 @@ If a fork of the owner keeps that pipe open, the owner's reaper kills the child.
 no pipes and stops on SIGINT or SIGTERM.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

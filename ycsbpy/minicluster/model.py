@@ -5,8 +5,6 @@ tells which of two descriptions is newer: ``conf_ver`` increases when the peers 
 changes. ``wire`` converts these values to protobuf messages.
 """
 
-from __future__ import annotations
-
 import enum
 import itertools
 from dataclasses import dataclass, field, replace

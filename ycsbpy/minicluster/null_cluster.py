@@ -12,8 +12,6 @@ to measure the client's limits. PD is the mini-cluster's service with a fixed st
 The process ends when its standard input closes, so it cannot outlive its owner.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

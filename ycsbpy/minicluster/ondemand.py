@@ -1,7 +1,5 @@
 """An HTTP server that starts at its first connection, because most mini-clusters never need it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import importlib

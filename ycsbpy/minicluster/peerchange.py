@@ -4,8 +4,6 @@ The functions are pure: they return a new ``Region``. The Raft group makes the m
 (``raft.confchange``) at the same time. ``conf_ver`` increases by one for each changed peer.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

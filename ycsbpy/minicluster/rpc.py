@@ -4,8 +4,6 @@ This is necessary because the services are called ``pdpb.PD`` and ``tikvpb.Tikv`
 names.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from typing import Any

@@ -9,8 +9,6 @@
 it receives SIGTERM or SIGINT or its owner ends.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 from importlib import metadata

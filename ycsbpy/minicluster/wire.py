@@ -1,7 +1,5 @@
 """Conversion between the values in ``model`` and protobuf messages."""
 
-from __future__ import annotations
-
 from ycsbpy.minicluster.model import Epoch, NodeState, Peer, Region, Role, Store, StoreState
 from ycsbpy.proto import metapb_pb2 as metapb
 

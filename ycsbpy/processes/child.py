@@ -8,8 +8,6 @@ was killed by SIGKILL.
 All functions block and need no event loop. In an asyncio program, call them with ``asyncio.to_thread``.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Cuts the TCP connections of another process, as a failing network does."""
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

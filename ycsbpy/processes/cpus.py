@@ -1,7 +1,5 @@
 """The number of CPUs that this process can use, and how busy the machine is."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

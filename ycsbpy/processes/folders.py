@@ -1,7 +1,5 @@
 """Checks that a folder can be written to."""
 
-from __future__ import annotations
-
 import os
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Finds the sockets that use a TCP port on this machine, without connecting to them. It needs Linux's ``/proc``."""
 
-from __future__ import annotations
-
 import random
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Finds the memory limit of this process, so that an oversized job is rejected or stopped before memory runs out."""
 
-from __future__ import annotations
-
 import os
 import resource
 import sys

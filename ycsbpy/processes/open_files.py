@@ -1,7 +1,5 @@
 """The limit on open files, which also limits connections."""
 
-from __future__ import annotations
-
 import contextlib
 import resource
 

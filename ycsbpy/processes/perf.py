@@ -1,7 +1,5 @@
 """Samples where other processes spend their CPU time, with Linux's ``perf``. All functions block."""
 
-from __future__ import annotations
-
 import os
 import re
 import select

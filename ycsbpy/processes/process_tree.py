@@ -3,8 +3,6 @@
 It needs Linux's ``/proc``.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import struct

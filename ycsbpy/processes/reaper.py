@@ -22,8 +22,6 @@ a random marker in the environment variable ``SUPERVISOR_ID_ENV_VAR``. Where the
 kills all processes with this marker too.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import json

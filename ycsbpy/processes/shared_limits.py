@@ -1,7 +1,5 @@
 """Divides CPU cores and the allowed number of concurrent database logins among a job's worker processes."""
 
-from __future__ import annotations
-
 import os
 from contextvars import ContextVar
 

@@ -1,7 +1,5 @@
 """Writes to a file in a background thread, so that callers never wait for a slow disk or a blocked pipe."""
 
-from __future__ import annotations
-
 import select
 import threading
 from typing import TYPE_CHECKING, Any

@@ -7,8 +7,6 @@ version of it: generated code runs on protobuf of its own version and later ones
 ``protobuf>=7.35.1`` is what the package asks for. Hence the pin on grpcio-tools, which is only needed here.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

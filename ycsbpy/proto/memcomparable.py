@@ -1,7 +1,5 @@
 """The encoding of keys in the messages of PD, and in the bounds of Regions."""
 
-from __future__ import annotations
-
 _GROUP = 8
 
 

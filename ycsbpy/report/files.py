@@ -4,8 +4,6 @@ An existing file is kept until its replacement is complete. A result that cannot
 folder. I/O errors are converted to one-line messages for the user.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The result of a sweep with ``--interleave``: paired comparisons of throughput, latencies and the store's costs."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from functools import cached_property

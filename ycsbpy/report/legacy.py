@@ -3,8 +3,6 @@
 For example, whether a run failed is inferred from its error counts.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 

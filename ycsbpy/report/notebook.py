@@ -1,7 +1,5 @@
 """Draws the result of a phase in a notebook. It uses the page's text colours, so it works in light and dark themes."""
 
-from __future__ import annotations
-
 from html import escape
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Estimates the metrics of one report, each with its standard error, from how they varied within the run."""
 
-from __future__ import annotations
-
 import math
 from itertools import groupby
 from typing import TYPE_CHECKING

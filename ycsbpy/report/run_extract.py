@@ -1,7 +1,5 @@
 """Extracts from a report all that comparisons need, so that the report itself need not stay in memory."""
 
-from __future__ import annotations
-
 import re
 import sys
 import zlib

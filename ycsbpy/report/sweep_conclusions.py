@@ -1,7 +1,5 @@
 """Says what the comparison of two variants has found, in the words of ``ycsbpy compare``."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Finds the settings that had no effect on a run. Runs that differ only in such settings have done the same work."""
 
-from __future__ import annotations
-
 from fnmatch import filter as matching
 from typing import TYPE_CHECKING
 

@@ -8,8 +8,6 @@ A batch is measured as one operation, such as ``BATCH_READ``. It gets the worst 
 partly applied write is ``UNKNOWN``.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError

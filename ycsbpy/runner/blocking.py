@@ -1,7 +1,5 @@
 """Runs blocking calls from coroutines, and waits for each call even if its coroutine is cancelled."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from inspect import isawaitable, iscoroutinefunction

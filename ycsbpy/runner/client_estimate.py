@@ -7,8 +7,6 @@ The estimate uses Little's law: 1,000 operations per second at 10 ms each keep 1
 because latency grows with the load.
 """
 
-from __future__ import annotations
-
 import math
 from itertools import islice
 from typing import TYPE_CHECKING

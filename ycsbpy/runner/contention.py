@@ -1,8 +1,6 @@
 """Detects whether the clients of a phase competed for the same keys, in which case more clients would only add
 conflicts."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.access import CONFLICT_ERRORS

@@ -4,8 +4,6 @@ Only one coroutine runs at a time, so the counters, the schedule and the recorde
 native (``ext/bindings/clients.pxi``).
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import nullcontext
 from typing import TYPE_CHECKING

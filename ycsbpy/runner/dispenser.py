@@ -7,8 +7,6 @@ the end of the phase, and as *not started* otherwise.
 Client threads call it without a lock, so its native methods must run no Python code while they change a counter.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy._native.workload import OperationDispenserBase

@@ -1,7 +1,5 @@
 """Decides whether the native engine runs the clients of a phase, or they run in Python."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures

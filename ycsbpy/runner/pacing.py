@@ -7,8 +7,6 @@ omission* (Gil Tene, "How NOT to measure latency", 2013).
 The due times are computed in C++ (``ext/common/pacing``), so they are the same for the native engine and for clients in
 Python."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ At the end of a turn, the clients start no more operations, and the turn lasts u
 can suspend this process between turns without disturbing any operation.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple

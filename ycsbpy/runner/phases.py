@@ -4,8 +4,6 @@ The clients run in the native engine, as coroutines, or on threads (``runner.eng
 ``runner.threads``). Each of the three returns a ``FinalClientStats``. ``runner.connected_clients`` selects one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import AsyncExitStack

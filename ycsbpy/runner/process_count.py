@@ -1,7 +1,5 @@
 """Chooses the number of worker processes for clients that run in Python."""
 
-from __future__ import annotations
-
 import math
 import os
 from typing import TYPE_CHECKING

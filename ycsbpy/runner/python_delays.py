@@ -9,8 +9,6 @@ There is one detector for each way of running the clients:
 - The C++ engine: Python only generates the operations. The detector checks whether they are generated too late.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

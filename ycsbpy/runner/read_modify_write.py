@@ -4,8 +4,6 @@ ycsbpy's own report shows one latency for the whole operation. Output in the for
 latencies of the two halves.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import Driver

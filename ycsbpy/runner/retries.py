@@ -10,8 +10,6 @@ client's update. So such inserts are retried only while loading, when there are 
 A retried insert counts as one operation, whose latency includes all attempts and pauses.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import threading

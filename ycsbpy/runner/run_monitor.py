@@ -1,8 +1,6 @@
 """Monitors a running phase: reports problems early, and stops the phase on a stall, an empty table or a script
 error."""
 
-from __future__ import annotations
-
 import math
 import threading
 from collections import Counter

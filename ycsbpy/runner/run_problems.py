@@ -3,8 +3,6 @@
 ``conclusion`` applies the same rules to the result, and has all others.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND

@@ -1,7 +1,5 @@
 """Evaluates SLOs on each time window of a running phase, and aborts a phase that misses them for too long."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ An ordinary operation takes no lock: the dispenser and the recorder are native, 
 state. A lock would form a convoy, in which each thread gets the lock while it lacks the GIL, and so blocks the next.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

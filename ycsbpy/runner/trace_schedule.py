@@ -1,7 +1,5 @@
 """Computes the send times for a trace replay, so that operations keep the spacing of their recorded timestamps."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from typing import TYPE_CHECKING
 

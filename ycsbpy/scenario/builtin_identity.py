@@ -7,8 +7,6 @@ Change a checksum only if the same settings now produce different database reque
 detects that. Keep the checksum when you optimize code or add an opt-in feature.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Distinguishes a cancellation by ycsbpy from the ``CancelledError`` of a task or future that user code cancelled."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING, Any
 

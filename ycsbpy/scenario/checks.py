@@ -1,7 +1,5 @@
 """Runs a scenario's data consistency checks."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Provides the current phase's client count, and each client's number, to a scenario's functions."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING

@@ -1,8 +1,6 @@
 """Builds the configuration for running a scenario (a workload scripted in Python). The script is stored in the
 configuration, so that it reaches worker processes along with the settings."""
 
-from __future__ import annotations
-
 from copy import copy
 from dataclasses import dataclass, fields, replace
 from functools import partial

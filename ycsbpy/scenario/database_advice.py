@@ -1,7 +1,5 @@
 """Suggests other databases when a scenario script cannot run on the chosen one, such as an SQL script on TiKV."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import chain
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Formats the ``--dry-run`` output of a scenario: its parameters, its mix, and the calls of a few operations."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Mapping
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Tells the code of a scenario's function that shapes its database calls from the rest, such as its log messages."""
 
-from __future__ import annotations
-
 import ast
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Outcomes that do not fail an operation: a deliberate ``Rollback``, and the server errors listed in ``expect=``."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

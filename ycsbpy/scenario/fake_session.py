@@ -1,7 +1,5 @@
 """The base of the fake SQL sessions on which scenarios run to reveal their statements."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any
 

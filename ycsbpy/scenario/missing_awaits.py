@@ -5,8 +5,6 @@ filtered. So while scenario code runs, this module replaces the private function
 ``warnings._warn_unawaited_coroutine``. If a Python version lacks that function, users get only the usual warning.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 import threading

@@ -3,8 +3,6 @@
 ``sys.modules`` holds only the modules of the most recently used scenario. Installed packages are shared.
 """
 
-from __future__ import annotations
-
 import importlib
 import site
 import sys

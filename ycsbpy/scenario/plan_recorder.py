@@ -3,8 +3,6 @@
 The hot path is in ``ext/bindings/sql_plan.pxi``. Whatever a plan cannot express raises ``NeedsPython``.
 """
 
-from __future__ import annotations
-
 import dis
 import threading
 from typing import TYPE_CHECKING, NoReturn

@@ -1,7 +1,5 @@
 """Calls a load step that has no batch log, and repeats its records if that is safe."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from types import MethodType
 from typing import TYPE_CHECKING, Any

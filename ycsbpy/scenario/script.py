@@ -3,8 +3,6 @@
 It reads that file like any other text file, although Python refuses UTF-16.
 """
 
-from __future__ import annotations
-
 import inspect
 import io
 import linecache

@@ -1,8 +1,6 @@
 """Reads the transaction and timeout settings for a scripted workload, and warns about settings that the chosen database
 ignores. Several are named ``tikv.*``, although other databases use them too."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config import Rank

@@ -4,8 +4,6 @@ These two are passed by position, and settings by name. Without the check, ``asy
 receive the random generator as ``price``.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import find_property

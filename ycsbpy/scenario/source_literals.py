@@ -5,8 +5,6 @@ collects each function's literals. It also follows references to constants, to h
 to SQL or JSON files.
 """
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import inspect

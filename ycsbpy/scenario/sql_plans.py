@@ -5,8 +5,6 @@ about that, the engine has the function called again with the results so far. So
 in a coroutine. ``test_planned_operations.py`` compares the two.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import threading

@@ -4,8 +4,6 @@ The script runs against a fake database, which records each statement and return
 only if the script declares that it has no side effects (``stateless``).
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """Binds parameters to a scenario's functions, calls them, and converts their exceptions to results."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from pathlib import Path

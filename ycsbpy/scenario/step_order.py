@@ -4,8 +4,6 @@ A client that is ready for the next function waits until all clients have finish
 count as latency.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

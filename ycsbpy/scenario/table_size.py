@@ -2,8 +2,6 @@
 a backup."""
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin

@@ -2,8 +2,6 @@
 sysbench has created. Scripts set these options with ``Scenario.traits``."""
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
-from __future__ import annotations
-
 from copy import copy
 from dataclasses import replace
 from functools import partial

@@ -1,8 +1,6 @@
 """Searches the source code for a ``db`` call that lacks ``await``. Recording each call's line at run time would be too
 slow."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

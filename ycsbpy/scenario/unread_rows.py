@@ -1,7 +1,5 @@
 """The row that ``db.sql`` returns to an operation with ``reads_values=False``."""
 
-from __future__ import annotations
-
 from typing import NoReturn
 
 from ycsbpy.errors import UsageError

@@ -1,7 +1,5 @@
 """The ``workers`` property, which sets how many processes run a scenario."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.property_class import Property

@@ -1,7 +1,5 @@
 """Adapts a scenario, its configuration and a seed to the ``Workload`` interface."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import replace
 from functools import cached_property, partial

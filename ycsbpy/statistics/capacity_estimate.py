@@ -11,8 +11,6 @@ A grid search finds the ``capacity`` and ``slope`` for which this curve best fit
 The slope is small if delays hardly depend on the rate, and large if they rise sharply near saturation.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from itertools import accumulate

@@ -17,8 +17,6 @@ operations that are too slow::
     result = search.result()
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 from enum import Enum

@@ -5,8 +5,6 @@ The seconds are therefore modelled as a first-order autoregressive process. ``be
 alarms and the misses.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from statistics import fmean

@@ -1,7 +1,5 @@
 """Compares two sides that were measured in independent pairs, with a paired t-interval on the log ratios."""
 
-from __future__ import annotations
-
 import math
 from statistics import fmean, stdev
 from typing import TYPE_CHECKING

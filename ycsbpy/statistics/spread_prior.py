@@ -13,8 +13,6 @@ A single very noisy benchmark is treated as an outlier, and does not inflate the
 The constants were chosen with the simulations in ``test_error_rates.py``.
 """
 
-from __future__ import annotations
-
 import math
 from functools import cache
 from itertools import product

@@ -8,8 +8,6 @@
 All values are natural logarithms. ``bench/bench_history.py`` counts the false and the misplaced steps.
 """
 
-from __future__ import annotations
-
 import math
 from itertools import pairwise
 from statistics import fmean, median

@@ -1,7 +1,5 @@
 """Student's t distribution, without a statistics library."""
 
-from __future__ import annotations
-
 import math
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Gives an SQL table the columns that a user's ``Workload`` or a trace declares, before the job's first operation."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable

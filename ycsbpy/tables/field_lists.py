@@ -4,8 +4,6 @@ A run learns from this how the load has spelt the fields, and ``drop`` which col
 fields has its own metadata entry, so that processes cannot overwrite each other's.
 """
 
-from __future__ import annotations
-
 import json
 import zlib
 from contextlib import suppress

@@ -4,8 +4,6 @@ Each command rewrites its own metadata entry once a second. A command whose entr
 counts as dead. That decision never uses the age of a timestamp, because the clocks of machines differ.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

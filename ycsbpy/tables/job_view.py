@@ -1,8 +1,6 @@
 """Type definitions that let the ``tables`` package use a ``Job`` without importing the higher-level ``jobs``
 package."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Protocol
 

@@ -4,8 +4,6 @@ Each job has a table with a random name. A metadata entry records that ycsbpy ow
 was made. The job rewrites the entry once a second, so that ``drop`` can tell it from the entry of a killed run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

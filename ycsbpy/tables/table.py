@@ -1,7 +1,5 @@
 """A table in an open database, with the metadata that commands have stored about it."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from contextlib import suppress

@@ -18,8 +18,6 @@ Each test generates its own table names. If your database needs existing tables,
 table to test) and ``neighbours`` (other tables, which must stay unaffected).
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import uuid

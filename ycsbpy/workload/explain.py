@@ -3,8 +3,6 @@
 Operation *i* is a function of the seed and *i*, so the sample equals the first operations of a run with that seed.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any, Protocol

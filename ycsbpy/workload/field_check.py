@@ -1,7 +1,5 @@
 """Ends a job at the first operation whose fields do not fit its SQL table, before that operation is sent."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any

@@ -1,8 +1,6 @@
 """Tracks ranges of records whose inserts the database never acknowledged. If such a record is missing later, that is
 not data loss."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 

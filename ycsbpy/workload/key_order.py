@@ -4,8 +4,6 @@ A write waits for all earlier operations on its key, and a read for all earlier 
 together, so a popular key is not limited to one client. A scan counts as a read of its first key.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ Hashed keys cannot be listed in order. So one pass hashes all record numbers, an
 ranges. Ranges are given as positions, which ascend with the keys (``ext/common/ingest/key_positions.hpp``).
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -3,8 +3,6 @@
 This applies through a link, and with ``profile=go-ycsb``. ``ext/common/generators/drawing.md`` defines the differences.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

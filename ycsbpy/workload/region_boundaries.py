@@ -1,7 +1,5 @@
 """Computes where to split a table so that each Region gets the same number of records."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_PRE_SPLIT_REGIONS

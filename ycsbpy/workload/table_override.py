@@ -5,8 +5,6 @@
   keep their own tables.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from inspect import getattr_static

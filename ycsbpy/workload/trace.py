@@ -1,7 +1,5 @@
 """Exports a workload's operations as a trace, without a database, and replays traces."""
 
-from __future__ import annotations
-
 import random
 from typing import TYPE_CHECKING
 

@@ -7,8 +7,6 @@ For speed, many operations are packed into each SQLite row. They are unpacked in
 sorted or searched.
 """
 
-from __future__ import annotations
-
 import marshal
 import sqlite3
 import tempfile

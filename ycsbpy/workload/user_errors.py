@@ -1,7 +1,5 @@
 """Reports a bug in a user's ``Workload`` class as ``file:line: cause``."""
 
-from __future__ import annotations
-
 import inspect
 from contextlib import contextmanager
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ Click calls these functions with the text that the user has typed so far. They n
 is fast.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING

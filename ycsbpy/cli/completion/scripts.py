@@ -7,8 +7,6 @@ The scripts differ from click's own in two ways:
 - The bash and zsh scripts add no space after ``NAME=`` or a folder, so that the user can keep typing.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import PurePath

@@ -1,7 +1,5 @@
 """The flags of the commands that start a TiKV cluster or ask its PD."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import click

@@ -1,7 +1,5 @@
 """The click parameter type for durations."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -7,8 +7,6 @@ A flag on the command line overrides its variable. The repeatable flags ``-P`` a
 variables hold a shell-quoted list, to which the command line's values are appended.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from typing import TYPE_CHECKING, Any

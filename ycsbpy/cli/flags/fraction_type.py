@@ -1,7 +1,5 @@
 """The click parameter type for fractions and percentages."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Formats command help with the flags in groups. ``-h`` shows the common flags, and ``--help`` shows all."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import click

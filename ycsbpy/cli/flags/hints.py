@@ -6,8 +6,6 @@ message, such as ``"; write --target OPS"``, or empty if there is no likely matc
 Hints for property names are in ``config/property_hints.py``, because the Python API also needs them.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 from pathlib import PurePath

@@ -1,7 +1,5 @@
 """The options ``--ca``, ``--cert`` and ``--key`` of commands that connect to PD over HTTP."""
 
-from __future__ import annotations
-
 from functools import wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -7,8 +7,6 @@
 Each command imports this module, so it only decides whether the others are needed.
 """
 
-from __future__ import annotations
-
 import re
 from functools import wraps
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The database ``basic`` of the ``ycsb`` link. As in Java YCSB, it prints each operation and stores nothing."""
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING, ClassVar, Self
 

@@ -1,7 +1,5 @@
 """Rewrites the flags of Java YCSB and its launchers as ycsbpy's."""
 
-from __future__ import annotations
-
 import click
 
 from ycsbpy.cli.java import JVM_FLAGS, has_java_flag

@@ -1,7 +1,5 @@
 """Translates the properties of Java YCSB's binding ``jdbc``."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 A value for TLS that is not understood turns TLS on.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 from urllib.parse import unquote_plus

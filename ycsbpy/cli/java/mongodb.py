@@ -1,7 +1,5 @@
 """Translates the properties of Java YCSB's binding ``mongodb``, and reads ``mongodb.url`` as Java's driver does."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Prints a load or a run on the streams of Java YCSB: results on standard output, and all else on standard error."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Translates the properties of Java YCSB's binding ``redis``."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

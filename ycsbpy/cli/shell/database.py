@@ -5,8 +5,6 @@ Ctrl-C. Ctrl-C cancels the request of an asyncio driver. A synchronous driver ru
 be cancelled, so the shell only stops waiting.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import threading

@@ -3,8 +3,6 @@
 In JSON, values in UTF-8 are strings and all others are ``{"base64": "…"}``, so no value is changed.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from functools import lru_cache

@@ -4,8 +4,6 @@ The history is the file ``shell_history`` in the user's state folder, readable b
 once, so nothing is lost if several shells run or one is killed. Without readline, the prompt still works.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Reads the keys of a scenario for the shell, which shows each as a record with the one field ``value``."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING, Any
 

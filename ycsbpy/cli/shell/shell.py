@@ -1,7 +1,5 @@
 """Runs shell commands on a database and prints the results."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

@@ -1,7 +1,5 @@
 """The command ``ycsbpy capacity``."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import click

@@ -1,7 +1,5 @@
 """The command ``ycsbpy ceiling``: measures the highest load that this machine can generate."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, dataclass
 from time import thread_time_ns

@@ -1,7 +1,5 @@
 """The command ``ycsbpy chaos``: runs workloads on a failing cluster and proves that no data was lost."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from pathlib import Path
 from typing import Any

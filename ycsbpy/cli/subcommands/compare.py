@@ -1,7 +1,5 @@
 """The command ``ycsbpy compare``."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import click

@@ -1,7 +1,5 @@
 """The command ``ycsbpy completion``: prints a shell's completion script."""
 
-from __future__ import annotations
-
 import os
 from pathlib import PurePath
 

@@ -1,7 +1,5 @@
 """The command ``ycsbpy doctor``: checks the installation and the machine."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from typing import TYPE_CHECKING

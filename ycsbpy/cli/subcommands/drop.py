@@ -1,7 +1,5 @@
 """The command ``ycsbpy drop``."""
 
-from __future__ import annotations
-
 import sys
 
 import click

@@ -1,7 +1,5 @@
 """The command ``ycsbpy explain``: describes a load and a run without connecting to a cluster."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The commands ``ycsbpy load`` and ``ycsbpy run``. Job code is imported lazily, to keep help and completion fast."""
 
-from __future__ import annotations
-
 from functools import wraps
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The command ``ycsbpy merge``: merges the reports of all shards of a load or run."""
 
-from __future__ import annotations
-
 import click
 
 from ycsbpy.cli.flags.options import FILE_NAME_TYPE, output_file_option

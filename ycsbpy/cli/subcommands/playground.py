@@ -1,7 +1,5 @@
 """The commands ``ycsbpy playground`` and ``ycsbpy clean``."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -1,7 +1,5 @@
 """The command ``ycsbpy properties``: lists and describes properties."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """The command ``ycsbpy report``."""
 
-from __future__ import annotations
-
 import click
 
 from ycsbpy.cli.flags.options import FILE_NAME_TYPE, output_file_option

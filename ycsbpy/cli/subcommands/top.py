@@ -1,7 +1,5 @@
 """The command ``ycsbpy top``: a live view of Regions and leaders per store, for any cluster."""
 
-from __future__ import annotations
-
 import json
 import sys
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The commands ``ycsbpy trace`` and ``ycsbpy replay``."""
 
-from __future__ import annotations
-
 import os
 from functools import wraps
 from pathlib import Path

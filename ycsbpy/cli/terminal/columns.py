@@ -1,7 +1,5 @@
 """Formats rows of text as columns, separated by two spaces like TiUP's tables."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import replace_control_chars

@@ -3,8 +3,6 @@
 On a terminal, long lines wrap between words. In a pipe, each message stays on one line.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

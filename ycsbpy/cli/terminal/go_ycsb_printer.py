@@ -1,7 +1,5 @@
 """Prints a job of the link ``go-ycsb``. Scripts take each line after "Run finished" for a result, even with 2>&1."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 import tempfile

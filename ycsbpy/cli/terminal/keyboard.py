@@ -1,7 +1,5 @@
 """Reads key presses while a command shows a live view."""
 
-from __future__ import annotations
-
 import os
 import select
 import sys

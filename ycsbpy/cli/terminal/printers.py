@@ -1,7 +1,5 @@
 """Prints the results of ``load`` and ``run``: for people on a terminal, or in go-ycsb's format or JSON for programs."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from abc import ABC, abstractmethod

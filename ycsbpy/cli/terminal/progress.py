@@ -4,8 +4,6 @@ On a terminal, one line is updated in place. Otherwise, a new line is printed ev
 progress.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 import time

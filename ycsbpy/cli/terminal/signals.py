@@ -1,7 +1,5 @@
 """Handles Ctrl-C and other signals for the command line. A running load or benchmark installs its own handlers."""
 
-from __future__ import annotations
-
 import os
 import select
 import signal

@@ -1,7 +1,5 @@
 """Handles failures of standard output and standard error: a full disk, a closed pipe or terminal, a stalled reader."""
 
-from __future__ import annotations
-
 import errno
 import os
 import select

@@ -14,8 +14,6 @@ as "read only", later calls get new connections (``reconnects.py``). A call with
 server (``cancellations.py``).
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from time import monotonic

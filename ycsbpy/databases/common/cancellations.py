@@ -7,8 +7,6 @@ Each database subclasses ``StatementToCancel`` to send a cancel request. ``CallC
 the statement has ended.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

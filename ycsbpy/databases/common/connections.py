@@ -1,7 +1,5 @@
 """Connection management: a pool, or one connection shared by all calls. Both replace lost connections."""
 
-from __future__ import annotations
-
 import asyncio
 from abc import ABC, abstractmethod
 from collections import deque

@@ -1,8 +1,6 @@
 """Enables TCP keepalive, which detects a dead server during long statements such as schema changes. These statements
 have practically no timeout."""
 
-from __future__ import annotations
-
 import socket
 
 _KEEPALIVE_OPTIONS = {"TCP_KEEPIDLE": 60, "TCP_KEEPALIVE": 60, "TCP_KEEPINTVL": 15, "TCP_KEEPCNT": 16}

@@ -1,7 +1,5 @@
 """Lets Python log in to a database on a socket that the C++ engine then takes over. The engine handles TLS."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from contextlib import contextmanager

@@ -7,8 +7,6 @@ rounds grows, so a server that stays read-only gets few logins. During a pause, 
 address leads to a primary again, which ends the pause.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from contextlib import suppress

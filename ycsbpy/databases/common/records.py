@@ -1,8 +1,6 @@
 """Helpers for storing YCSB records in schemaless databases. They sort a record's fields, and encode it in the JSON
 format that go-ycsb uses for Redis and etcd."""
 
-from __future__ import annotations
-
 import json
 import re
 from binascii import a2b_base64, b2a_base64

@@ -1,7 +1,5 @@
 """The base class that connects a database's Python driver to its codec in the native engine (``ext/servers/``)."""
 
-from __future__ import annotations
-
 import asyncio
 from abc import abstractmethod
 from typing import TYPE_CHECKING, ClassVar

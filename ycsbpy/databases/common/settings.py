@@ -1,7 +1,5 @@
 """Properties that the drivers for database servers have in common, each under its own prefix."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import TYPE_CHECKING

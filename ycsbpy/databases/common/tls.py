@@ -1,7 +1,5 @@
 """Builds an ``SSLContext`` for client libraries from the certificate and key properties."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from pathlib import Path

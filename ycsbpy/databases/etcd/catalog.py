@@ -3,8 +3,6 @@
 A table consists of the keys that begin with ``TABLE:``. A metadata entry has the key ``ycsbpy.tables:TABLE:NAME``.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Checks the etcd server and the user's permissions before a job's first write."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import grpc

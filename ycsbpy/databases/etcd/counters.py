@@ -1,7 +1,5 @@
 """Reads etcd's counters from ``/metrics`` on each member's client address."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import re

@@ -4,8 +4,6 @@ An update reads the record and writes it back, which takes one Raft proposal. Of
 wins. A record that is deleted between the read and the write stays deleted.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, Self
 
 import grpc

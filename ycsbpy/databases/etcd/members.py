@@ -3,8 +3,6 @@
 For a scenario, a channel also has a native connection (``native_calls.py``), which takes over the requests for keys.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from itertools import cycle

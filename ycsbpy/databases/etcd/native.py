@@ -3,8 +3,6 @@
 Health checks and logins are done in Python, and the engine reuses the resulting auth token.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import grpc

@@ -1,15 +1,18 @@
 """Sends a scenario's requests to an etcd member on a native connection, for a fraction of grpcio's CPU time."""
 
-from collections.abc import Mapping
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 import grpc
 
 from ycsbpy._native.channels import GrpcMethod, GrpcRequest, NativeGrpcConnection
 from ycsbpy.databases.common.login_socket import LoginSocket
 from ycsbpy.databases.common.settings import format_address
-from ycsbpy.databases.common.tls import TlsContext
 from ycsbpy.drivers.engine_adapter import UnsupportedByNativeEngineError
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ycsbpy.databases.common.tls import TlsContext
 
 type Metadata = tuple[tuple[str, str], ...] | None
 

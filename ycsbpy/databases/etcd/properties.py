@@ -1,7 +1,5 @@
 """Defines the ``etcd.*`` properties, and builds connectors from their values."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from pathlib import Path

@@ -4,8 +4,6 @@ A load that cannot fit is refused. What a run adds depends on etcd's compactions
 watched, and stopped before the quota.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from contextlib import asynccontextmanager

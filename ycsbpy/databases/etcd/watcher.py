@@ -1,7 +1,5 @@
 """Reports etcd members that were unreachable during all or part of a phase."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import ServerStatsMonitor

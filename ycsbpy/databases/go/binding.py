@@ -4,8 +4,6 @@ Its library was built from a checkout, and takes requests in ``bridge.go``. A Go
 can have only one, and its bindings may end the process. So only a worker loads it, for one job.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import json

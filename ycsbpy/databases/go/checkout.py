@@ -5,8 +5,6 @@ The cache has a folder for each checkout, and in it one for each build that is t
 An overlay gives Go the files that it sees in the checkout's main package, although they are not there.
 """
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import hashlib

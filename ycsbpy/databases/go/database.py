@@ -1,7 +1,5 @@
 """Fits a binding into a job: refuses what it cannot do, ends the job if it fails, and closes it."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The driver for go-ycsb's bindings. Its calls serve only the workloads that the native engine cannot run."""
 
-from __future__ import annotations
-
 import asyncio
 from base64 import b64decode
 from contextlib import suppress

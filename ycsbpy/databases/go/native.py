@@ -1,7 +1,5 @@
 """Connects the native engine to a binding's goroutines (``ext/go``)."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.engine import GoLoadGenerator

@@ -1,7 +1,5 @@
 """Finds the routers, or the members of a replica set, that should share a job's load but are down."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import suppress

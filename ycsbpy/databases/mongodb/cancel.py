@@ -3,8 +3,6 @@
 A session ID is a random UUID, so the kill cannot hit another client's session on any server.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 from contextlib import suppress

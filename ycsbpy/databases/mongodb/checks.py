@@ -1,7 +1,5 @@
 """Checks that a job can work on MongoDB, before anything is written."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable

@@ -8,8 +8,6 @@ purposes:
 - After a failure, it makes calls wait until the server responds again.
 """
 
-from __future__ import annotations
-
 import re
 import warnings
 from collections.abc import Mapping

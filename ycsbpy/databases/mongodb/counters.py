@@ -1,7 +1,5 @@
 """Reads MongoDB's settings and ``serverStatus`` counters."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING

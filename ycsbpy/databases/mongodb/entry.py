@@ -1,7 +1,5 @@
 """MongoDB's entry in the driver registry, with its aliases and URL format."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.server_entry import DatabaseRegistryEntry, UrlSyntax

@@ -1,7 +1,5 @@
 """Performs the MongoDB handshake and SCRAM login on the native engine's connections."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import platform

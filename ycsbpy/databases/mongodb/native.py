@@ -1,7 +1,5 @@
 """Connects ycsbpy's C++ load generator (``ext/servers/mongodb/``) to MongoDB. PyMongo is used to find the primary."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from functools import partial

@@ -4,8 +4,6 @@ Outside a transaction, each command borrows a session from the driver's pool. A 
 to end. Its commands are sent in call order, even if the scenario starts them concurrently with ``asyncio.gather``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from time import monotonic_ns

@@ -4,8 +4,6 @@ ycsbpy has two MongoDB clients: its native engine and PyMongo. An option that ne
 causes no warning.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.no_effect_warnings import no_effect_warning

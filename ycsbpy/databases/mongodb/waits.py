@@ -1,7 +1,5 @@
 """Samples what the job's operations are waiting for in MongoDB. Users need no privilege to see their own operations."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from pymongo.read_preferences import Primary, Secondary

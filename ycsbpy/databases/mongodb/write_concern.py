@@ -4,8 +4,6 @@ This depends on the write concern and the kind of server. MongoDB sometimes beha
 tests verify each case on servers with slow disk syncs.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@
 another client. So each connection identifies its server process after login, and ``KILL`` is sent only to that process.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple

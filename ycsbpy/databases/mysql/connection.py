@@ -1,7 +1,5 @@
 """A connection to MySQL, MariaDB or TiDB through the Python client library."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from asyncmy.connection import Connection

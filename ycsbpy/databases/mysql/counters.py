@@ -1,7 +1,5 @@
 """The settings and counters of MySQL and MariaDB."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 

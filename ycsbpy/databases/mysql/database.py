@@ -1,7 +1,5 @@
 """The subclass of ``Database`` for MySQL and MariaDB. TiDB's extends it."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

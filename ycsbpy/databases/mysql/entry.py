@@ -1,7 +1,5 @@
 """The registry entry and URL syntax for MySQL, MariaDB and TiDB."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin

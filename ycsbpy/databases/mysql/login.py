@@ -3,8 +3,6 @@
 It computes the responses to password challenges itself, because asyncmy has no public functions for this.
 """
 
-from __future__ import annotations
-
 import struct
 from functools import partial
 from hashlib import sha1, sha256

@@ -15,8 +15,6 @@ An object is still the recorded one if these values match:
 """
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
-from __future__ import annotations
-
 import hashlib
 import re
 import secrets

@@ -1,7 +1,5 @@
 """The tables and views that a scenario creates on MySQL, MariaDB and TiDB."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config.values import printable

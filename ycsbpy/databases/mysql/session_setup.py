@@ -5,8 +5,6 @@ Autocommit is set even if the login response reports it as on. TiDB always repor
 may turn it off after the response.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -3,8 +3,6 @@
 Unrecognised table options are reported verbatim, so vendor-specific options need no extra code.
 """
 
-from __future__ import annotations
-
 import re
 
 from ycsbpy.databases.sql.layout import OWNER_COMMENT, TableDdlOptions

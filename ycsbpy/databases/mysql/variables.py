@@ -6,8 +6,6 @@ The usual form is ``mysql.session.NAME=VALUE``.
 every unknown option after the database name as a session variable.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple

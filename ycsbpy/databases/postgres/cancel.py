@@ -9,8 +9,6 @@ Meanwhile, the statement's own connection stays open, for two reasons:
 - PgBouncer still runs a disconnected client's queued statement, but refuses to cancel it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

@@ -4,8 +4,6 @@ Sessions publish their statistics with a delay: about a second while busy, and t
 counters of a benchmark phase can include earlier work. Only the count of write transactions has no delay.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import TYPE_CHECKING, Any

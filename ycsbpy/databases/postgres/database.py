@@ -1,7 +1,5 @@
 """PostgreSQL's subclass of ``Database``."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import asyncpg

@@ -1,7 +1,5 @@
 """Detects hosted services that replicate writes in their storage layer, which PostgreSQL's settings do not show."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,8 +1,6 @@
 """Chooses the host of each new PostgreSQL connection, and whether to use TLS. This applies to both asyncpg connections
 and native engine connections."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

@@ -10,8 +10,6 @@ To avoid benchmarking the wrong database by accident, some variables are ignored
 - These and ``PGUSER`` through a link without a URL, because go-ycsb and Java YCSB do not read them.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple

@@ -6,8 +6,6 @@ asyncpg does not accept a connected socket. As a workaround, it is given a wrapp
 ``create_connection`` returns the existing connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING, Any
 

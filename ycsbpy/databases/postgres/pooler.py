@@ -3,8 +3,6 @@
 A pooler tells its mode only to its administrators, so two connections compare the process IDs of their sessions.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import AsyncExitStack, suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The ``pg.*`` properties. Every libpq option has a property, so a psql URL works unchanged."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 
 from ycsbpy.config.config import Config, ServerHostProperty

@@ -4,8 +4,6 @@ PostgreSQL does not replicate ``CREATE TABLE``. Yet a publication of all tables,
 table, and a subscriber that lacks the table applies nothing from then on.
 """
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple

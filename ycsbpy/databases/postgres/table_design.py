@@ -1,8 +1,6 @@
 """Reads a PostgreSQL table's customisations, such as partitions, indexes and grants. The query reads only catalogs, so
 it waits for no lock."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Samples the activity of the benchmark's sessions in PostgreSQL. Users need no privilege to see their own sessions."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.sampler import ActivitySample, SessionActivitySampler, SessionsInSameState

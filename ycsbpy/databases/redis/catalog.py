@@ -3,8 +3,6 @@
 A table consists of the keys that begin with ``TABLE/``. Its metadata is the hash ``ycsbpy.tables/TABLE``.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import aclosing
 from functools import partial

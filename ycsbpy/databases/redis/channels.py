@@ -1,7 +1,5 @@
 """Provides native connections for a scenario's Redis commands, and classifies their errors."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

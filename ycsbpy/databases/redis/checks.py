@@ -1,7 +1,5 @@
 """Checks before the first write that the Redis server, any proxy and the user's ACL allow the job."""
 
-from __future__ import annotations
-
 import uuid
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """A connection to one Redis server, on which many commands can be in flight. hiredis parses the replies."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from typing import TYPE_CHECKING, Any, ClassVar, cast

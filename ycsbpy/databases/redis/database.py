@@ -1,7 +1,5 @@
 """Redis's subclass of ``Database``."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The driver ``redis``. A record has the key ``TABLE/KEY``, and a batch is one pipeline for each server."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Self
 

@@ -1,7 +1,5 @@
 """Redis's entry in the driver registry, with its aliases and URL format."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.database_url import drop_empty_values

@@ -7,8 +7,6 @@ A write is usually one ``HSET``, which returns the number of fields that it crea
   must be deleted.
 """
 
-from __future__ import annotations
-
 import asyncio
 from itertools import chain
 from time import monotonic

@@ -1,8 +1,6 @@
 """Finds out whose keys a Redis database holds. ``SCAN`` returns keys in the order of their hashes, so its first pages
 are a random sample."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from statistics import fmean

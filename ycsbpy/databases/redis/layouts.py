@@ -1,7 +1,5 @@
 """The key names and the base class for storing records in Redis, compatible with go-ycsb."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any
 

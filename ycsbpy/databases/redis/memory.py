@@ -4,8 +4,6 @@ A job that is known not to fit is refused. Every job that writes is also watched
 cache that holds nothing but benchmarks' keys may be filled.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import re

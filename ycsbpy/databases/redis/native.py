@@ -1,7 +1,5 @@
 """The engine adapter for Redis (``ext/servers/redis/``). Each master of a cluster has its own connection pool."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from contextvars import copy_context

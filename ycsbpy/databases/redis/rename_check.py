@@ -3,8 +3,6 @@
 A table is a key prefix, so dropping the table would delete the renamed key too.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import encode_argument

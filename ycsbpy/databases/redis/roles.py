@@ -1,7 +1,5 @@
 """Detects when an address belongs to a Sentinel or a replica, and suggests the master instead."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from typing import TYPE_CHECKING

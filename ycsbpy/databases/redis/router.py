@@ -1,7 +1,5 @@
 """Routes each Redis command to the server that owns its key, following slot migrations and failovers in a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from binascii import crc_hqx

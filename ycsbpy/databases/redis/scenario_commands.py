@@ -3,8 +3,6 @@
 Most of this comes from the server's reply to ``COMMAND``, which also covers the commands of modules.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 A table is a key prefix, and exists while any key has that prefix.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import aclosing

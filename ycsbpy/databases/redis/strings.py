@@ -1,7 +1,5 @@
 """Stores each record as a JSON string. An update reads the record first, unless it replaces all fields."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.calls import READ_OUTCOME_IF_NO_RESPONSE, WRITE_OUTCOME_IF_NO_RESPONSE

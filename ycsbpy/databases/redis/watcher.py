@@ -4,8 +4,6 @@ Also warns if updates were slowed down by existence checks. The driver adds thes
 record, to keep ``HSET`` from creating records.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

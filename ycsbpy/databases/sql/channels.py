@@ -1,8 +1,6 @@
 """Connections for the ``db.sql`` calls of scenario scripts. The protocol is implemented in C++; this module handles
 the login and converts errors to exceptions."""
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import math

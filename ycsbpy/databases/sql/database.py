@@ -1,7 +1,5 @@
 """The subclass of ``Database`` that the SQL servers share."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import ServerStatsMonitor

@@ -4,8 +4,6 @@ Keys and values are always parameters, and names are always quoted. Parameters a
 results is ``bytes``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from abc import ABC, abstractmethod

@@ -4,8 +4,6 @@ As in go-ycsb, each client has a connection with prepared statements, and statem
 treated as having no records.
 """
 
-from __future__ import annotations
-
 import asyncio
 import importlib.metadata
 import pkgutil

@@ -7,8 +7,6 @@ MySQL usually rolls back only the statement, but sometimes the whole transaction
 the transaction's state is queried before the next statement.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING, Any
 

@@ -9,8 +9,6 @@ The table is created at the first key-value call.
 """
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from functools import cache, lru_cache

@@ -13,8 +13,6 @@ table is plain if it has no triggers, rules or column defaults that read data (s
 A row that may not overtake starts a new buffer. ``ext/bindings/sql_rows.pxi`` implements these rules.
 """
 
-from __future__ import annotations
-
 import copy
 import sys
 from contextlib import suppress

@@ -11,8 +11,6 @@ The merged rows are sent in forms that leave no large prepared statement on the 
   data, they go into an ``INSERT`` as an unnamed statement.
 """
 
-from __future__ import annotations
-
 import datetime as dt
 import re
 from decimal import Decimal

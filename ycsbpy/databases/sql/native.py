@@ -1,7 +1,5 @@
 """Lets the native (C++) engine run YCSB workloads on SQL servers, by supplying SQL texts and classifying errors."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.server_adapter import NativeEngineServerAdapter

@@ -2,8 +2,6 @@
 text."""
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Provides the connection for sampling session activity on an SQL server."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.connections import Pool

@@ -1,7 +1,5 @@
 """Decides when MySQL and PostgreSQL use TLS, and when a password may travel without it."""
 
-from __future__ import annotations
-
 import ipaddress
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Converts a MySQL or PostgreSQL connection URL to properties such as host, port and user."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.database_url import drop_empty_values

@@ -1,8 +1,6 @@
 """Creates and drops go-ycsb's table in a SQLite file, and stores its metadata as on SQL servers."""
 
 # ruff: noqa: S608  names are quoted, and values are bound
-from __future__ import annotations
-
 import asyncio
 import re
 import sqlite3

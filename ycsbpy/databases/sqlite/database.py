@@ -1,7 +1,5 @@
 """SQLite's subclass of ``Database``."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.database import Database, IngestBatches

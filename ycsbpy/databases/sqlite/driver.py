@@ -1,8 +1,6 @@
 """The driver for SQLite. Like go-ycsb, it stores keys as text and values as blobs."""
 
 # ruff: noqa: S608  names are quoted, and values are bound
-from __future__ import annotations
-
 import sqlite3
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Self

@@ -1,7 +1,5 @@
 """SQLite's entry in the driver registry."""
 
-from __future__ import annotations
-
 from ycsbpy.drivers.server_entry import DatabaseRegistryEntry
 
 SQLITE = DatabaseRegistryEntry(

@@ -1,7 +1,5 @@
 """The connections to a SQLite file, and their properties."""
 
-from __future__ import annotations
-
 import sqlite3
 import threading
 from collections import deque

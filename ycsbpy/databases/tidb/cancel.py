@@ -9,8 +9,6 @@ The steps are:
 """
 # ruff: noqa: S608  the values are numbers
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 The Regions of the workload's tables are counted by PD's totals for each table's key range, which avoids listing them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -4,8 +4,6 @@ As in go-ycsb, ``tidb.cluster_index=false`` does not force a non-clustered key. 
 clustered since TiDB 6.4.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Reads TiDB's settings, statement times and lock waits through SQL."""
 
-from __future__ import annotations
-
 import math
 import re
 from dataclasses import replace

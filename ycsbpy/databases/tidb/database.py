@@ -1,8 +1,6 @@
 """Adds two TiDB features to the MySQL driver: splitting tables into Regions before a load, and collecting metrics from
 TiKV. Whether the server is TiDB is known only after connecting."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, cast
 

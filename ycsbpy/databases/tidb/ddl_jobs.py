@@ -1,7 +1,5 @@
 """Finds the DDL jobs that TiDB ran during a phase. Only jobs on tables that the user can access are visible."""
 
-from __future__ import annotations
-
 import re
 import time
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The TiDB-specific errors that prove a write was not applied."""
 
-from __future__ import annotations
-
 from ycsbpy.databases.sql.dialect import NO_PRIVILEGE_ERROR, NO_TABLE_ERROR
 
 ERROR_NAMES = {8121: NO_PRIVILEGE_ERROR, 9007: "write_conflict"}

@@ -1,7 +1,5 @@
 """TiDB's limits on column count and row size."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple

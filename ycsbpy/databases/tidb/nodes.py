@@ -1,7 +1,5 @@
 """Finds the TiDB nodes of a cluster, and reads from their metrics how long their requests to PD and TiKV take."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -4,8 +4,6 @@ Each connection has its own cache, so a statement's first use on each connection
 are discounted, so that short runs and runs with many clients raise no false alarm.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.server_info import StatementPlanCacheStats

@@ -7,8 +7,6 @@ For the YCSB table, the split points are computed from the workload's keys. A sc
 as ``tpcc``, declares their primary key ranges (``key_ranges``).
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from typing import TYPE_CHECKING, NamedTuple

@@ -8,8 +8,6 @@ The total commit time can come out too high: TiDB's mean covers only the executi
 number is not shown. So a statement's wait times are capped at its total latency.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple

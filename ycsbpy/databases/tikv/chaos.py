@@ -4,8 +4,6 @@ The faults are generated from a seed: pause a store, kill and restart it, cut it
 split a Region. They never overlap, so a majority of the replicas is always available.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

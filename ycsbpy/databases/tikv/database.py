@@ -1,7 +1,5 @@
 """The TiKV-specific steps of a command, used for every driver that sets ``needs_tikv``, including plugins."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager, closing, contextmanager
 from dataclasses import replace

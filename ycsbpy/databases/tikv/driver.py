@@ -10,8 +10,6 @@ failed read, the update's outcome is therefore ``FAILED``, never ``UNKNOWN``.
 Each subclass wraps one client library: it connects, reads and writes keys, and translates the library's exceptions.
 """
 
-from __future__ import annotations
-
 import asyncio
 import importlib.metadata
 import textwrap

@@ -4,8 +4,6 @@ Keys passed to a library include the table prefix. When a library gives up retry
 lists each attempt's error. A ``deadline`` is a time on the event loop's clock.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Protocol

@@ -6,8 +6,6 @@ instead pass single calls to an engine thread (``create_native_transport``).
 Opening the cluster and resolving transaction locks are left to the base class, the pure Python driver.
 """
 
-from __future__ import annotations
-
 import asyncio
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, ClassVar

@@ -4,8 +4,6 @@ It uses about 100 times as much CPU per operation as the C++ driver. ``tikv.driv
 driver is not built.
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING, ClassVar

@@ -34,8 +34,6 @@ result is ``UNKNOWN`` (``unconfirmed_commit``).
 cancellation.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

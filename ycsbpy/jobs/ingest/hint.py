@@ -1,7 +1,5 @@
 """Names ``--ingest`` once, during an ordinary load that will take long."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND

@@ -1,7 +1,5 @@
 """Runs an ordinary load with its records in the order of their keys, so that a B-tree writes each page once."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from itertools import chain

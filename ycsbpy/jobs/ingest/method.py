@@ -1,7 +1,5 @@
 """Decides, before anything is written, whether a load can be ingested, and in which way."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

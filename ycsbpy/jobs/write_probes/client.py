@@ -1,7 +1,5 @@
 """Sends the calls of the probes through a driver, whether its methods are coroutines or block."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from concurrent.futures import Future

@@ -5,8 +5,6 @@ marker is written through the writer's old connections, and then one through new
 connections that find the new marker count. If they never find the old marker, two servers accept writes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Inserts the probes at a steady rate, and remembers when each was acknowledged."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from array import array

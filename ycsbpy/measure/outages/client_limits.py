@@ -4,8 +4,6 @@ A fixed number of clients soon all wait for the one part of a cluster that hangs
 server notices a failover only when its request times out.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING

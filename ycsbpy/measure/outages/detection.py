@@ -1,7 +1,5 @@
 """Finds the outages of a finished phase, and adds the cost of each outage and operation to its summary."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Only the time line's index is read, so this is cheap enough to steer a run. Ranges hold the numbers of windows.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from itertools import groupby

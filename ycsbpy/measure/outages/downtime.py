@@ -4,8 +4,6 @@ A stretch lasts from the first failed or blocked attempt to the next success. If
 whole gap counts. Each operation counts by itself, so that a server is also down if it only refuses writes.
 """
 
-from __future__ import annotations
-
 import math
 from itertools import islice
 from statistics import median_low

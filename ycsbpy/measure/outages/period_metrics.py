@@ -1,7 +1,5 @@
 """Computes the periods before, during and after each operation or outage from a run's time line."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Measures recovery from a fault: when operations began to fail, and when the throughput returned."""
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Without this, a report could wrongly blame the resulting low throughput on too few clients.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 

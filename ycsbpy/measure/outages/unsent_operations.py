@@ -1,7 +1,5 @@
 """Finds the downtime that a latency SLO must count, because waiting clients of a closed loop send no operations."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.outages.downtime import DowntimeMeter, join_stretches

@@ -1,7 +1,5 @@
 """Recognises the short pauses that a server makes all the time, such as for a snapshot, and that no command causes."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from statistics import median_low
 from typing import TYPE_CHECKING

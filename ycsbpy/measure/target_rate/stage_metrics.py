@@ -1,7 +1,5 @@
 """Computes the metrics of each stage of a run whose target rate changes."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from dataclasses import dataclass, replace
 from functools import reduce

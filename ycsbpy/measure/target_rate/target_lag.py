@@ -8,8 +8,6 @@ That mean is of the latencies before any backlog. The time line files a response
 its first seconds lack the slow ones. Here, each is filed under the second in which its request was sent instead.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Converts a step of an operator to the command for the Region's leader (``pdpb.RegionHeartbeatResponse``)."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster import wire

@@ -3,8 +3,6 @@
 The fields of ``Schedule`` can be changed. Other settings are only shown, for tools that read them.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from typing import TYPE_CHECKING, Any

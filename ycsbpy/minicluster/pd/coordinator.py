@@ -5,8 +5,6 @@ patrol over all Regions, and in the schedulers. It also marks removed stores as 
 of a patrol grows with the number of Regions, so if nothing has changed, it runs only once per second.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import random

@@ -4,8 +4,6 @@ versions, such as a backup.
 A service's safe point expires after its time to live. That of ``gc_worker`` never expires.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND

@@ -4,8 +4,6 @@ Clients ask for the safe point every ten seconds, because reads before it fail. 
 etcd, which a real PD serves on the same port.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.minicluster.pd.calls import CallError, CallFactory, parse

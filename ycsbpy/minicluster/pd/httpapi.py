@@ -5,8 +5,6 @@ hexadecimal, and zero fields omitted where PD omits them. Until the cluster is b
 status 500 and PD's error message.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

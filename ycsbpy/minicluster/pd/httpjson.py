@@ -1,7 +1,5 @@
 """The JSON objects of PD's HTTP API, created from PD's state."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Helpers for PD's HTTP handlers: responses, request bodies and parameters."""
 
-from __future__ import annotations
-
 import binascii
 import json
 import re

@@ -1,7 +1,5 @@
 """PD's HTTP API: list, create and cancel operators."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 

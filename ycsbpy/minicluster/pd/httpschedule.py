@@ -1,7 +1,5 @@
 """PD's HTTP API: schedulers, settings and placement rules."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND

@@ -1,7 +1,5 @@
 """PD's HTTP API: stores with their states, labels, weights and limits."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND

@@ -1,7 +1,5 @@
 """PD's gRPC calls for splitting and scattering Regions, and for the state of an operator."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster.pd.calls import CallError, CallFactory

@@ -1,7 +1,5 @@
 """PD's description of its only member, itself."""
 
-from __future__ import annotations
-
 from ycsbpy.minicluster.model import COMPATIBLE_VERSION
 from ycsbpy.proto import pdpb_pb2 as pdpb
 

@@ -1,7 +1,5 @@
 """PD's metrics with PD's names, for Prometheus and existing dashboards. They are computed on request."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from prometheus_client import CollectorRegistry

@@ -9,8 +9,6 @@ sends nothing is closed after ten seconds. If there are too many connections, th
 then the oldest HTTP connection; if there is none, the new one is rejected.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import cast

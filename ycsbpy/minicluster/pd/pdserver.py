@@ -1,7 +1,5 @@
 """A PD process: its state, the gRPC server on a unix socket, and the TCP port for gRPC and HTTP."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -4,8 +4,6 @@
 collection and etcd.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import TYPE_CHECKING, Any

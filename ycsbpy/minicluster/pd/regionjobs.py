@@ -4,8 +4,6 @@ A split returns when the stores have reported the new Regions, at the latest aft
 often as the caller allows, with a pause that doubles each time. A scatter returns when its operators are started.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ A sorted list with binary search is enough, because a mini-cluster has at most s
 overlap, but there can be gaps: while a split is being reported, one part can be missing for a moment.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from typing import TYPE_CHECKING
 

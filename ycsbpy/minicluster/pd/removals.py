@@ -1,7 +1,5 @@
 """The progress of stores that are being removed."""
 
-from __future__ import annotations
-
 import sys
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Conversion between PD's data about Regions and protobuf messages."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster import wire

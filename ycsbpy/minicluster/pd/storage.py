@@ -5,8 +5,6 @@ off, the data survives a crash of the process, but not necessarily of the machin
 mini-cluster's stores. Regions and stores are stored as protobuf messages.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import sqlite3

@@ -4,8 +4,6 @@ PD uses the stream on which a store last sent a heartbeat. Commands are lost if 
 one before it has received them. So the current steps must be sent again after a store has opened a new stream.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

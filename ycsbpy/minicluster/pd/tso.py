@@ -4,8 +4,6 @@ A timestamp consists of milliseconds since the epoch and an 18-bit counter. If t
 milliseconds do not decrease. If the counter overflows, they run ahead of the clock.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:

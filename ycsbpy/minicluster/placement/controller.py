@@ -6,8 +6,6 @@ done, if it times out, if a step has become impossible, if the Region's peers we
 operator of higher priority replaces it.
 """
 
-from __future__ import annotations
-
 import logging
 from collections import Counter, deque
 from typing import TYPE_CHECKING

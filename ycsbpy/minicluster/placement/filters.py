@@ -1,7 +1,5 @@
 """Filters for stores that can gain or lose a replica or a leader (PD's ``StoreStateFilter``)."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster.model import Role

@@ -1,7 +1,5 @@
 """PD's store limit: how many replicas a store can gain or lose per minute, as token buckets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 SMALL_REGION_MIB = 20

@@ -1,7 +1,5 @@
 """Builds operators that respect the state of the stores."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster.placement.filters import can_add_leader

@@ -5,8 +5,6 @@ uses joint consensus, so that the number of voters never drops. It transfers the
 leader, and removes old replicas last.
 """
 
-from __future__ import annotations
-
 import enum
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -6,8 +6,6 @@ the group so far. Like PD, it remembers a group for three minutes, so Regions th
 share a group.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

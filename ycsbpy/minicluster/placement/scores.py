@@ -1,7 +1,5 @@
 """PD's score of how full a store is."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -1,8 +1,6 @@
 """PD's scheduling settings, with the names from the sections ``[schedule]`` and ``[replication]`` of its
 configuration."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 

@@ -5,8 +5,6 @@ by ``conf_ver_change``, so that PD notices changes that it did not request. The 
 consensus.
 """
 
-from __future__ import annotations
-
 import abc
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

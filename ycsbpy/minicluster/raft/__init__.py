@@ -21,8 +21,6 @@ data of the entries. Start with ``rawnode``: it lists the caller's duties in num
     messages, config, errors                  data types, settings, exceptions
 """
 
-from __future__ import annotations
-
 from ycsbpy.minicluster.raft.config import Config, ReadOnlyOption
 from ycsbpy.minicluster.raft.errors import (
     CompactedError,

@@ -11,8 +11,6 @@ until the joint configuration ends, so that no node is voter and learner at once
 All functions here are pure: they return a new configuration.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Names and meanings follow TiKV's Raft library where it has the same setting, and
 stores. Times are in ticks. Only the lease needs the length of a tick, ``tick_ns``.
 """
 
-from __future__ import annotations
-
 import enum
 from dataclasses import dataclass
 

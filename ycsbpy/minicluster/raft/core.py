@@ -4,8 +4,6 @@
 Messages that are not in the role's table are ignored.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from ycsbpy.minicluster.raft.election import ANSWER_TO, Election

@@ -9,8 +9,6 @@ A rejected vote contains the voter's commit index, so a candidate learns of comm
 apply first.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from ycsbpy.minicluster.raft.membership import Membership

@@ -13,8 +13,6 @@
     └── LogCorruptionError        an invariant is broken; stop the node so that the damage does not spread
 """
 
-from __future__ import annotations
-
 from ycsbpy.errors import ClusterError
 
 

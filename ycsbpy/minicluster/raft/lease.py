@@ -14,8 +14,6 @@ while its process is suspended. A leadership transfer ends the lease for the res
 that candidate and its messages may be delayed.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 _MAX_SEND_TIMES = 1024

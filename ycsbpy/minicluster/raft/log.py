@@ -18,8 +18,6 @@ that write must not count for the new entries. So replacing entries also lowers 
 progress (``Handover``).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ configurations of any two nodes differ by at most one change, and their quorums 
 applying a change steps down.
 """
 
-from __future__ import annotations
-
 import contextlib
 from typing import TYPE_CHECKING
 

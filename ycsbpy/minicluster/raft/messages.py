@@ -7,8 +7,6 @@ Logs, messages and storage share ``Entry`` objects. Do not change an entry after
 ``Entry.wire``, which caches its encoded form.
 """
 
-from __future__ import annotations
-
 import enum
 from dataclasses import dataclass, field
 from typing import Final, Protocol

@@ -5,8 +5,6 @@
 sent. **Snapshot**: the node needs compacted entries, so a snapshot is being sent and nothing else.
 """
 
-from __future__ import annotations
-
 import enum
 from collections import deque
 

@@ -5,8 +5,6 @@ everything, so a normal configuration is treated as a joint one with an empty ha
 tables in ``testdata`` show examples.
 """
 
-from __future__ import annotations
-
 import enum
 from typing import TYPE_CHECKING, Final
 

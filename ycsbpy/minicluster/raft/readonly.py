@@ -7,8 +7,6 @@ gets lost, the next heartbeat confirms them.
 The number is in the ``context`` of the message, which every Raft implementation returns unchanged.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import TYPE_CHECKING
 

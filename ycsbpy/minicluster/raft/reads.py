@@ -6,8 +6,6 @@ followers can use it too. In both cases the leader must first commit an entry of
 does not know what earlier leaders committed.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from ycsbpy.minicluster.raft.config import ReadOnlyOption

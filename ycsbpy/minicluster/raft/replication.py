@@ -5,8 +5,6 @@ of one pass go to each node in one message. Handlers therefore only set ``append
 is a response that lets the leader send more to the same node.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from ycsbpy.minicluster.raft.confchange import Configuration

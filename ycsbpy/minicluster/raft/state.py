@@ -9,8 +9,6 @@ changes of the node are durable. These are votes, acknowledgements of entries, a
 be able to rely on after a crash.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from ycsbpy.minicluster.raft.confchange import Configuration

@@ -4,8 +4,6 @@ The Raft package never writes. ``Ready`` tells the caller what to write, and the
 entries stay in memory (``log.py``); older ones are read from the storage, for a replica that lags or after a restart.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.minicluster.raft.messages import NO_LIMIT, entry_size

@@ -4,8 +4,6 @@ Acknowledgements are counted for every append. So the ``Progress`` objects of th
 are rebuilt when the configuration changes.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster.raft.progress import Progress

@@ -4,8 +4,6 @@ A client sends the same context (Region, epoch, peer, flags) with every request 
 by the bytes of the context, and the cache is cleared when a Region, leader or term changes. Rejections are not cached.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from google.protobuf.message import DecodeError

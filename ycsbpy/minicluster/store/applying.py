@@ -4,8 +4,6 @@ The commands of all Regions of a store are collected in one ``WriteSet``. Only c
 first writes what was collected before it.
 """
 
-from __future__ import annotations
-
 import logging
 from typing import TYPE_CHECKING, Protocol
 

@@ -5,8 +5,6 @@ soon as they are ready, several per message. If a stream has too many commands i
 that gRPC's flow control slows down the client.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from time import perf_counter

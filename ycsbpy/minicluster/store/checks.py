@@ -4,8 +4,6 @@ The order matters to clients. A request for another store must fail with ``store
 ``region_not_found``, and a follower reports the leader before it compares epochs.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster import wire

@@ -6,8 +6,6 @@ safe point, and each store deletes what nobody needs any more from the Regions t
 data the safe point stays 0, as in a real one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import TYPE_CHECKING

@@ -5,8 +5,6 @@ Each entry also contains the Region's epoch from when the command was proposed. 
 replicas reject the command alike.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from google.protobuf.message import DecodeError

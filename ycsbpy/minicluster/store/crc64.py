@@ -6,8 +6,6 @@ rows are XOR-ed as integers, aligned at their ends, and one CRC is computed of t
 depends only on a row's length, and cancels out for two rows of the same length.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 POLYNOMIAL = 0xC96C5795D7870F42  # ECMA-182, bits reversed

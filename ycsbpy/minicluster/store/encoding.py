@@ -1,7 +1,5 @@
 """Protobuf encoding for the few patterns that a store's responses need. It is faster than the protobuf library."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.proto import errorpb_pb2 as errorpb

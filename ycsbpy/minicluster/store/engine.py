@@ -4,8 +4,6 @@ All Regions of a store share one engine. It has TiKV's column families: ``defaul
 ``raft`` for the state of the store and its replicas. Keys are ordered as bytes.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any

@@ -4,8 +4,6 @@ The data are at ``db`` in the store's folder. That is a folder for RocksDB and a
 knows only RocksDB fails on SQLite's data instead of starting an empty store beside them.
 """
 
-from __future__ import annotations
-
 import importlib.util
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Everything except the Raft message is the same for all messages from one peer to
 it is encoded once and cached.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster import wire

@@ -1,7 +1,5 @@
 """The store's health reports, which clients can use to prefer other replicas."""
 
-from __future__ import annotations
-
 from ycsbpy.clock import NS_PER_SECOND, Clock
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 

@@ -4,8 +4,6 @@ A command holds the latches of its keys from before it reads them until its chan
 the current data.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager
 from time import perf_counter

@@ -10,8 +10,6 @@ heartbeat creates the replica, unless it was removed in the same or a newer conf
 the same keys. If the sender itself was removed from the Region, it is told so.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from functools import partial

@@ -1,7 +1,5 @@
 """A store's life in the cluster: identity, bootstrap, registration, ticks, heartbeats and PD's commands."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

@@ -1,7 +1,5 @@
 """Settings of the Raft groups on a store."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ycsbpy.clock import NS_PER_SECOND

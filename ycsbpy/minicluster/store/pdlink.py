@@ -4,8 +4,6 @@ A store sends a heartbeat for itself every ten seconds. For each Region that it 
 after every change. The Region heartbeats share one stream, on which PD sends its commands.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -6,8 +6,6 @@ write), ``Applier.apply`` (apply committed entries) and, after the write, ``hand
 reads run).
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import deque

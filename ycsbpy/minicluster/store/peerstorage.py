@@ -12,8 +12,6 @@ Numbers have eight bytes, big-endian, so that a Region's log is one range of key
 starts after index 5 in term 5. So an empty replica never matches it and receives a snapshot.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster import wire

@@ -1,7 +1,5 @@
 """The interface for proposing commands to a Region, and helpers for the futures of proposals."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, Protocol
 
 from ycsbpy.minicluster.store.checks import RegionError

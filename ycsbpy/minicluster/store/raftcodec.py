@@ -3,8 +3,6 @@
 An entry is encoded once. The same bytes are used for the log, for every append, and for the follower's log.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from google.protobuf.message import DecodeError

@@ -5,8 +5,6 @@ format for ``storage.enable-ttl``. The expiry is computed when a write is propos
 time, so that all replicas get the same data.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Reads that wait until the leader is confirmed and their replica has applied everything committed before them."""
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@
 drop what they cached about a Region.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from typing import TYPE_CHECKING, Protocol
 

@@ -1,7 +1,5 @@
 """Transactional calls from a store to the leaders of other Regions, on any store."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING, Any
 

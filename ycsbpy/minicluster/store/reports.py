@@ -1,7 +1,5 @@
 """A store's heartbeats to PD, and the execution of PD's commands."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import shutil

@@ -7,8 +7,6 @@ data in several writes. During that time the Region is marked as *applying*. If 
 next start ingests the file again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

@@ -6,8 +6,6 @@ after each ``split_size`` bytes. The last key is dropped if the last piece would
 from PD, proposes the split to all replicas, and reports the new Regions to PD.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import logging

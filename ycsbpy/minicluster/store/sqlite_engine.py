@@ -1,7 +1,5 @@
 """A store's engine on SQLite, for the versions of Python that have no RocksDB."""
 
-from __future__ import annotations
-
 import fcntl
 import sqlite3
 from contextlib import ExitStack, closing

@@ -4,8 +4,6 @@ Metrics have TiKV's names, so that dashboards and tools for TiKV work. There are
 Their text is written here, because importing ``prometheus_client`` would stall the store in the middle of a run.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections import defaultdict

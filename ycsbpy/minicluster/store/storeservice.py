@@ -1,7 +1,5 @@
 """A store's gRPC service ``tikvpb.Tikv``."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from time import perf_counter

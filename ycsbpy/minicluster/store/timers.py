@@ -1,7 +1,5 @@
 """What the store of this process has timed, for ``/metrics``."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from time import perf_counter
 

@@ -6,8 +6,6 @@ stream carries an empty message every second, so sleeping groups need no heartbe
 the groups with a peer there wake up.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import TYPE_CHECKING, Any

@@ -7,8 +7,6 @@ A new leader continues with what is in the data.
 Commands are never cancelled, even if the client is gone: the latches must be held until the changes are applied.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence

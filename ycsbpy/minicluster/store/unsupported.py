@@ -4,8 +4,6 @@ Each response contains an error, so the client's call fails at once. With gRPC's
 treat the store as unreachable and retry until their timeout.
 """
 
-from __future__ import annotations
-
 from ycsbpy.minicluster.store import encoding
 
 TEXT = "the embedded cluster does not support this call"

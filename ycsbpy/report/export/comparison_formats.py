@@ -1,7 +1,5 @@
 """Shows a comparison of runs as text for terminals, as Markdown for pull requests, or as JSON."""
 
-from __future__ import annotations
-
 import math
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Shows the functions of ``--functions`` as text, Markdown and CSV, with the notes that they need."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import astuple, fields
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 Latencies are in whole microseconds, as in go-ycsb.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND

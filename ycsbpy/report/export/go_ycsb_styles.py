@@ -4,8 +4,6 @@ By default, the output differs from go-ycsb's in details. The option ``as_go_ycs
 become strings, and failures are named ``READ_ERROR`` instead of ``READ-FAILED``.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple

@@ -12,8 +12,6 @@ The log has no lines for the total, because tools can merge the tags.
 Compressing a histogram takes about a millisecond, so a separate thread does this instead of the event loop.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from concurrent.futures import ThreadPoolExecutor

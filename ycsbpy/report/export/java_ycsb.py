@@ -4,8 +4,6 @@ Each series has lines such as ``[READ], AverageLatency(us), 560.15``. The operat
 are under the operation's name. Metrics that only Java has (garbage collections, ``CLEANUP``) are omitted.
 """
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Writes SLO verdicts and comparisons as JUnit XML, which CI servers show as tests."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal, NamedTuple
 from xml.etree import ElementTree as ET
 

@@ -1,7 +1,5 @@
 """Opens, writes and closes the measurement files of a benchmark phase, such as histogram logs."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial

@@ -7,8 +7,6 @@ There are two formats:
 - ``.hgrm`` is the format that HdrHistogram's plotter reads, in milliseconds. Its rows are five times as dense.
 """
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -4,8 +4,6 @@ The totals are updated once a second. Histogram buckets are computed only during
 HTTP endpoint closes when the run ends.
 """
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any
 

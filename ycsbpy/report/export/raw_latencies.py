@@ -5,8 +5,6 @@ them from the queue, formats them natively without the GIL, and writes them. If 
 and the clients wait. No operation is lost, and the report contains the waiting time.
 """
 
-from __future__ import annotations
-
 import sys
 from functools import partial
 from itertools import chain

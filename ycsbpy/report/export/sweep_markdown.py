@@ -1,7 +1,5 @@
 """The parts of a sweep's result in Markdown."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.export.comparison_formats import escape_markdown

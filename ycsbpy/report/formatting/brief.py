@@ -3,8 +3,6 @@
 Details are shown unless a rule here calls them routine. ``-v``, pipes and reports have all of them.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

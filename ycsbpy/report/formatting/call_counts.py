@@ -1,7 +1,5 @@
 """Formats the statistics of a scenario's database calls, as sentences for the terminal and as full tables."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable

@@ -1,7 +1,5 @@
 """Shows the result of ``ycsbpy capacity`` as text: the highest rate, and the curve of latency over rate."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

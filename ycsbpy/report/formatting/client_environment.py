@@ -1,7 +1,5 @@
 """Describes the client's side of a run, for pages."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.formatting.detail_titles import ReportLineTitle

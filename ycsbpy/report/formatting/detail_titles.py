@@ -3,8 +3,6 @@
 HTML reports recognise a line by its title, for example to move it into a section of its own.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 

@@ -1,7 +1,5 @@
 """Formats the details shown below a result's metrics, as (title, sentence) pairs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import ceil, floor
 from statistics import median_high

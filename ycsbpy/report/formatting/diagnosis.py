@@ -1,7 +1,5 @@
 """Formats a phase's bottleneck diagnosis as a few lines of text, for the report section titled "Why"."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.masking import sanitize_for_output

@@ -1,7 +1,5 @@
 """Describes a server's write durability."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import sanitize_for_output

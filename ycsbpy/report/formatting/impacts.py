@@ -1,7 +1,5 @@
 """Formats what each operation or outage has cost: a table of the periods before, during and after it, and its times."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND

@@ -1,7 +1,5 @@
 """Reports the statement that misses TiDB's plan cache most often, with advice."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable

@@ -1,7 +1,5 @@
 """Builds the titles of HTML reports, such as ``Workload A on TiKV, 64 clients``."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.run import ReportTitle

@@ -1,7 +1,5 @@
 """Keeps users' text, such as the name of an operation, from being evaluated when a spreadsheet opens a CSV file."""
 
-from __future__ import annotations
-
 import csv
 import io
 import re

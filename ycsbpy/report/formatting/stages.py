@@ -1,7 +1,5 @@
 """Formats the stages of a run whose target rate changes: a few as a table, and many as one line."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.overview import in_records

@@ -1,7 +1,5 @@
 """Formats what the work cost the server: its counts, and the CPU time and disk writes of TiKV's stores."""
 
-from __future__ import annotations
-
 from statistics import fmean
 from typing import TYPE_CHECKING
 

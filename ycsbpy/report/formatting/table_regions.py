@@ -1,7 +1,5 @@
 """Describes how the Regions of the benchmark's TiDB tables are distributed over the TiKV stores."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.diagnosis import get_server_counters

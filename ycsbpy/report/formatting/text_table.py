@@ -1,7 +1,5 @@
 """Formats tables and wraps text for a terminal that is 80 columns wide."""
 
-from __future__ import annotations
-
 import textwrap
 from typing import TYPE_CHECKING
 

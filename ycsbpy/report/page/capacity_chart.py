@@ -1,7 +1,5 @@
 """Charts latency against rate for a capacity search, which shows how close the database is to saturation."""
 
-from __future__ import annotations
-
 from html import escape
 from typing import TYPE_CHECKING
 

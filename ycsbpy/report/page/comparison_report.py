@@ -1,7 +1,5 @@
 """The report of ``ycsbpy compare`` as an HTML page: what changed, and at which percentiles."""
 
-from __future__ import annotations
-
 from array import array
 from dataclasses import replace
 from html import escape

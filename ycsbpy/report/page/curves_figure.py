@@ -1,7 +1,5 @@
 """Draws the figure of latency against throughput as SVG, which needs no script and can be copied into a document."""
 
-from __future__ import annotations
-
 from html import escape
 from typing import TYPE_CHECKING
 

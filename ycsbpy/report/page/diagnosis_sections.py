@@ -1,7 +1,5 @@
 """Renders the diagnosis as HTML: bottlenecks, latency breakdowns, session waits, key heat map and store settings."""
 
-from __future__ import annotations
-
 import math
 from html import escape
 from itertools import groupby, pairwise

@@ -1,7 +1,5 @@
 """Renders what an operation or an outage has cost, for HTML pages and notebooks."""
 
-from __future__ import annotations
-
 from html import escape
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Renders the HTML report of a sweep with ``--interleave``: each row's comparison, and the change in each pair."""
 
-from __future__ import annotations
-
 from html import escape
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Renders the HTML report of ``load`` and ``run``: the main result first, then charts over time, then details."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from html import escape
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The last section of a page: what was run where, with which versions and settings."""
 
-from __future__ import annotations
-
 from html import escape
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The latency spectrum of a phase: the latency at each percentile, as in HdrHistogram's plots."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Renders an HTML report that compares several benchmark configurations, with a table, charts and the winner."""
 
-from __future__ import annotations
-
 import math
 from datetime import UTC, datetime
 from html import escape

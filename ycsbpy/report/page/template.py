@@ -1,7 +1,5 @@
 """The HTML template, CSS and JavaScript shared by reports and by the status page of a local test cluster."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from functools import cache

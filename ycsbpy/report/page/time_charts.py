@@ -1,7 +1,5 @@
 """Charts of a phase over time: rate, latency of each kind of operation, errors, and the latency of each store."""
 
-from __future__ import annotations
-
 from functools import reduce
 from typing import TYPE_CHECKING
 

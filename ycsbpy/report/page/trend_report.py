@@ -1,7 +1,5 @@
 """Renders the HTML report of a history: its steps, the charts of each series, and the verdict on the newest runs."""
 
-from __future__ import annotations
-
 import math
 from html import escape
 from typing import TYPE_CHECKING

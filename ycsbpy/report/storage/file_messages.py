@@ -1,7 +1,5 @@
 """Messages about result files: a warning for a misleading file extension, and the list of files written."""
 
-from __future__ import annotations
-
 from pathlib import PurePath
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Files are compared by device and inode, so links and different spellings of a pa
 ``/dev/null`` have no content to lose, and any number of outputs can share them.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import stat

@@ -1,7 +1,5 @@
 """Reads the reports that a user names: files, folders, and results in memory."""
 
-from __future__ import annotations
-
 import os
 import re
 import time

@@ -3,8 +3,6 @@
 They must run the same workload on the same amount of data, and differ in a setting that has an effect.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.comparison.settings import differing_settings

@@ -3,8 +3,6 @@
 The page and ``SweepResult.plot`` only draw it.
 """
 
-from __future__ import annotations
-
 import math
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple

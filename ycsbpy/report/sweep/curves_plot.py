@@ -1,7 +1,5 @@
 """Draws the figure of latency against throughput with matplotlib."""
 
-from __future__ import annotations
-
 import math
 import textwrap
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The samples of ``--functions`` for one side of a pair, as its report stores them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 STORE, KERNEL, CLIENT = "store", "kernel", "client"

@@ -1,7 +1,5 @@
 """The records of a sweep's CSV file and data frame. Released columns keep their order, so new ones come last."""
 
-from __future__ import annotations
-
 import math
 import re
 from datetime import UTC, datetime

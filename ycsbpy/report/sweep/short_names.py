@@ -1,7 +1,5 @@
 """Names variants for people: databases by their product, long values in short, and groups by what they share."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter

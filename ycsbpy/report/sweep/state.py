@@ -1,7 +1,5 @@
 """Reads and writes ``sweep.json``, which records a sweep's planned runs and the tables that it created."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

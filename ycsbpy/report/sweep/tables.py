@@ -1,7 +1,5 @@
 """The tables of a sweep's variants, as rows of text that begin with the header."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from typing import TYPE_CHECKING

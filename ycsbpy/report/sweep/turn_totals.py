@@ -1,7 +1,5 @@
 """The totals over the turns of one side of an interleaved pair, which its report has instead of phases."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field, fields, replace
 from typing import TYPE_CHECKING

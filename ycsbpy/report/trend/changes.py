@@ -1,7 +1,5 @@
 """Tracks what has changed from run to run, in the client's settings and on the server."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 

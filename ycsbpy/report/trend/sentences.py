@@ -1,7 +1,5 @@
 """Says what a history shows, in the same sentences for the terminal and the page."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Updates the query planner's table statistics once all processes of a load have finished."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ The two tools hash a record's number differently, and neither stores which of th
 tool's keys, a load would write each record a second time, and a run would find none.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ A resumed load first rewrites any records that the database has lost (``tables/r
 continues from the last checkpoint, so records sent after that checkpoint are written twice.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.origins import Origin

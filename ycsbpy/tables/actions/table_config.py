@@ -1,8 +1,6 @@
 """Fills in settings that the user omitted, such as ``recordcount``, from the table's saved metadata and current
 contents."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import PropertyError

@@ -4,8 +4,6 @@ Normally only a small sample is read. After signs of a restart or failover, or i
 records are located, counted, and recorded for ``--resume``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING

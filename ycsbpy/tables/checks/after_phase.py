@@ -1,8 +1,6 @@
 """Detects data loss after a load or run: a table that has vanished, or missing records that the workload did not
 delete."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Checks with a few reads that a table has the records that a run expects, and explains any that are missing."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from math import ceil

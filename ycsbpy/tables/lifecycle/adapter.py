@@ -1,7 +1,5 @@
 """Defines ``WorkloadAdapter``, through which a job asks for all that differs between the kinds of workloads."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from typing import TYPE_CHECKING, NoReturn
 

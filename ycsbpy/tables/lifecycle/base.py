@@ -1,7 +1,5 @@
 """What commands such as ``drop`` and ``sweep`` do with a workload's tables, without a job."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import database_may_evict_records

@@ -1,7 +1,5 @@
 """Chooses the adapter of a workload. Those of scenarios and traces are imported only when they are needed."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.scenario.load_config import DataLoadingConfig

@@ -3,8 +3,6 @@
 A table is judged by a sample of its rows, because metadata can outlive the table that it describes.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

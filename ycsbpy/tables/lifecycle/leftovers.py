@@ -1,7 +1,5 @@
 """Refuses a load that would leave records of another shape in its table, because scans would measure the mixture."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, cast
 

@@ -4,8 +4,6 @@
 workload, and whether the table may have had keys before.
 """
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING
 

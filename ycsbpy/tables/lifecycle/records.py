@@ -1,7 +1,5 @@
 """The adapters of workloads that number their records as YCSB does."""
 
-from __future__ import annotations
-
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 

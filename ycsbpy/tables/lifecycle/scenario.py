@@ -1,8 +1,6 @@
 """Creates, loads and drops the data of a scenario script. Both key-value data and tables created by the
 script are supported."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import nullcontext, suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The adapter of a trace's replay."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.tables.lifecycle.adapter import WorkloadAdapter

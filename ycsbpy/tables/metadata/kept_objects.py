@@ -4,8 +4,6 @@ The list is stored under the scenario script's name, apart from any table's meta
 still found after the ``table`` property has changed.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from enum import Enum

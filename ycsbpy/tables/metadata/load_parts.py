@@ -1,7 +1,5 @@
 """Describes which records each load generator has to load, and combines their progress."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from hashlib import blake2b

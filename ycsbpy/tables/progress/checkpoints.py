@@ -4,8 +4,6 @@ Once a second, each load generator writes a checkpoint to the table's metadata. 
 unacknowledged record, and the earlier ranges in which the database may have lost records (``PossiblyLostRecords``).
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from contextlib import suppress

@@ -4,8 +4,6 @@ Keys are hashed, so a scan cannot show which record numbers were deleted. Instea
 a second. If the run is killed, its last deletes remain uncertain.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from contextlib import asynccontextmanager, suppress

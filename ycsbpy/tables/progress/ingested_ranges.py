@@ -4,8 +4,6 @@ Such a load goes by keys, not by record numbers. So its checkpoint stays at the 
 release can resume it as an ordinary load. Meanwhile, a metadata entry lists the key ranges that are finished.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING

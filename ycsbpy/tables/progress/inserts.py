@@ -8,8 +8,6 @@ Once a second, each process of a run saves in the table's metadata:
 Later runs carry this information forward.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """Retries a load's bookkeeping, such as its final checkpoint, after a database outage."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING

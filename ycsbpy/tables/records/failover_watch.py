@@ -1,7 +1,5 @@
 """Watches a load for signs of a restart or failover, and remembers which records were being written at the time."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from time import monotonic

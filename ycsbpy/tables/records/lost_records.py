@@ -5,8 +5,6 @@ together, in a *hole*. The search starts at the record that was being written at
 until several thousand records in a row exist.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_right
 from dataclasses import dataclass, field

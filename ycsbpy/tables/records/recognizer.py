@@ -1,7 +1,5 @@
 """Distinguishes benchmark records from an application's data, on any database. Jobs and drops both use this rule."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

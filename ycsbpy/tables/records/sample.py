@@ -1,7 +1,5 @@
 """Reads a bounded sample of a table, on any database."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, cast

@@ -1,8 +1,6 @@
 """Adapters that let commands written for a single YCSB table, such as ``drop``, work on all tables of a scenario
 script."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.catalog import BuiltInCatalog, reread_notes

@@ -5,8 +5,6 @@ A table that has rows is dropped only by ``ycsbpy drop``, by ``dropdata=true``, 
 it. ``_delete_owned_objects`` enforces this rule.
 """
 
-from __future__ import annotations
-
 import textwrap
 from contextlib import suppress
 from dataclasses import replace

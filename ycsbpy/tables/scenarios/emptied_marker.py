@@ -1,8 +1,6 @@
 """Maintains a flag that distinguishes data loss from tables that a workload emptied on purpose, as a queue consumer
 does."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from dataclasses import replace

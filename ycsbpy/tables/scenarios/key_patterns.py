@@ -4,8 +4,6 @@ The script is run against an in-memory database to collect example keys. A real 
 same prefix as an example, such as ``order/``.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from typing import TYPE_CHECKING

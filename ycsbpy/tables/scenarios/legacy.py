@@ -5,8 +5,6 @@ A guess can be wrong, so ycsbpy never drops an object on the basis of one.
 """
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import TYPE_CHECKING

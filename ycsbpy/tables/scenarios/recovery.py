@@ -5,8 +5,6 @@ stored until the records after it have been written again. With a batch log, ``-
 the load only has to stop before it builds on them.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any

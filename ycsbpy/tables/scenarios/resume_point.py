@@ -6,8 +6,6 @@ that lists the committed batches.
 Without that log, it uses the last checkpoint. Records may then be written twice, so only idempotent calls are allowed.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 

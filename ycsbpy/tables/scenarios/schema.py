@@ -1,8 +1,6 @@
 """Runs a scenario script's DDL safely: blocks statements that would damage the user's data, and records which objects
 are created."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -4,8 +4,6 @@ Records are numbered consecutively across the steps. Changing the steps changes 
 checkpoint lists the steps and their record counts.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, cast
 

@@ -1,8 +1,6 @@
 """Parses the output of the ``basic`` database of YCSB and go-ycsb, which prints one line per operation amid other
 text."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

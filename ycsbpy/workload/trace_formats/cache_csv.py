@@ -4,8 +4,6 @@ values, but not the values themselves.
 Sources: ``README.md`` of github.com/twitter/cache-trace, and ``KVReplayGenerator.h`` of github.com/facebook/CacheLib.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 from contextlib import suppress

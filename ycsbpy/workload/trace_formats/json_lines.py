@@ -9,8 +9,6 @@ Old releases (format version 1) used Latin-1 instead. Hand-written lines without
 are UTF-8. So Latin-1 is assumed only if the line is pure ASCII and has the ``number`` field that ycsbpy writes.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Recognises the format of a trace, and reads it line by line."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 from itertools import chain, islice

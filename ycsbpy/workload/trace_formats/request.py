@@ -1,7 +1,5 @@
 """The parsed form of a trace operation, and the base class of trace parsers."""
 
-from __future__ import annotations
-
 import marshal
 from abc import ABC, abstractmethod
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 No full grammar is needed, because such statements name their objects at the beginning. No server is queried.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple

@@ -3,8 +3,6 @@
 Each method queries all its objects at once, because a scenario may have hundreds.
 """
 
-from __future__ import annotations
-
 import re
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -1,8 +1,6 @@
 """The tables and views that a scenario creates on an SQL server. ``objects.py`` finds and drops them."""
 # ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
-from __future__ import annotations
-
 import re
 from abc import abstractmethod
 from functools import partial

@@ -4,8 +4,6 @@ A script must not switch away from the database named in the connection URL. It 
 objects that the benchmark itself has created. ``ownership_tracker.py`` tracks who created each object.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 from collections import defaultdict

@@ -2,8 +2,6 @@
 that could destroy the user's data."""
 # ruff: noqa: SLF001  a script has a session of its own
 
-from __future__ import annotations
-
 import asyncio
 import re
 from typing import TYPE_CHECKING, Any, cast

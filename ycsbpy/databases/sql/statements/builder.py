@@ -1,7 +1,5 @@
 """Turns the SQL text of a ``db.sql`` call into a ``SqlStatement``, which the C++ client can execute."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement

@@ -3,8 +3,6 @@
 Values are embedded if ``mysql.prepare=never`` is set (see ``ext/servers/mysql/literals.hpp``).
 """
 
-from __future__ import annotations
-
 import re
 
 from ycsbpy.errors import UsageError

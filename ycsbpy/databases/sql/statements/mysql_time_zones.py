@@ -5,8 +5,6 @@ sent in UTC. MySQL does not report parameter types, so this module infers each p
 and the table definitions.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, NamedTuple
 

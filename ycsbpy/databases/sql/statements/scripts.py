@@ -3,8 +3,6 @@
 Ambiguous text, such as an unclosed quote, is rejected, because it could conceal a statement.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple

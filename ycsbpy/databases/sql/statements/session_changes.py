@@ -1,8 +1,6 @@
 """Recognises SQL statements that change session state or restart a transaction. The server's response reports neither,
 so the SQL text is inspected."""
 
-from __future__ import annotations
-
 import re
 from itertools import islice
 from typing import TYPE_CHECKING

@@ -1,8 +1,6 @@
 """Encodes less common ``db.sql`` parameter types for the native engine, which directly supports ``None``, ``bool``,
 ``int``, ``float``, ``Decimal``, ``str`` and ``bytes``."""
 
-from __future__ import annotations
-
 import datetime as dt
 import json
 from decimal import Decimal

@@ -4,8 +4,6 @@ With API V1, neither mode sees the other's data, so a command would find no reco
 separates the two modes by key prefixes.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable

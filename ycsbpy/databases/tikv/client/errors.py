@@ -18,8 +18,6 @@ lost, and the second fails because the server is busy. A write is therefore ``FA
 - The request itself is invalid (too large, wrong column family), so no attempt can have succeeded.
 """
 
-from __future__ import annotations
-
 import enum
 import re
 from typing import TYPE_CHECKING, NamedTuple

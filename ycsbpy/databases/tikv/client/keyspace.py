@@ -8,8 +8,6 @@ Requests to stores contain these keys directly. Region boundaries, in PD and in 
 memcomparable-encoded if the API is V2 or the data is transactional.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -10,8 +10,6 @@ With API V2, all keys include the keyspace prefix, also inside an encoded ``Lock
 milliseconds since 1970, shifted left by 18 bits, plus a counter.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 

@@ -6,8 +6,6 @@ One ``PdClient`` serves all components of a job, and follows changes of PD's lea
 Calls raise ``ClusterError`` with a one-line message if PD is unreachable or has no cluster.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from typing import TYPE_CHECKING, Any, Self

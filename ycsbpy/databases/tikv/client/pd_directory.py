@@ -5,8 +5,6 @@ The TiKV drivers use this module when a key is missing from their Region cache. 
 briefly, because they change when a store moves.
 """
 
-from __future__ import annotations
-
 import socket
 import threading
 import time

@@ -3,8 +3,6 @@
 It supports every version of the storage API, column families, times to live and TLS.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Detects store settings that conflict with a job: a different API version, or disabled TTL support."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ An open port proves nothing: a forwarded port or a proxy accepts connections wit
 kernel for a suspended process. So each store is sent a request.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing
 from typing import TYPE_CHECKING, Any, NamedTuple

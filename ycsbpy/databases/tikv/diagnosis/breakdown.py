@@ -5,8 +5,6 @@ TiKV's responses, or else from the store's metrics. Metrics that contradict the 
 their time is reported as unexplained.
 """
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from typing import TYPE_CHECKING

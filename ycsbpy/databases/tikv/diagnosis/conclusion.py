@@ -1,7 +1,5 @@
 """Builds the diagnosis of a phase on TiKV from the recorded metrics of its stores."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -6,8 +6,6 @@ clients, traffic from other programs, and a growing compaction backlog. Each mea
 the cluster's sustainable capacity.
 """
 
-from __future__ import annotations
-
 from statistics import fmean, median
 from typing import TYPE_CHECKING
 

@@ -9,8 +9,6 @@ If the benchmark needs the GIL, this module runs as a subprocess. The parent the
 The subprocess exits when stdin closes.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -3,8 +3,6 @@
 Each figure is a sum over all stores. If it would mislead for one store, it is left out altogether.
 """
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ For speed, one regular expression selects the roughly 200 relevant lines out of 
 to ``NAME.count`` and ``NAME.sum`` (in seconds).
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import defaultdict

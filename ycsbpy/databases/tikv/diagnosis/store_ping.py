@@ -3,8 +3,6 @@
 A gRPC server may close a connection at the fourth ping, so each connection sends three.
 """
 
-from __future__ import annotations
-
 import socket
 from contextlib import ExitStack, suppress
 from time import monotonic

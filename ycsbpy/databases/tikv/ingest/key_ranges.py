@@ -1,7 +1,5 @@
 """Gives each key range of an ingest its Region, and finds the records of these ranges."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

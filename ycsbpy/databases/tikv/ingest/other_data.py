@@ -4,8 +4,6 @@ Some versions of TiKV let an ingest race with any write on the same store, which
 (tikv/tikv#19891). That is rare, but the victim can be any table.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from typing import TYPE_CHECKING

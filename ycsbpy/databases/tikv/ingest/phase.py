@@ -3,8 +3,6 @@
 Its operations are records, and they have no latencies. So its summary has neither histograms nor a time line.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -5,8 +5,6 @@ connection and thread makes the messages shorter, which costs a small store up t
 depends only on settings and sizes, and never on timing, so that equal runs get equal clients.
 """
 
-from __future__ import annotations
-
 import math
 from typing import NamedTuple
 

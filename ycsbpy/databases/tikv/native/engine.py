@@ -4,8 +4,6 @@ The engine lists the lookups that it needs (``TikvLoadGenerator.dequeue_pd_queri
 responses itself.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

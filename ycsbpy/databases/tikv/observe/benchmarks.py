@@ -1,8 +1,6 @@
 """Collects the per-second throughput and latency of running benchmarks, for the web dashboard of a local TiKV
 cluster."""
 
-from __future__ import annotations
-
 import math
 import threading
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Detects clock skew between this machine and PD, the common reference for all clients of a cluster."""
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING
 

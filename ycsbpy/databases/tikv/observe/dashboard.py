@@ -7,8 +7,6 @@ full history whenever it is opened.
 the data.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from html import escape
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """A time series that stays within a maximum length by downsampling evenly."""
 
-from __future__ import annotations
-
 
 class DownsampledList[Value](list[Value]):
     """A time series that stays within ``max_length`` values by lowering its resolution.

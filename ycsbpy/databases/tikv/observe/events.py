@@ -7,8 +7,6 @@ PD needs 10 s or more to notice an unresponsive store, so the first sign of a st
 own requests.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from contextlib import contextmanager

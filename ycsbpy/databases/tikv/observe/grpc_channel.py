@@ -1,7 +1,5 @@
 """Opens gRPC channels to PD and stores for one-off requests."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.tls import explain_connection_error

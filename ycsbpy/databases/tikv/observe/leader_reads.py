@@ -13,8 +13,6 @@ API V2 allows raw reads only in the raw key space. Other Regions get a transacti
 can block.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import threading

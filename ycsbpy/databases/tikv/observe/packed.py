@@ -3,8 +3,6 @@
 It holds the Region list of a large TiKV cluster, which would take about 1 kB per Region as Python objects.
 """
 
-from __future__ import annotations
-
 import marshal
 import zlib
 from collections.abc import Callable, Iterator, Sequence

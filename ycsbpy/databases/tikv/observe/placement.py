@@ -4,8 +4,6 @@ PD's own check (``/regions/replicated``) covers the rest of the rules, but ignor
 only when it adds a replica.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

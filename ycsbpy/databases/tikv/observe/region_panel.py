@@ -3,8 +3,6 @@
 The table and the charts use the same samples from PD, so they always agree.
 """
 
-from __future__ import annotations
-
 import re
 from html import escape
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Asks PD for its stores once a second, on behalf of all parts of a job that follow the cluster."""
 
-from __future__ import annotations
-
 import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NamedTuple

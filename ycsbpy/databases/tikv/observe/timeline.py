@@ -5,8 +5,6 @@ such as splits are derived by comparing consecutive samples. To bound memory, a 
 truncated.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Sends a running benchmark's throughput and latency to the playground's dashboard."""
 
-from __future__ import annotations
-
 import queue
 import secrets
 import threading

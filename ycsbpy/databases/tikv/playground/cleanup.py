@@ -7,8 +7,6 @@ Two rules protect unrelated processes and files:
   removed, followed by the folder itself if it is empty.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import time

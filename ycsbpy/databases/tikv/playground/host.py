@@ -16,8 +16,6 @@ If the host is killed, a separate reaper process does this cleanup.
 Backend calls run in a thread, one at a time, so that the event loop can keep serving commands.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

@@ -8,8 +8,6 @@ In order of preference:
 4. ycsbpy's own small TiKV implementation, started just for this command.
 """
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import enum

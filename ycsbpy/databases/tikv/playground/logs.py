@@ -1,7 +1,5 @@
 """Saves the logs of a playground, which are otherwise deleted with its data."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import suppress
 from pathlib import Path

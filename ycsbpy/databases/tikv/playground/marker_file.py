@@ -6,8 +6,6 @@ It also protects data. The file exists only once the cluster has started success
 store may hold user data. After a failure, new store folders are deleted only if the file is absent.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import TYPE_CHECKING

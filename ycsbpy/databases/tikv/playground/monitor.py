@@ -4,8 +4,6 @@ The Prometheus ``job`` labels match those that TiUP uses, so TiKV's usual Grafan
 is in the module ``dashboard``.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from typing import TYPE_CHECKING, Any

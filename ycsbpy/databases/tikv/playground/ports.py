@@ -5,8 +5,6 @@ one. To avoid this, all playgrounds of a user record their ports in a small, loc
 ended are ignored.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import json

@@ -15,8 +15,6 @@ restarted by its name, provided that it has started successfully before.
 ``state.json`` records each process's pid, start time and boot id.
 """
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import json

@@ -5,8 +5,6 @@ processes and addresses. ``Display`` adds the state of the stores according to P
 several processes exchange them.
 """
 
-from __future__ import annotations
-
 import enum
 import re
 from dataclasses import dataclass, field, replace

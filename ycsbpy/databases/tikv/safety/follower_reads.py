@@ -5,8 +5,6 @@ versions ask again only for a read that checks locks, as each transactional read
 (tikv/tikv#20000).
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from contextlib import closing

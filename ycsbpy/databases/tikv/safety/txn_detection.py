@@ -8,8 +8,6 @@ The search takes about a second, and looks for two signs:
 Leftovers of earlier ycsbpy runs do not count: ycsbpy's metadata, and the empty Regions of dropped tables.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from contextlib import suppress

@@ -6,8 +6,6 @@ transactional data. So this module requests a compaction of the range, as ``tikv
 changes no key, and rewrites only the files that overlap the range.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Any

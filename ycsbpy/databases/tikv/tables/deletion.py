@@ -9,8 +9,6 @@ A range deletion immediately frees the files that lie wholly inside the range. I
 would stay forever in a cluster without garbage collection.
 """
 
-from __future__ import annotations
-
 import asyncio
 from abc import ABC, abstractmethod
 from collections import deque

@@ -4,8 +4,6 @@ A new table is one Region on one store. Without splits, that store gets all writ
 moved its parts.
 """
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict, deque
 from contextlib import suppress

@@ -5,8 +5,6 @@ applies them atomically. If two concurrent transactions write the same key, the 
 ``write_conflict``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Submitting requests is thread-safe. The background thread connects to TiKV when the first request arrives.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from concurrent.futures import Future

@@ -8,8 +8,6 @@ its lock wait times out. This breaks deadlocks even if TiKV does not detect them
 Locks expire after 20 seconds unless a heartbeat renews them, so a killed client's locks do not stay long.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Reads all keys as they were at one timestamp."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING, Any
 

@@ -3,8 +3,6 @@
 A timestamp has 46 bits for milliseconds since 1970 and 18 bits for a counter. Timestamps never decrease.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING, Any
 

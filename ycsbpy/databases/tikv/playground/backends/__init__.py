@@ -4,8 +4,6 @@
 a particular TiKV. It never chooses ``tiup``, whose command port lets anyone on the network start programs.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The backend ``binaries``: runs pd-server and tikv-server itself. TiUP supplies those that it cannot find."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

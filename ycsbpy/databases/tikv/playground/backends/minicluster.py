@@ -3,8 +3,6 @@
 Unsupported settings in a TiKV configuration file are ignored, and a message lists them.
 """
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING, Any
 

@@ -10,8 +10,6 @@ TiUP runs as a child process, and starts PD and the stores.
 - To stop the cluster, TiUP's process group gets SIGINT. Any processes left in its Unix session are killed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Gets pd-server and tikv-server from TiUP's package manager, which opens no port, unlike ``tiup playground``."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal
