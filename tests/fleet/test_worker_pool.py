@@ -24,7 +24,7 @@ from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.jobs import job_phases
 from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.prepare_table import create_table_and_mark_in_use
+from ycsbpy.jobs.kinds.plain import create_table_and_mark_in_use
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.ops import Phase
 from ycsbpy.processes import shared_limits

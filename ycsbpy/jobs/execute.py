@@ -1,8 +1,8 @@
 """Executes one load or run in three steps, and returns its report.
 
 1. Validate the job without a server (``jobs/offline_checks.py``).
-2. Connect, and validate it against the server with reads only (``jobs/job_connection.py``, ``jobs/server_checks.py``).
-3. Prepare the table and run the phases (``jobs/prepare_table.py``, ``jobs/job_phases.py``).
+2. Connect, and validate it against the server with reads only (``jobs/job_connection.py``, ``jobs/admission.py``).
+3. Prepare the table and run the phases (``jobs/kinds/plain.py``, ``jobs/job_phases.py``).
 
 So nothing is written until every check has passed. Each worker takes these steps too (``jobs/worker_parent.py``).
 """
@@ -17,16 +17,16 @@ from ycsbpy.conclusion.report import conclude
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import DriverError
+from ycsbpy.jobs.admission import admit_job
 from ycsbpy.jobs.event_log import EventLog
 from ycsbpy.jobs.event_loop import JobEventLoop, run_and_close_loop, stop_on_signals
 from ycsbpy.jobs.fresh_values import set_seed_for_field_values
 from ycsbpy.jobs.job_connection import JobConnection, connect_job_to_database, find_or_start_database
 from ycsbpy.jobs.job_phases import run_phases
+from ycsbpy.jobs.kinds.plain import create_table_and_mark_in_use
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.offline_checks import validate_job_without_connecting
-from ycsbpy.jobs.prepare_table import create_table_and_mark_in_use
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.jobs.server_checks import admit_job
 from ycsbpy.jobs.watchers import list_watchers, serve_live_metrics_over_http
 from ycsbpy.jobs.worker_parent import (
     WorkerLauncher,

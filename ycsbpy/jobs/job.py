@@ -202,7 +202,7 @@ class Job:
 
     def with_ingest_batches(self, batches: IngestBatches, *, can_batch: bool) -> Job:
         """Return the ingest with these batches and clients, unless the user has chosen others."""
-        from ycsbpy.jobs.ingest_batches import config_with_batches
+        from ycsbpy.jobs.ingest.batches import config_with_batches
 
         if (core := self.adapter.core) is None or not self.adapter.can_be_ingested:
             return self  # it will be refused

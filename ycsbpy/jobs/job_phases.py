@@ -17,7 +17,7 @@ from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.allowed_misses import MissWatcher
 from ycsbpy.jobs.fresh_values import noop_update_warning, set_seed_for_field_values
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.ordered_load import confirm_load_step, enforce_load_step_order, stop_after_lost_writes
+from ycsbpy.jobs.kinds.scenario_load import confirm_load_step, enforce_load_step_order, stop_after_lost_writes
 from ycsbpy.jobs.plans import phase_plans, with_load_steps
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.facts import has_observed

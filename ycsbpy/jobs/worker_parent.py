@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
+from ycsbpy.jobs.admission import admit_job
 from ycsbpy.jobs.job_connection import connect_job_to_database
 from ycsbpy.jobs.job_phases import finish_output_files
+from ycsbpy.jobs.kinds.plain import drop_data
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.jobs.prepare_table import drop_data
-from ycsbpy.jobs.server_checks import admit_job
 from ycsbpy.jobs.table_queries import add_unreadable_manifest_warning
 from ycsbpy.jobs.watchers import list_watchers
 from ycsbpy.report.document import deduplicated_warnings, job_facts_of

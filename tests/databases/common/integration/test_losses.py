@@ -252,5 +252,5 @@ def test_a_run_says_that_another_program_has_emptied_its_table(server, table, mo
     lose(server, table, [2, 3])
     reads = {"table": table, "operationcount": 50, "readproportion": 1, "updateproportion": 0, "seed": 1}
     assert "emptied" not in said(server, "run", 1, **reads)
-    monkeypatch.setattr("ycsbpy.jobs.prepare_table.detect_data_loss", emptying)
+    monkeypatch.setattr("ycsbpy.jobs.kinds.plain.detect_data_loss", emptying)
     assert f"ycsbpy: Table lost: the table {table} was dropped or emptied" in said(server, "run", 1, **reads)

@@ -8,8 +8,8 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.catalog import TableSample
-from ycsbpy.jobs.ordered_load import check_end_of_load, finish_load
-from ycsbpy.jobs.server_checks import make_heartbeat_info
+from ycsbpy.jobs.admission import make_heartbeat_info
+from ycsbpy.jobs.kinds.scenario_load import check_end_of_load, finish_load
 from ycsbpy.jobs.workload_checks import run_workload_checks
 from ycsbpy.tables.checks.after_phase import detect_data_loss
 from ycsbpy.tables.heartbeat import Heartbeat, send_periodic_heartbeats
