@@ -22,10 +22,14 @@ from rounds import ratios, with_range
 SCENARIO = str(Path(__file__).resolve().with_name("point_operations.py"))
 CLIENTS = 50
 OPERATIONS = {"redis": 300_000, "mongodb": 30_000, "etcd": 60_000}
-BUILT_IN = {
+BUILT_IN: dict[str, dict[str, object]] = {
     "read": {"readproportion": 1, "updateproportion": 0},
     "write": {"readproportion": 0, "updateproportion": 1, "blindupdates": "true"},
 }
+
+
+def format_medians(runs: list[Result]) -> str:
+    return f"{median(run.rate for run in runs):,.0f}; {median(run.cpu_us for run in runs):.1f} µs"
 
 
 def compare(name: str, database: Database, rounds: int) -> None:
@@ -41,9 +45,7 @@ def compare(name: str, database: Database, rounds: int) -> None:
         for _ in range(rounds):
             theirs.append(ycsbpy("", "A", built_in | mix, database=name))
             ours.append(ycsbpy("", "A", scenario | {f"weight.{operation}": 1}, file=SCENARIO, database=name))
-        cells = [name, operation]
-        for runs in (theirs, ours):
-            cells.append(f"{median(run.rate for run in runs):,.0f}; {median(run.cpu_us for run in runs):.1f} µs")
+        cells = [name, operation, format_medians(theirs), format_medians(ours)]
         cells.append(with_range(ratios((run.rate for run in ours), (run.rate for run in theirs))))
         cells.append(with_range(ratios((run.cpu_us for run in ours), (run.cpu_us for run in theirs)), 1))
         print(f"| {' | '.join(cells)} |", flush=True)
