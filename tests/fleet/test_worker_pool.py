@@ -24,7 +24,7 @@ from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.jobs import job_phases
 from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.kinds.plain import create_table_and_mark_in_use
+from ycsbpy.jobs.kinds.plain import TableSteps
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.ops import Phase
 from ycsbpy.processes import shared_limits
@@ -153,8 +153,11 @@ def test_an_error_of_a_worker_keeps_its_class(links):
 def test_workers_agree(monkeypatch):
     answers = []
 
+    surround_job = TableSteps.surround_job
+
     @asynccontextmanager
-    async def asking(running, *arguments):
+    async def asking(steps):
+        running = steps.running
         index = running.job.settings.shard.index
         answers.append(
             (
@@ -162,12 +165,12 @@ def test_workers_agree(monkeypatch):
                 await running.wait_and_check_all_workers_ok(is_ok=index != 1),
             )
         )
-        async with create_table_and_mark_in_use(running, *arguments):
+        async with surround_job(steps):
             yield
         if index:
             answers.append(await running.wait_and_check_all_workers_ok(is_ok=True))  # the first worker ends instead
 
-    monkeypatch.setattr("ycsbpy.jobs.execute.create_table_and_mark_in_use", asking)
+    monkeypatch.setattr(TableSteps, "surround_job", asking)
     run(workers=3)
     assert answers == [(True, False)] * 3 + [False] * 2
 

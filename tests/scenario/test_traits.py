@@ -39,15 +39,15 @@ def test_a_copy_is_planned_like_the_original(tmp_path, model, command, propertie
             config.loads_data_in_stages,
             make_data_lifecycle(config).tables_listed_in_script,
             make_data_lifecycle(config).max_primary_key_by_table(),
-            make_data_lifecycle(config).asks_only_for_loaded_rows,
+            config.make_workload(0).samples_loaded_rows,
         )
 
     assert plan(str(copy)) == plan(model)
 
 
 def test_only_oltp_asks_for_nothing_but_loaded_rows():
-    adapters = {name: make_data_lifecycle(load_config_with_scenario([name], [])) for name in builtin_scenario_paths()}
-    assert [name for name, adapter in adapters.items() if adapter.asks_only_for_loaded_rows] == ["oltp"]
+    workloads = {name: load_config_with_scenario([name], []).make_workload(0) for name in builtin_scenario_paths()}
+    assert [name for name, workload in workloads.items() if workload.samples_loaded_rows] == ["oltp"]
 
 
 @pytest.mark.parametrize(

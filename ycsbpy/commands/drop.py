@@ -1,8 +1,9 @@
 """Deletes one table: ``ycsbpy drop`` and ``ycsbpy.drop``."""
 
-from contextlib import asynccontextmanager, nullcontext, suppress
-from typing import TYPE_CHECKING
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import NotSupportedError, YcsbpyError
 from ycsbpy.jobs.driver_context import open_driver
@@ -21,6 +22,19 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
 
 _METADATA_TABLE = "ycsbpy.tables"
+
+
+@runtime_checkable
+class DropsByPrefix(Protocol):
+    """A ``Database`` in which a table is only a prefix of keys, among those of others."""
+
+    async def check_drop_is_safe(self, notify: Notify) -> None:
+        """Raise ``UsageError`` if it is not, for example because a disk has too little space to log the deletions."""
+
+    def format_drop_table_prompt(self, *, all_keys: bool) -> str: ...
+
+    def open_driver_for_drop(self, notify: Notify) -> AbstractAsyncContextManager[tuple[Driver, Config]]:
+        """Open the driver that drops the table. The configuration determines which keys belong to the table."""
 
 
 def drop(
@@ -55,7 +69,8 @@ def drop(
 
 async def _check_can_drop(database: Database, notify: Notify) -> None:
     async with database.find_or_start_cluster(notify, may_start=False):
-        await database.check_drop_is_safe(notify)
+        if isinstance(database, DropsByPrefix):
+            await database.check_drop_is_safe(notify)
 
 
 async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: bool) -> str:
@@ -68,7 +83,10 @@ async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: 
         async with _open_driver_for_drop(database, notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.build_drop_confirmation_prompt(table)
-    return database.format_drop_table_prompt(all_keys=all_keys)
+    if isinstance(database, DropsByPrefix):
+        return database.format_drop_table_prompt(all_keys=all_keys)
+    question = f"Delete the table {printable(database.config.text('table'))} from {database.choice.name}"
+    return f"{question}, even if no benchmark wrote it?" if all_keys else f"{question}?"
 
 
 async def _drop_table(database: Database, notify: Notify, *, all_keys: bool) -> Dropped:
@@ -89,10 +107,12 @@ async def _drop_table(database: Database, notify: Notify, *, all_keys: bool) -> 
 async def _open_driver_for_drop(
     database: Database, notify: Notify
 ) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
-    driver, config = database.driver_for_drop()
-    async with nullcontext() if driver is database.user_driver else open_driver(driver, notify):
-        database.prepare_driver_for_drop(driver)
-        yield driver, config
+    if isinstance(database, DropsByPrefix):
+        async with database.open_driver_for_drop(notify) as opened:
+            yield opened
+    else:
+        async with open_driver(database.driver, notify) if database.user_driver is None else nullcontext():
+            yield database.driver, database.config
 
 
 def _make_cannot_drop_error(database: Database) -> NotSupportedError:

@@ -129,7 +129,7 @@ def max_rate_search_from_config(
     config = config.with_value("maxexecutiontime", str(60 * minutes), "--minutes")
     if config.value("threadcount") == AUTO_CLIENTS:
         config = config.without("threadcount")  # a search chooses its clients anyway
-    if declared_database(database, driver).has_fixed_clients and not config.was_set("threadcount"):
+    if declared_database(database, driver).traits.has_fixed_clients and not config.was_set("threadcount"):
         config = config.with_value("threadcount", str(_MAX_THREADS), "capacity")
     if not config.was_set("arrivals"):
         config = config.with_value("arrivals", "poisson", "capacity")  # real requests arrive at random

@@ -115,14 +115,14 @@ def prepare_trace_replay(
             with_ttls=with_ttls,
             stream=stream if streams else None,
             as_text=not data_limits.any_bytes,
-            _as_letters=target.needs_letters_as_values,
+            _as_letters=target.traits.needs_letters_as_values,
         )
         config = _fit_field_length_to_trace(store, config, data_limits, database)
         warnings = _trace_warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload_and_count_records(keep_misses=keep_misses) if preload else 0
         job = Job.from_config("run", database, config, driver=driver, workload=workload)
-        if target.needs_isolated_worker:
+        if target.traits.needs_isolated_worker:
             store.share_with_worker()
         truncated_at = None if streams or reader.is_at_end else store.operation_count
         watcher = partial(_watch_replay, times, stream, truncated_at)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.database import Database
 from ycsbpy.drivers.registry import database_of, driver_class
 from ycsbpy.drivers.server_names import BUILT_IN_DATABASES
+from ycsbpy.jobs.driver_context import CancelsCalls
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -36,11 +37,9 @@ _FEATURES: dict[str, Callable[[Database], object]] = {
     "Scenarios with [`db.sql`](custom-sql.md)": _has_api("sql"),
     "Scenarios with `db.command`": _has_api("command"),
     "Scenarios with [the key-value API](keys.md)": _has_api("keys"),
-    "[Statement cancellation](outages.md#statement-cancellation)": lambda database: _implements(
-        database, "wait_for_cancellations"
-    ),
+    "[Statement cancellation](outages.md#statement-cancellation)": lambda database: isinstance(database, CancelsCalls),
     "[Gates on the cost](cost.md)": lambda database: database.needs_tikv or database.counts_cost,
-    "`--pre-split` and `--pd`": lambda database: "TiDB" if database.supports_tidb else database.needs_tikv,
+    "`--pre-split` and `--pd`": lambda database: "TiDB" if database.traits.supports_tidb else database.needs_tikv,
     "[`load --ingest` as SST files](loads.md#ingest-sst-files)": lambda database: database.needs_tikv,
     "[`dataintegrity=strict` and `chaos`](consistency.md)": lambda database: database.needs_tikv,
 }

@@ -33,7 +33,7 @@ def check_given_address_is_used(name: str, database: Database, config: Config) -
     own = [_PD] if database.needs_tikv else []
     own += [entry.name for entry in database.choice.driver_class.properties if not entry.ignored]
     addresses = list(filter(_names_server, own))
-    if config.is_through_link or database.may_use_pd or not addresses:
+    if config.is_through_link or database.traits.may_use_pd or not addresses:
         return
     given = config.given_names
     if any(address in given for address in addresses):
@@ -47,6 +47,16 @@ def check_given_address_is_used(name: str, database: Database, config: Config) -
     needed = "--pd" if database.needs_tikv else _main_address(addresses)
     message = f"{_explain_unused(mistakes[0], name, config)}; to use {name}, give its address with {needed}"
     raise NoClusterError(message) if database.needs_tikv else UsageError(message)
+
+
+def warning_if_pd_is_unused(name: str, database: Database, config: Config, *, is_dry_run: bool) -> str:
+    """Return a warning if the command line has ``--pd`` for a server that is not TiKV, or else an empty string."""
+    if not database.has_server or database.needs_tikv or database.traits.may_use_pd or config.rank(_PD) < Rank.OPTION:
+        return ""
+    address = database.describe_address() or "server that its own properties name"
+    if not database.traits.supports_tidb:
+        return f"--pd: has no effect: it is the address of TiKV, and {name} uses the {address}"
+    return f"--pd: has no effect, unless the {address} is TiDB" if is_dry_run and name != "tidb" else ""
 
 
 def _names_server(name: str) -> bool:
@@ -64,7 +74,7 @@ def _prefix(name: str) -> str:
 def _is_unused(name: str, database: Database, config: Config) -> bool:
     """Whether nothing reads a given property. A scenario may have a parameter such as ``api.url``."""
     if name == _PD:
-        return not (database.supports_tidb and config.rank(_PD) >= Rank.OPTION)
+        return not (database.traits.supports_tidb and config.rank(_PD) >= Rank.OPTION)
     if (entry := config.properties.get(name)) is None:
         return name in config.unknown
     return bool(entry.ignored) and name not in PROPERTY_TABLE

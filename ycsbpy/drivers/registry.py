@@ -246,7 +246,7 @@ def driver_specific_properties(driver: DriverBase | type[DriverBase]) -> list[Pr
     """Return the properties that have an effect only with this driver."""
     database = database_of(driver)
     declared = (driver if isinstance(driver, type) else type(driver)).properties
-    can_drop = database.can_manage_tables or database.drops_table_on_open
+    can_drop = database.can_manage_tables or database.traits.drops_table_on_open
     if can_drop or any(entry.name == "dropdata" for entry in declared):
         return [*declared]
     reason = "this driver has no catalog to drop tables"

@@ -18,14 +18,12 @@ class StandIn:
 class StandInDatabase(Database):
     """The database of an isolated plugin, whose jobs only the real driver can validate."""
 
-    needs_isolated_worker = True
-
     def __init__(self, choice: SelectedDriver, user_driver: Driver | SyncDriver | None = None) -> None:
         super().__init__(choice, user_driver)
         self._real = cast("type[StandIn]", choice.driver_class).real_database(choice)
         self.supported_query_apis = self._real.supported_query_apis
         self.has_scenario_tables = self._real.has_scenario_tables
-        self.supports_pessimistic_locks = self._real.supports_pessimistic_locks
+        self.traits = self._real.traits._replace(needs_isolated_worker=True)
 
     def is_login_refusal(self, error: BaseException) -> bool:
         return self._real.is_login_refusal(error)

@@ -5,6 +5,7 @@ from contextlib import AsyncExitStack, suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
+from ycsbpy.drivers.abilities import BuiltFromSource, PinnedBuild
 from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.executed_code import ExecutedCode
@@ -18,7 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from ycsbpy.drivers.database import PinnedBuild
     from ycsbpy.experiment.folder import SweepFolder
     from ycsbpy.experiment.plan import SweepCase
     from ycsbpy.jobs.job import Notify
@@ -75,8 +75,9 @@ class SweepBuilds:
     async def _build(self, case: SweepCase) -> PinnedBuild:
         key = (case.database, case.varied_settings.get(CHECKOUT_SETTING_NAME))
         if key not in self._builds:
-            pinning = make_database(case.database, case.config).pin_build(self._notify)
-            self._builds[key] = await self._in_use.enter_async_context(pinning)
+            database = make_database(case.database, case.config)
+            assert isinstance(database, BuiltFromSource)
+            self._builds[key] = await self._in_use.enter_async_context(database.pin_build(self._notify))
         return self._builds[key]
 
     def _cases_to_check(self) -> list[SweepCase]:
@@ -121,7 +122,7 @@ class SweepBuilds:
 
 
 def _is_built(case: SweepCase) -> bool:
-    return case.job.declared_database.is_built_from_source
+    return isinstance(case.job.declared_database, BuiltFromSource)
 
 
 def _choice_of(case: SweepCase) -> tuple[str, ...]:

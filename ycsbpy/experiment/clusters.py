@@ -3,9 +3,10 @@ stays up for all runs."""
 
 import asyncio
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from ycsbpy.config import Rank
+from ycsbpy.drivers.abilities import HasAccessModes
 from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.cost_checks import check_cost_can_be_counted
@@ -21,6 +22,12 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.database import Database
     from ycsbpy.experiment.plan import SweepCase
     from ycsbpy.jobs.job import Notify
+
+
+@runtime_checkable
+class MayLackPreSplit(Protocol):
+    async def check_pre_split_supported(self, notify: Notify) -> None:
+        """Query the server, and raise ``UsageError`` if it does not support ``--pre-split``."""
 
 
 class SweepClusterManager:
@@ -58,11 +65,12 @@ class SweepClusterManager:
                 errors.append(error)
                 continue
             check_cost_can_be_counted(case.job, database, gate)
-            database.check_writes_are_safe(lambda _: None)  # each run prints these warnings
-            await database.check_raw_or_txn_mode_is_safe(lambda _: None)
-            if case.job.settings.pre_split != 1:
+            if isinstance(database, HasAccessModes):
+                database.check_writes_are_safe(lambda _: None)  # each run prints these warnings
+                await database.check_raw_or_txn_mode_is_safe(lambda _: None)
+                database.check_compatible_with(self._databases.values())
+            if case.job.settings.pre_split != 1 and isinstance(database, MayLackPreSplit):
                 await database.check_pre_split_supported(lambda _: None)
-            database.check_compatible_with(self._databases.values())
             self._databases[key] = database
         if errors and len(errors) == len(case_by_cluster) and not may_be_down:
             raise errors[0]

@@ -13,6 +13,7 @@ from functools import partial
 from pathlib import Path, PurePath
 from typing import TYPE_CHECKING, Self
 
+from ycsbpy.drivers.abilities import BuiltFromSource
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.experiment.side_report import count_operations
 from ycsbpy.experiment.turns import SideError, finish_all, run_in_turns
@@ -95,7 +96,7 @@ class FunctionSampler:
     def _read_and_keep(self, recording: Recording, result: SideResult, store: OwnStore) -> FunctionSamples:
         recorded = recording.read_samples()
         counts: dict[str, Counter[str]] = defaultdict(Counter)
-        is_binding = store.run.case.job.declared_database.is_built_from_source
+        is_binding = isinstance(store.run.case.job.declared_database, BuiltFromSource)
         for location, count in recorded.counts.items():
             owner = function_owner(location, is_embedded=store.server is None, is_binding=is_binding)
             counts[owner][function_name(location)] += count

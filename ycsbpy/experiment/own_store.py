@@ -9,7 +9,7 @@ import time
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, Protocol, Self, runtime_checkable
 
 from ycsbpy.config.user_folders import new_private_log
 from ycsbpy.config.values import printable
@@ -39,6 +39,12 @@ _STOP_TIMEOUT_S = 5.0
 _SHARED_FOLDER_MODE = 0o1777
 """The mode of ``/tmp``. A server may switch to another user."""
 _MAX_KEPT_LOG_BYTES = 1 << 20
+
+
+@runtime_checkable
+class HasStores(Protocol):
+    async def read_server_builds(self) -> str:
+        """Return the builds of a cluster's stores. Its driver describes only the server that it asks first."""
 
 
 class OwnStore:
@@ -120,7 +126,8 @@ class OwnStore:
         document = with_executed_files(document, await self.read_executed_files())
         if not self.run.case.job.declared_database.needs_tikv:
             return document
-        builds = await make_database(self.run.case.database, self.config).read_server_builds()
+        database = make_database(self.run.case.database, self.config)
+        builds = await database.read_server_builds() if isinstance(database, HasStores) else ""
         return replace(document, driver={**document.driver, "server": builds}) if builds else document
 
     @contextmanager

@@ -38,7 +38,7 @@ from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.cost_checks import NO_COST_IN_SEARCH, check_cost_can_be_counted
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import measurement_output_files
-from ycsbpy.jobs.offline_checks import validate_job_without_connecting
+from ycsbpy.jobs.offline_checks import check_database_supports_job, validate_job_without_connecting
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.plugin_process import CannotIsolateError
 from ycsbpy.ops import TOTAL, Phase
@@ -790,7 +790,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     is_local = not make_launcher(job, options.workers).uses_remote_workers
     checked = validate_job_without_connecting(job, lambda _: None, is_local=is_local)  # each run prints these warnings
     if checked.can_manage_tables and job.settings.pre_split != 1:
-        checked.check_job_is_supported(replace(job, command="load"), lambda _: None)
+        check_database_supports_job(replace(job, command="load"), checked, lambda _: None)
     plan = phase_plans(job, load_first=False)[-1]
     if plan.max_operations is None and not plan.time_limit_s:
         raise UsageError("this run would never end; write for example --duration 1m")

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.variable_expansion import find_references
+from ycsbpy.drivers.abilities import BuiltFromSource
 from ycsbpy.drivers.registry import make_database
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import measurement_output_files
@@ -55,7 +56,7 @@ def has_own_store(job: Job, *, has_server: bool) -> bool:
     if not templates:
         return False
     database = make_database(job.database, job.config)
-    is_embedded = database.is_built_from_source or not database.is_out_of_process
+    is_embedded = isinstance(database, BuiltFromSource) or not database.is_out_of_process
     if not is_embedded or PORT_VARIABLE in variables or DATA_VARIABLE not in variables:
         reason = f"needs --server, or an embedded store in ${{{DATA_VARIABLE}}}"
         raise job.config.error(next(iter(templates)), reason)

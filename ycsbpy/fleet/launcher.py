@@ -12,6 +12,7 @@ from ycsbpy.config.origins import Origin
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
+from ycsbpy.drivers.abilities import BuiltFromSource
 from ycsbpy.drivers.user_drivers import IsolatedPlugin, unimportable_classes
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.execute import most_severe_error, run_job_async
@@ -63,7 +64,7 @@ def make_worker_executor(
             if (
                 workers.worker_count_or_dask_address != AUTO_WORKERS_KEYWORD
                 or job.command != "run"
-                or job.declared_database.needs_isolated_worker
+                or job.declared_database.traits.needs_isolated_worker
                 or workers.pool is None
                 or workers.pool.has_started
             ):
@@ -131,7 +132,7 @@ class _WorkerLauncher:
         else:
             count = self._limit_worker_count(running, int(self.worker_count_or_dask_address))
         job = running.job = _adjust_job_for_workers(running.job, count, self.worker_count_or_dask_address)
-        is_isolated = database.needs_isolated_worker and count == 1
+        is_isolated = database.traits.needs_isolated_worker and count == 1
         if count == 1 and not self.uses_remote_workers and not is_isolated and self.on_ready is None:
             return None
 
@@ -146,7 +147,7 @@ class _WorkerLauncher:
         if database.is_fresh and job.command == "run":
             await _load_data_into_new_cluster(job, running)
         packed = _pack_job(job)
-        if database.is_built_from_source:  # only now, so that no refusal waits for a build
+        if isinstance(database, BuiltFromSource):  # only now, so that no refusal waits for a build
             build = await stack.enter_async_context(database.pin_build(running.notify))
             running.driver_info = build.driver_info  # in case of a crash
             packed = _pack_job(replace(job, database=build.database))
@@ -234,7 +235,7 @@ def _config_for_workers(job: Job) -> Config:
     config = job.config.with_value("seed", str(job.seed), Origin.WORKERS_FLAG)
     outputs = [name for name, entry in config.properties.items() if entry.section is Section.MEASUREMENT]
     config = config.without(*outputs, "startat", "slo", "slo.abort")
-    if job.drops_table and not job.declared_database.drops_table_on_open:
+    if job.drops_table and not job.declared_database.traits.drops_table_on_open:
         return config.without("dropdata")
     return config
 
@@ -265,7 +266,7 @@ def _pack_job(job: Job) -> bytes:
         if text.startswith(_MAIN_MODULE_PREFIX) and (name := text[len(_MAIN_MODULE_PREFIX) :]) in main
     }
     is_search = job.capacity_search is not None
-    is_isolated = job.declared_database.needs_isolated_worker
+    is_isolated = job.declared_database.traits.needs_isolated_worker
     try:
         return pack_with_cloudpickle(
             JobSpec(

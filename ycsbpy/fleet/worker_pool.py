@@ -221,7 +221,7 @@ class WorkerPool:
             return None
         if self._is_measuring:
             return next((worker.error for worker in self._workers if isinstance(worker.error, UsageError)), None)
-        is_isolated = self._running.job.declared_database.needs_isolated_worker
+        is_isolated = self._running.job.declared_database.traits.needs_isolated_worker
         for worker in self._workers:
             if isinstance(worker.error, DriverError) and not is_isolated:
                 # such as a library that only this worker lacks

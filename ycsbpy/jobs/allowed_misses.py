@@ -8,14 +8,16 @@ database is asked only after a phase that had misses.
 from __future__ import annotations
 
 import asyncio
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.settings import allowed_misses
 from ycsbpy.config.values import AllowedErrors
+from ycsbpy.drivers.abilities import count_evictions
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError
+from ycsbpy.jobs.participant import Participant
 from ycsbpy.measure.call_counts import count_missing_rows, sends_deletes
 from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.facts import count_misses, facts_of, has_misses, with_facts, with_observed
@@ -30,17 +32,15 @@ from ycsbpy.tables.state import LoadStatus, read_table_state
 from ycsbpy.workload.base import declares_finds_all, hooks_of
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Job
-    from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.tables.lifecycle.adapter import WorkloadAdapter
     from ycsbpy.tables.metadata.manifest import Manifest
-    from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.trace import ReplayWorkload
 
 _TIMEOUT_S = 5.0
+_DISTRIBUTIONS_FROM_THE_END = ("latest", "exponential")
 _DELETES = {OpKind.DELETE.name, OpKind.BATCH_DELETE.name}
 _INSERTS = {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
 _READS = {OpKind.READ.name, OpKind.READ_MODIFY_WRITE.name, OpKind.SCAN.name}
@@ -50,22 +50,16 @@ _ADVICE_FOR_CLASSES = (
 )
 
 
-@dataclass(frozen=True, slots=True)
-class MissWatcher:
-    """Attaches the allowed misses to a run's summary. ``is_preloaded`` says that the job has filled a new database."""
+class MissWatcher(Participant):
+    """Attaches the allowed misses to a run's summary."""
 
-    running: RunningJob
-    driver: DriverBase
-    table: BenchmarkTable | None
-    is_preloaded: bool
-
-    async def run(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+    async def surround_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         summary = await run(request)
         job = self.running.job
-        if job.command == "load" or job.needs_existing_data:  # they check their records
+        if job.needs_existing_data:  # it checks its records
             return summary
         adapter = adapt(request.workload)
-        found, sampled = adapter.records_left or (0, 0)
+        found, sampled = hooks_of(adapter.workload).records_left or (0, 0)
         has_deleted = sends_deletes(summary.calls) or not _DELETES.isdisjoint(summary.by_kind)
         if not has_misses(summary) and found == sampled:
             summary = _with_limits(summary, allowed_misses=None)  # so the limit of the shards that missed decides
@@ -88,7 +82,7 @@ class MissWatcher:
             summary = _with_limits(summary, miss_advice=_ADVICE_FOR_CLASSES)
         if self._has_default_limit and await self._must_all_exist(adapter, summary):
             summary = _with_limits(summary, allowed_misses=AllowedErrors())
-        found, sampled = adapter.records_left or (0, 0)
+        found, sampled = hooks_of(adapter.workload).records_left or (0, 0)
         limits = facts_of(summary).limits
         if not limits.allows_misses(sampled - found, sampled):
             if not limits.allows_misses(*count_missing_rows(summary.calls)):  # the run's own count says enough
@@ -105,7 +99,7 @@ class MissWatcher:
         if summary.clients == 1 and self.running.job.settings.shard.is_unsharded:
             return False
         try:
-            found, sampled = await hooks_of(adapter.workload).sample_loaded_rows(self.driver)
+            found, sampled = await hooks_of(adapter.workload).sample_loaded_rows(self.running.driver)
         except ClusterError:
             return False
         return allowed_misses(self.running.job.config).allows(sampled - found, sampled)
@@ -140,18 +134,19 @@ class MissWatcher:
 
     async def _tell_later_runs(self) -> None:
         """Record that records of the load may be gone through this run."""
-        if self.table is not None and self._has_known_keys(self.table.dataset_manifest):
-            await record_untracked_deletes(self.table)
+        table = self.running.table
+        if table is not None and self._has_known_keys(table.dataset_manifest):
+            await record_untracked_deletes(table)
 
     def _has_known_keys(self, manifest: Manifest | None) -> bool:
         """Whether runs ask only for keys of this load."""
         if manifest is None:
             return False
-        return not manifest.is_from_scenario or self.running.job.adapter.asks_only_for_loaded_rows
+        return not manifest.is_from_scenario or hooks_of(self.running.job.workload).samples_loaded_rows
 
     async def _must_all_exist(self, adapter: WorkloadAdapter, summary: Summary) -> bool:
         workload, kinds = adapter.workload, summary.by_kind.keys()
-        if not (declares_finds_all(workload) or adapter.asks_only_for_loaded_rows):
+        if not (declares_finds_all(workload) or hooks_of(workload).samples_loaded_rows):
             return False
         # Only the native generator waits for the response to an insert before it asks for the record.
         if kinds & _DELETES or (kinds & _INSERTS and workload.native_source is None):
@@ -165,9 +160,9 @@ class MissWatcher:
 
     async def _are_all_loaded(self, adapter: WorkloadAdapter) -> bool:
         """Whether a load has written all records of the run, and no run has deleted any, not even meanwhile."""
-        job, table = self.running.job, self.table
+        job, table = self.running.job, self.running.table
         if table is None:
-            return self.is_preloaded
+            return self.running.is_database_new
         manifest = table.dataset_manifest
         if manifest is None or manifest.ttl or not self._has_known_keys(manifest):
             return False
@@ -179,15 +174,17 @@ class MissWatcher:
         if manifest.is_from_scenario:
             return (await read_table_state(table, job.config, inspect_tables=False)).status is LoadStatus.COMPLETE
         parts = read_checkpoints(table, job.config, manifest.data_generation_properties).values()
-        records = adapter.requested_records(job.config)
+        records = adapter.initial_records(job.config)
+        if adapter.core is not None and adapter.core.settings.requestdistribution in _DISTRIBUTIONS_FROM_THE_END:
+            records = range(adapter.core.settings.recordcount)
         return first_unwritten_record(filter(None, parts), records.start) >= records.stop
 
     async def _may_server_lack_records(self) -> bool:
         """Whether the server may have evicted records, or a replica may not have got them yet."""
-        database = database_of(self.driver)
+        database = database_of(self.running.driver)
         try:
             async with asyncio.timeout(_TIMEOUT_S):
-                return await database.count_evictions() != {} or await database.may_read_stale_data()
+                return await count_evictions(database) != {} or await database.may_read_stale_data()
         except ClusterError, TimeoutError:
             return True
 

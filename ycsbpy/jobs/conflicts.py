@@ -32,7 +32,7 @@ def allowed_conflicts_warning(job: Job, run: Summary) -> Problem | None:
     if not job.config.as_go_ycsb or job.command != "run" or job.config.was_set("allowerrors"):
         return None
     ended = run.accounting
-    is_classified = job.declared_database.classifies_errors
+    is_classified = job.declared_database.traits.classifies_errors
     conflicts = sum(count.count for count in run.errors if _is_conflict(count.error, is_classified=is_classified))
     unknown = ended.unknown if is_classified else 0
     if not conflicts or conflicts != ended.failed + ended.unknown or unknown or not ended.ok:

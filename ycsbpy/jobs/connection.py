@@ -3,6 +3,7 @@
 from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.abilities import HasAccessModes
 from ycsbpy.drivers.registry import make_database
 from ycsbpy.jobs.driver_context import open_driver
 
@@ -34,15 +35,17 @@ async def connect_driver(
     - ``existing_driver``: an open driver to reuse. From a TiKV driver, only the connection settings are copied.
     - ``on_open``: a callback that receives the database after connecting.
 
-    This function does not check whether writes could damage existing data. Call the database's
-    ``check_writes_are_safe`` before writing.
+    This function does not check whether writes could damage existing data. Call
+    ``HasAccessModes.check_writes_are_safe`` before writing.
     """
-    database = make_database(name, config, existing_driver).for_use_outside_job_event_loop()
+    database = make_database(name, config, existing_driver)
+    if isinstance(database, HasAccessModes):
+        database = database.for_use_outside_job_event_loop()
     database.driver_for_config_validation()
     async with database.find_or_start_cluster(notify, may_start=may_start):
         driver = database.driver
         async with open_driver(driver, notify) if database.user_driver is None else nullcontext():
-            if check_access:
+            if check_access and isinstance(database, HasAccessModes):
                 await database.check_raw_or_txn_mode_is_safe(notify)
             on_open(database)
             yield driver

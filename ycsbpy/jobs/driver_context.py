@@ -5,7 +5,7 @@ import threading
 from concurrent.futures import Future
 from contextlib import asynccontextmanager
 from inspect import iscoroutinefunction
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.registry import database_of
@@ -20,6 +20,13 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
 
 CLOSE_TIMEOUT_S = 5.0
+
+
+@runtime_checkable
+class CancelsCalls(Protocol):
+    """A ``Database`` whose driver cancels on the server what its clients have given up."""
+
+    async def wait_for_cancellations(self) -> Problem | None: ...
 
 
 @asynccontextmanager
@@ -42,7 +49,8 @@ async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[
 
     If some requests may still be running, pass a warning to ``report``.
     """
-    if (problem := await database_of(driver.unwrapped).wait_for_cancellations()) is not None:
+    database = database_of(driver.unwrapped)
+    if isinstance(database, CancelsCalls) and (problem := await database.wait_for_cancellations()) is not None:
         report(problem)
 
 

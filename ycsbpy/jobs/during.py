@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.conclusion.phase_problems import find_script_errors
+from ycsbpy.jobs.participant import Participant
 from ycsbpy.jobs.user_command import UserCommand, describe_action
 from ycsbpy.measure.facts import CommandFacts, with_facts, with_observed
 from ycsbpy.measure.impacts import Impact
@@ -29,7 +30,7 @@ from ycsbpy.wording import format_seconds
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
 
-    from ycsbpy.drivers.database import ClusterChangeWatcher, FollowedChange
+    from ycsbpy.jobs.cluster_changes import ClusterChangeWatcher, FollowedChange
     from ycsbpy.jobs.during_plan import Action, DuringPlan
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.problems import Problem
@@ -40,6 +41,17 @@ if TYPE_CHECKING:
 _STATUS_INTERVAL_S = 30.0
 _LAST_RESPONSES_TIMEOUT_S = 60.0
 _END_WITHOUT_PD = "so the command's return and the clients' recovery mark the end"
+
+
+class During(Participant):
+    """The participant of ``--during``."""
+
+    acts_in_parent = True
+
+    async def surround_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        running = self.running
+        assert running.job.during is not None
+        return await DuringRun(running.job.during, running, running.cluster_changes).run(run, request)
 
 
 class DuringRun:

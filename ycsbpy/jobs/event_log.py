@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import PhaseProgress, ProgressObserver
     from ycsbpy.measure.summary import Summary
 
+type AddEvents = Callable[[Iterable[ClusterEvent]], None]
+
 _RECENT_EVENT_COUNT = 3
 
 

@@ -121,7 +121,7 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     )
     if must_start_over or not is_dataset_metadata_enabled(job.database, job.config, job.driver):
         return document
-    advice = _SCENARIO_RESUME_ADVICE if job.adapter.are_record_keys_unknown else _RESUME_ADVICE
+    advice = _SCENARIO_RESUME_ADVICE if job.adapter.tables.are_record_keys_unknown else _RESUME_ADVICE
     advice += hint_to_repeat_size(job.config, document.everything)
     if any(error.is_mistake for phase in document.phases for error in phase.errors):
         advice = _SCRIPT_ERROR_ADVICE

@@ -34,7 +34,7 @@ def noop_update_warning(job: Job, driver: DriverBase) -> Problem | None:
     updates = any(
         name.removeprefix("BATCH_") in _UPDATE_OPERATION_NAMES for name in workload.operation_names(Phase.RUN)
     )
-    if job.command != "run" or not updates or not database_of(driver.unwrapped).skips_noop_updates:
+    if job.command != "run" or not updates or not database_of(driver.unwrapped).traits.skips_noop_updates:
         return None
     if job.config.text("dataintegrity") == "true":
         why = "with dataintegrity=true, each update stores the value that the record already has"

@@ -15,7 +15,6 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.properties import PROPERTY_TABLE, names_with_role
 from ycsbpy.config.property_class import AUTO_CLIENTS, Role
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
-from ycsbpy.drivers.database import IngestBatches
 from ycsbpy.drivers.registry import declared_database
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import config_for_linearizability_check
@@ -25,7 +24,6 @@ from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.tables.lifecycle.factory import adapt
-from ycsbpy.tables.lifecycle.records import IngestAdapter
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.originals import name_distributions
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload, settings_of
@@ -40,6 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.during_plan import DuringPlan
+    from ycsbpy.jobs.ingest.batches import IngestBatches
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.facts import JobFacts
     from ycsbpy.measure.summary import Summary
@@ -103,7 +102,7 @@ class Job:
     slos: tuple[Objective, ...] = ()
     needs_existing_data: bool = False
     watchers: tuple[PhaseWatcher, ...] = ()
-    """The command's own watchers, which run closest to the clients. ``jobs/watchers.py`` lists all."""
+    """The command's own watchers, which run closest to the clients. ``jobs/participants.py`` lists all."""
     capacity_search: CapacitySearchFunction | None = None
     """A search for the highest throughput that meets the SLOs. If set, its trials replace the single measured phase."""
     during: DuringPlan | None = None
@@ -196,6 +195,8 @@ class Job:
             slos=slos,
         )
         if job.ingests:
+            from ycsbpy.jobs.ingest.batches import IngestBatches
+
             # Use the default batch size and clients until the server is known. The checks and the driver need them.
             return job.with_ingest_batches(IngestBatches(), can_batch=job.declared_database.batches)
         return job
@@ -210,7 +211,7 @@ class Job:
         settings = replace(
             self.settings, batch_size=config.integer("batch.size"), clients=config.integer("threadcount")
         )
-        adapter = IngestAdapter(core.from_config(config, self.seed))
+        adapter = adapt(core.from_config(config, self.seed))
         return replace(self, config=config, settings=settings, adapter=adapter)
 
     def with_resolved_config(self, config: Config) -> Job:
@@ -261,7 +262,7 @@ class Job:
     def drops_table(self) -> bool:
         """Whether this is a load that drops the table first (``dropdata``), on a database that supports that."""
         config = self.config
-        if config.is_through_link and self.declared_database.needs_tikv:  # the originals ignore it there
+        if config.is_through_link and self.declared_database.traits.link_ignores_dropdata:
             return False
         return self.command == "load" and config.boolean("dropdata") and not config.properties["dropdata"].ignored
 

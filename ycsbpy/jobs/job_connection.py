@@ -6,7 +6,7 @@ import asyncio
 import time
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.columns import ColumnCatalog
@@ -28,23 +28,8 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.tables.table import BenchmarkTable
-    from ycsbpy.workload.base import Workload
 
 _TABLE_READ_TIMEOUT_S = 5.0
-
-
-class JobConnection(NamedTuple):
-    """The open driver, table and workload of a connected job.
-
-    - ``table``: ``None`` if the database is temporary, or the driver cannot manage tables.
-    - ``workload``: the job's workload, with its key range adjusted to the records that currently exist.
-    - ``database_starts_empty``: whether the database has no records yet.
-    """
-
-    driver: Driver | SyncDriver
-    table: BenchmarkTable | None
-    workload: Workload
-    database_starts_empty: bool
 
 
 @asynccontextmanager
@@ -68,49 +53,49 @@ async def find_or_start_database(job: Job, database: Database, notify: Notify) -
         yield
 
 
-async def connect_job_to_database(running: RunningJob, database: Database, stack: AsyncExitStack) -> JobConnection:
+async def connect_job_to_database(running: RunningJob, stack: AsyncExitStack) -> None:
     """Open the driver, read the table's metadata, and fill in the job's properties from it.
 
     Call ``find_or_start_database`` first, so that the server's address is known. The driver stays open until ``stack``
     closes.
     """
     connection = await stack.enter_async_context(AsyncExitStack())
-    await _open_job_driver(running, database, connection)
-    resources = await _build_job_connection(running, database)
-    job = await _complete_job_from_table(running, database, resources)
+    await _open_job_driver(running, connection)
+    await _open_job_table(running)
+    job = await _complete_job_from_table(running)
     if job is running.job:
-        return resources
+        return
     running.job = job
     check_output_paths(job)
-    if database.reconfigure(job.database_config):  # an open driver cannot change its record format
+    if running.database.reconfigure(job.database_config):  # an open driver cannot change its record format
         await connection.aclose()
-        await _open_job_driver(running, database, connection)
-    return await _build_job_connection(running, database)
+        await _open_job_driver(running, connection)
+    await _open_job_table(running)
 
 
-async def _complete_job_from_table(running: RunningJob, database: Database, resources: JobConnection) -> Job:
+async def _complete_job_from_table(running: RunningJob) -> Job:
     """Return the job with the properties that it takes from its table."""
     job = running.job
     if (deferred := job.config_to_complete_from_db) is None:
-        return await _with_keys_of_table(running, resources)
+        return await _with_keys_of_table(running)
     config = deferred.user_supplied_config
-    if resources.table is not None:
-        config = await deferred.complete_from_database(resources.driver, resources.table, config)
-        if deferred.error_if_still_incomplete is not None and database.has_server:
-            await _check_table_has_data(resources.table)
-    elif job.command == "load" and not resources.database_starts_empty:
-        raise NotSupportedError(f"--resume: the driver {resources.driver.name} stores no load checkpoints")
+    if running.table is not None:
+        config = await deferred.complete_from_database(running.driver, running.table, config)
+        if deferred.error_if_still_incomplete is not None and running.database.has_server:
+            await _check_table_has_data(running.table)
+    elif job.command == "load" and not running.is_database_new:
+        raise NotSupportedError(f"--resume: the driver {running.driver.name} stores no load checkpoints")
     return job.with_resolved_config(config)
 
 
-async def _with_keys_of_table(running: RunningJob, resources: JobConnection) -> Job:
+async def _with_keys_of_table(running: RunningJob) -> Job:
     """Return the job with the keys that its table has, if it takes no other properties from there."""
-    job, table = running.job, resources.table
+    job, table = running.job, running.table
     if table is None or job.drops_table or not job.config_matches_workload:
         return job
     if table.dataset_manifest is not None and not job.loads_table:
         return job
-    config = await with_profile_of_table(resources.driver, table, job.config, may_change=job.can_remake_workload)
+    config = await with_profile_of_table(running.driver, table, job.config, may_change=job.can_remake_workload)
     if config is job.config:
         return job
     running.warn(config.warnings[-1])
@@ -136,9 +121,9 @@ async def _check_table_has_data(table: BenchmarkTable) -> None:
                 raise RunError(f"no such table, or an empty one: {printable(table.name)}; {advice}")
 
 
-async def _open_job_driver(running: RunningJob, database: Database, stack: AsyncExitStack) -> None:
-    driver = database.driver
-    if database.user_driver is None:
+async def _open_job_driver(running: RunningJob, stack: AsyncExitStack) -> None:
+    driver = running.driver = running.database.driver
+    if running.database.user_driver is None:
         await stack.enter_async_context(_open_and_time_closing(running, driver))
     stack.push_async_callback(wait_for_cancellations, driver, running.problems.append)
     running.driver_info = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
@@ -152,27 +137,22 @@ async def _open_and_time_closing(running: RunningJob, driver: Driver | SyncDrive
     running.closing_ns = current_connection_log().closing_ns + time.perf_counter_ns() - began_ns
 
 
-async def _build_job_connection(running: RunningJob, database: Database) -> JobConnection:
-    job = running.job
-    driver = database.driver
-    is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
-    table = None if is_new else open_table(driver, database.with_discovered_address(job.config), job.workload.table)
-    if table is not None:
-        await _refresh_table_metadata(
-            table, is_needed=job.command == "load" or job.config_to_complete_from_db is not None
-        )
-        if (manifest := table.dataset_manifest) is not None:
-            running.table_size, running.is_table_ingested = manifest.total_records, manifest.is_ingested
-        if (
-            job.adapter.may_have_own_fields
-            and database.user_driver is None
-            and isinstance(table.catalog, ColumnCatalog)
-        ):
-            from ycsbpy.jobs.workload_columns import JobColumns
+async def _open_job_table(running: RunningJob) -> None:
+    job, database, driver = running.job, running.database, running.driver
+    running.is_database_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
+    if running.is_database_new:
+        return
+    table = running.table = open_table(driver, database.with_discovered_address(job.config), job.workload.table)
+    if table is None:
+        return
+    await _refresh_table_metadata(table, is_needed=job.command == "load" or job.config_to_complete_from_db is not None)
+    if (manifest := table.dataset_manifest) is not None:
+        running.table_size, running.is_table_ingested = manifest.total_records, manifest.is_ingested
+    if job.adapter.may_have_own_fields and database.user_driver is None and isinstance(table.catalog, ColumnCatalog):
+        from ycsbpy.jobs.workload_columns import JobColumns
 
-            running.columns = JobColumns(job, table, table.catalog)
-            await running.columns.open()
-    return JobConnection(driver, table, job.workload, is_new)
+        running.columns = JobColumns(running, table, table.catalog)
+        await running.columns.open()
 
 
 async def _refresh_table_metadata(table: BenchmarkTable, *, is_needed: bool) -> None:

@@ -1,12 +1,12 @@
 """Step 1 of a job: all validation that needs no server. ``--dry-run`` ends after this step."""
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
-from ycsbpy.config import Rank
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import is_setting_from_resumed_load
-from ycsbpy.config.settings import conflicting_properties_error
+from ycsbpy.config.settings import conflicting_properties_error, format_setting
+from ycsbpy.drivers.addresses import warning_if_pd_is_unused
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.database import JobToValidate
 from ycsbpy.drivers.registry import database_of, make_database
@@ -34,6 +34,14 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, Notify
 
 _MAX_KEY_HASH_DIGITS = 19
+
+
+@runtime_checkable
+class ChecksJobs(Protocol):
+    """A ``Database`` that needs to see the whole job to know whether it supports it."""
+
+    def check_job_is_supported(self, job: Job, warn: Notify) -> None:
+        """Raise ``UsageError`` if it does not."""
 
 
 def validate_job_without_connecting(
@@ -68,7 +76,7 @@ def validate_job_without_connecting(
         check_driver_supports_job(
             job, driver, replace(to_job_to_validate(job, warn, is_new=is_new), is_dry_run=is_dry_run)
         )
-    database.check_job_is_supported(job, warn)
+    check_database_supports_job(job, database, warn)
     _check_dropdata_option(job, database, warn)
     _warn_of_range_without_count(job, warn)
     ensure_consistency_checks_can_run(job, is_worker=is_worker)
@@ -76,14 +84,17 @@ def validate_job_without_connecting(
         ensure_writes_can_be_checked(job, warn, keeps_data=database.keeps_data)
     for warning in job.adapter.compatibility_warnings(job.database, database):
         warn(warning)
-    may_use_pd = database.needs_tikv or database.may_use_pd
-    if database.has_server and not may_use_pd and job.config.rank("tikv.pd") >= Rank.OPTION:
-        address = database.describe_address() or "server that its own properties name"
-        if not database.supports_tidb:
-            warn(f"--pd: has no effect: it is the address of TiKV, and {job.database} uses the {address}")
-        elif is_dry_run and job.database != "tidb":
-            warn(f"--pd: has no effect, unless the {address} is TiDB")
+    if warning := warning_if_pd_is_unused(job.database, database, job.config, is_dry_run=is_dry_run):
+        warn(warning)
     return database
+
+
+def check_database_supports_job(job: Job, database: Database, warn: Notify) -> None:
+    if job.should_pre_split_table and not database.traits.can_pre_split:
+        setting = format_setting(job.config, "presplit")
+        raise NotSupportedError(f"{setting} needs TiKV or TiDB, not {database.choice.name}; leave it out")
+    if isinstance(database, ChecksJobs):
+        database.check_job_is_supported(job, warn)
 
 
 def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidate) -> None:
@@ -100,7 +111,7 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
     plan = phase_plans(job, load_first=False)[-1]
     if reason := why_native_engine_cannot_run(driver, workload, plan):
         if workload.strict_data is not None:
-            if database.needs_tikv:
+            if database.traits.has_strict_checks:
                 problem = f"these checks need the native engine, but {reason}"
             else:
                 problem = f"these checks work only on TiKV, not on {job.database}"
@@ -147,7 +158,7 @@ def _check_ingest(job: Job) -> None:
 
 
 def _check_auto_clients(job: Job, database: Database) -> None:
-    are_clients_cheap = database.needs_tikv and issubclass(database.choice.driver_class, Driver)
+    are_clients_cheap = database.traits.has_cheap_clients and issubclass(database.choice.driver_class, Driver)
     if job.has_auto_clients and not are_clients_cheap:
         raise job.config.error(
             "threadcount", "auto works only on TiKV, where clients share connections; write a number"
@@ -169,7 +180,7 @@ def _check_dropdata_option(job: Job, database: Database, warn: Notify) -> None:
         raise conflicting_properties_error(job.config, reason, "dropdata", part)
     if job.command != "load" and replace(job, command="load").drops_table:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
-    elif job.config.boolean("dropdata") and job.config.is_through_link and database.needs_tikv:
+    elif job.config.boolean("dropdata") and job.config.is_through_link and database.traits.link_ignores_dropdata:
         warn(no_effect_warning("dropdata", "go-ycsb and YCSB ignore it on TiKV; ycsbpy load applies it"))
 
 

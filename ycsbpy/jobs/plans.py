@@ -33,7 +33,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         clients=shard.operations_in_shard(settings.clients),
         clients_in_all_processes=0 if shard.is_unsharded else settings.clients,
         has_auto_clients=job.has_auto_clients,
-        has_fixed_clients=job.declared_database.has_fixed_clients,
+        has_fixed_clients=job.declared_database.traits.has_fixed_clients,
         can_split_across_processes=error_if_job_cannot_use_workers(job) is None
         and job.preload_record_count is None,  # replay has no --workers
         target_rate=settings.target_rate,

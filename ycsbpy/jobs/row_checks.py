@@ -1,5 +1,6 @@
 """The part of the admission that judges the rows of a table, for every job that may write to it."""
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.drivers.force import has_refusal, is_forced
@@ -10,21 +11,27 @@ from ycsbpy.tables.lifecycle.foreign_rows import examine_table, refuse_foreign_r
 if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
+    from ycsbpy.drivers.catalog import TableSample
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.tables.table import BenchmarkTable
 
 
-async def check_rows_allow_writes(running: RunningJob, table: BenchmarkTable, stack: AsyncExitStack) -> None:
-    """Refuse a job whose writes could harm an application, or would leave a mixed table."""
-    job = running.job
-    sample = await examine_table(job, table)
-    if table.foreign_row and not _let_only_reads_pass(running, table, stack):
-        running.report_problem(refuse_foreign_row(job.config, table))
-    if job.loads_table:
-        await job.adapter.check_safe_to_load(job, table, sample, running.report_problem)
+type InterceptWrites = Callable[[Callable[[], NoReturn]], bool]
 
 
-def _let_only_reads_pass(running: RunningJob, table: BenchmarkTable, stack: AsyncExitStack) -> bool:
+async def check_for_foreign_rows(
+    running: RunningJob, table: BenchmarkTable, intercept_writes: InterceptWrites, stack: AsyncExitStack
+) -> TableSample:
+    """Refuse a job whose writes could harm an application. Return the rows that were examined."""
+    sample = await examine_table(running.job, table)
+    if table.foreign_row and not _let_only_reads_pass(running, table, intercept_writes, stack):
+        running.report_problem(refuse_foreign_row(running.job.config, table))
+    return sample
+
+
+def _let_only_reads_pass(
+    running: RunningJob, table: BenchmarkTable, intercept_writes: InterceptWrites, stack: AsyncExitStack
+) -> bool:
     """Put off the refusal of foreign rows until the first write, for a workload that may turn out to make none.
 
     That write is not sent. It stops the job, and closing ``stack`` raises the refusal. Return false if the refusal is
@@ -47,4 +54,4 @@ def _let_only_reads_pass(running: RunningJob, table: BenchmarkTable, stack: Asyn
 
     if job.loads_table or is_forced(job.config) or has_refusal():
         return False
-    return job.adapter.intercept_writes(refuse_write)
+    return intercept_writes(refuse_write)

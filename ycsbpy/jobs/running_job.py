@@ -9,18 +9,23 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.masking import sanitize_for_output
 from ycsbpy.drivers.force import has_refusal
 from ycsbpy.jobs.conflicts import allowed_conflicts_warning
-from ycsbpy.jobs.event_log import with_ddl_job_events
+from ycsbpy.jobs.event_log import AddEvents, with_ddl_job_events
 from ycsbpy.measure.facts import JobFacts, with_observed
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.phase_runner import run_watched
 from ycsbpy.runner.stop import BINDING_FAILED, LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
 from ycsbpy.wording import WarningLine
+from ycsbpy.workload.base import Workload, hooks_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.drivers.database import Database, JobToValidate
+    from ycsbpy.jobs.cluster_changes import ClusterChangeWatcher
     from ycsbpy.jobs.job import Job, Notify
+    from ycsbpy.jobs.participant import Participant
     from ycsbpy.jobs.workload_columns import JobColumns
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.progress import ProgressObserver
@@ -30,6 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher, RunPhaseArguments
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.tables.progress.checkpoints import Checkpointer
+    from ycsbpy.tables.table import BenchmarkTable
 
 
 def file_write_problem(reason: str) -> Problem:
@@ -53,6 +59,17 @@ class RunningJob:
     start_barrier: PhaseStartBarrier | None = None
     is_worker: bool = False
     """Whether this process is a worker. If so, the parent process shows the progress."""
+    database: Database = field(init=False)
+    driver: Driver | SyncDriver = field(init=False)
+    """The open driver. The parent of workers may have none."""
+    table: BenchmarkTable | None = None
+    """``None`` if the database is temporary, or the driver cannot manage tables."""
+    workload: Workload = field(init=False)
+    """The workload for the phases. After the admission, a run's key range fits the records that exist."""
+    is_database_new: bool = False
+    """Whether the database has no records yet."""
+    intent: JobToValidate = field(init=False)
+    """What the job will do, for the participants' admission."""
     phase_summaries: list[Summary] = field(default_factory=list)
     has_run_measured_phase: bool = False
     table_starts_empty: bool = False
@@ -76,8 +93,14 @@ class RunningJob:
     """The driver's timeouts, to explain a downtime."""
     columns: JobColumns | None = None
     """Prepares the table's columns, if the workload is a user's class and the database has columns."""
+    ingest: Participant | None = None
+    """Sends the records of a load with ``--ingest`` as files or in key order."""
+    add_events: AddEvents = lambda _: None
+    """Adds to ``events`` while the job runs, and shows them. Other threads may call it."""
+    cluster_changes: ClusterChangeWatcher | None = None
+    """Follows the cluster during the measured phase, if the database can."""
     watchers: list[PhaseWatcher] = field(default_factory=list)
-    """The watchers of the measured phase, from ``list_watchers``."""
+    """The participants' hooks around the measured phase."""
     side_effects_of_force: list[str] = field(default_factory=list)
     """What ``--force`` would change besides overriding refusals; see ``collect_refusals``."""
 
@@ -154,7 +177,7 @@ class RunningJob:
             facts=facts,
             events=with_ddl_job_events(self.events, phases),
         )
-        left = self.records_left or self.job.adapter.records_left
+        left = self.records_left or hooks_of(job.workload).records_left
         environment = {**document.environment, "records_left": list(left)} if left else document.environment
         if job.command == "run" and self.table_size:
             environment = {**environment, "table_size": self.table_size}

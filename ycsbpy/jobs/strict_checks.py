@@ -6,7 +6,7 @@ from __future__ import annotations
 import os
 import re
 import time
-from contextlib import suppress
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -14,12 +14,14 @@ from ycsbpy._native.workload import IntegrityChecker
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, RunError, UsageError
 from ycsbpy.formats import VersionedFormat
+from ycsbpy.jobs.participant import Participant
+from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.report.files import replace_atomically, write_or_save_elsewhere
 from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import AsyncIterator, Iterable, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.report.document import Document
@@ -144,3 +146,15 @@ def collect_verification_result(data: IntegrityChecker) -> DataIntegrityResult:
         else:
             uncertain.append(name)
     return DataIntegrityResult(sorted(wrong), sorted(uncertain))
+
+
+class WriteLog(Participant):
+    """Saves which writes were acknowledged (``--log``), for a later verification."""
+
+    @asynccontextmanager
+    async def surround_job(self) -> AsyncIterator[None]:
+        running, began_ns = self.running, time.time_ns()
+        yield
+        if running.phase_summaries:
+            failures = save_write_log(running.workload, running.job.outputs.write_log, began_ns)
+            running.problems += map(file_write_problem, failures)

@@ -1,4 +1,4 @@
-"""Attaches monitoring to a job: the metrics endpoint, and the ordered list of its watchers."""
+"""Attaches monitoring to a job: the metrics endpoint, the cluster's events and the server's statistics."""
 
 import asyncio
 import time
@@ -8,19 +8,20 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.jobs.event_log import EventLog
+from ycsbpy.jobs.participant import Participant
 from ycsbpy.jobs.probes import LivenessProber
 from ycsbpy.measure.diagnosis import get_server_counters
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
+from ycsbpy.runner.phase_runner import run_watched
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.database import Database, ServerStatsWatcher
+    from ycsbpy.drivers.database import ServerStatsWatcher
     from ycsbpy.jobs.job import Job, Notify
-    from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher, RunPhaseArguments
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
 _MONITORING_TIME_BEFORE_RUN_S = 3.0
 
@@ -42,64 +43,52 @@ async def serve_live_metrics_over_http(
         yield CompositeProgressObserver(observer, metrics)
 
 
-def list_watchers(running: RunningJob, database: Database, driver: DriverBase | None) -> list[PhaseWatcher]:
-    """Return the watchers of a job's measured phase, in the order in which they begin. They end in reverse order.
+class EventRecording(Participant):
+    """Collects cluster events, such as leader changes, for the live line and the report."""
 
-    ``driver`` is ``None`` in the parent of workers, which runs no clients. What must happen once for a job is done by
-    that parent, or else by the first shard.
-    """
-    job, watchers = running.job, list["PhaseWatcher"]()
-    if driver is not None and running.columns is not None:
-        watchers.append(running.columns.run_phase)
-    if not (running.is_worker or job.settings.shard.index or job.capacity_search is not None):
-        if job.command == "run" and job.config.boolean("check.writes"):
-            from ycsbpy.jobs.write_probes.probed_run import ProbedRun
-
-            watchers.append(ProbedRun(running, database).run)
-        follows_cluster = job.config.boolean("events") and (job.during is None or job.during.waits_for_pd)
-        settling = database.create_settling_watcher(job) if follows_cluster else None
-        if settling is not None:
-            watchers.append(settling.watch_phase)
-        if job.during is not None:
-            from ycsbpy.jobs.during import DuringRun
-
-            watchers.append(DuringRun(job.during, running, settling).run)
-    if driver is None:
-        return watchers
-    if job.command == "load":
-        from ycsbpy.jobs.ingest.hint import IngestHint, would_ingest_help
-
-        if would_ingest_help(running, database):
-            watchers.append(IngestHint(running.notify).watch)
-    if not job.settings.shard.index:
-        watchers += database.list_store_watchers(job)
-        watchers.append(partial(_watch_server, job, database))
-    return [*watchers, *job.watchers]
+    @asynccontextmanager
+    async def surround_job(self) -> AsyncIterator[None]:
+        running = self.running
+        log = running.observer = EventLog(running.observer)
+        running.add_events = log.add
+        yield
+        running.events += log.events
 
 
-async def _watch_server(job: Job, database: Database, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
-    """Run a phase, and attach the server's statistics and the results of liveness probes to its summary."""
-    if (watcher := database.create_server_watcher()) is None:
-        return await run(request)
-    watcher = database.add_storage_monitoring(watcher, job)
-    prober = LivenessProber(watcher, database.create_additional_driver if database.user_driver is None else None)
-    if job.config.boolean("diagnosis"):
-        request = request.with_observer(
-            CompositeProgressObserver(prober, watcher) if isinstance(watcher, NullObserver) else prober
-        )
-    try:
-        summary = await _start_watcher_and_run(watcher, job, run, request)
-    finally:
-        await watcher.stop()
-        probes = await prober.finish()
-    summary = await watcher.add_stats_to_summary(summary)
-    if summary.diagnosis is None or (counters := get_server_counters(summary.diagnosis)) is None:
-        return summary
-    if job.adapter.makes_own_calls:
-        counters = replace(counters, requests_per_record={})  # unknown for custom operations
-    elif job.config.text("fieldlengthdistribution") == "constant":
-        counters = replace(counters, record_bytes=job.config.integer("fieldcount") * job.config.integer("fieldlength"))
-    return replace(summary, diagnosis=replace(summary.diagnosis, _counters=replace(counters, probes=probes)))
+class CommandWatchers(Participant):
+    """Runs the phase within the watchers of the job's command."""
+
+    async def surround_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        return await run_watched(self.running.job.watchers, run, request)
+
+
+class ServerStats(Participant):
+    """Attaches the server's statistics and the results of liveness probes to a phase's summary."""
+
+    async def surround_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        job, database = self.running.job, self.running.database
+        if (watcher := database.create_server_watcher()) is None:
+            return await run(request)
+        prober = LivenessProber(watcher, database.create_additional_driver if database.user_driver is None else None)
+        if job.config.boolean("diagnosis"):
+            request = request.with_observer(
+                CompositeProgressObserver(prober, watcher) if isinstance(watcher, NullObserver) else prober
+            )
+        try:
+            summary = await _start_watcher_and_run(watcher, job, run, request)
+        finally:
+            await watcher.stop()
+            probes = await prober.finish()
+        summary = await watcher.add_stats_to_summary(summary)
+        if summary.diagnosis is None or (counters := get_server_counters(summary.diagnosis)) is None:
+            return summary
+        if job.adapter.makes_own_calls:
+            counters = replace(counters, requests_per_record={})  # unknown for custom operations
+        elif job.config.text("fieldlengthdistribution") == "constant":
+            counters = replace(
+                counters, record_bytes=job.config.integer("fieldcount") * job.config.integer("fieldlength")
+            )
+        return replace(summary, diagnosis=replace(summary.diagnosis, _counters=replace(counters, probes=probes)))
 
 
 async def _start_watcher_and_run(

@@ -14,11 +14,11 @@ def error_if_job_cannot_use_workers(job: Job) -> UsageError | None:  # noqa: PLR
     """Return the error that explains why the job cannot run on workers, or ``None`` if it can."""
     if job.driver is not None:
         return UsageError("workers: they cannot use an open driver of this process; name a database instead")
-    if job.declared_database.needs_isolated_worker and not isinstance(job.database, IsolatedPlugin):
+    if job.declared_database.traits.needs_isolated_worker and not isinstance(job.database, IsolatedPlugin):
         return NotSupportedError(f"--workers: {job.database} is opened once, and uses all cores from one process")
     if not job.settings.shard.is_unsharded:
         return _conflict(job, "shard", "both divide the work; leave one of them out")
-    if job.ingests and not job.declared_database.needs_isolated_worker:
+    if job.ingests and not job.declared_database.traits.needs_isolated_worker:
         return job.config.error("load.ingest", "cannot be combined with --workers; leave one of them out")
     if job.outputs.history:
         return NotSupportedError("--workers and --history: one process must record all writes; leave one of them out")

@@ -10,22 +10,21 @@ from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
-from ycsbpy.jobs.admission import admit_job
+from ycsbpy.jobs.admission import admit_job, check_clients_can_connect
 from ycsbpy.jobs.job_connection import connect_job_to_database
 from ycsbpy.jobs.job_phases import finish_output_files
 from ycsbpy.jobs.kinds.plain import drop_data
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.table_queries import add_unreadable_manifest_warning
-from ycsbpy.jobs.watchers import list_watchers
 from ycsbpy.report.document import deduplicated_warnings, job_facts_of
 from ycsbpy.runner.phase_runner import RunPhaseArguments
-from ycsbpy.runner.phases import check_clients_connect
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from contextlib import AsyncExitStack
 
     from ycsbpy.drivers.database import Database
-    from ycsbpy.jobs.job_connection import JobConnection
+    from ycsbpy.jobs.participant import Participant
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
@@ -56,35 +55,34 @@ class WorkerPoolProtocol(Protocol):
         """Wait for the workers to finish, and return a report with their warnings, problems and events."""
 
 
-async def try_connect_to_database(
-    running: RunningJob, database: Database, stack: AsyncExitStack
-) -> JobConnection | None:
+async def try_connect_to_database(running: RunningJob, stack: AsyncExitStack) -> bool:
     """Connect the coordinator of a distributed benchmark to the database, to read table metadata or drop the table.
 
-    Return ``None`` without connecting if the job needs neither.
+    Return false without connecting if the job needs neither.
 
     The database may be reachable only from the workers' machines. If the connection fails:
 
-    - for a run, add a warning and return ``None``, so that the run continues without the metadata;
+    - for a run, add a warning and return false, so that the run continues without the metadata;
     - for a load, raise the error.
     """
     job = running.job
     if job.config_to_complete_from_db is None and not job.drops_table:
-        return None
+        return False
     try:
-        await stack.enter_async_context(database.find_or_start_cluster(running.notify, may_start=False))
-        return await connect_job_to_database(running, database, stack)
+        await stack.enter_async_context(running.database.find_or_start_cluster(running.notify, may_start=False))
+        await connect_job_to_database(running, stack)
     except (ClusterError, DriverError) as error:
         if job.command == "load" or job.config_to_complete_from_db is None:
             raise
         running.job = job.with_resolved_config(
             add_unreadable_manifest_warning(job.config_to_complete_from_db.user_supplied_config, error)
         )
-        return None
+        return False
+    return True
 
 
 async def set_up_database_for_workers(
-    running: RunningJob, database: Database, resources: JobConnection, stack: AsyncExitStack
+    running: RunningJob, participants: Sequence[Participant], stack: AsyncExitStack
 ) -> None:
     """Do the setup that must happen in the parent process, before the workers load any records.
 
@@ -92,21 +90,16 @@ async def set_up_database_for_workers(
     - Check that the server accepts a connection for every client. A worker could test only its own clients.
     """
     job = running.job
-    if job.drops_table and resources.table is not None:
-        await admit_job(running, database, resources, stack)
-        await drop_data(running, resources.table)
-    elif job.command == "load" and resources.table is not None and database.has_server:
-        await check_clients_connect(
-            phase_plans(job, load_first=False)[-1], job.workload, resources.driver, running.stop, running.notify
-        )
+    if job.drops_table and running.table is not None:
+        await admit_job(running, participants, stack)
+        await drop_data(running, running.table)
+    elif job.command == "load":
+        await check_clients_can_connect(running)
 
 
-async def run_on_workers(
-    running: RunningJob, database: Database, workers: WorkerPoolProtocol, files: MeasurementWriters
-) -> None:
+async def run_on_workers(workers: WorkerPoolProtocol, running: RunningJob, files: MeasurementWriters) -> None:
     """Run the job's phases on the workers, and collect their results in ``running``."""
     job = running.job
-    running.watchers = list_watchers(running, database, None)
     plan = phase_plans(job, load_first=False)[-1]
     sinks = job.recovery_journal.attach_to_phase(
         files.sinks, plan, replace(running.build_report(), driver={}), running.notify

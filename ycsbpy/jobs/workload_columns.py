@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, cast
 from ycsbpy.config.user_code import location_of
 from ycsbpy.drivers.columns import UNLIMITED_LENGTH
 from ycsbpy.errors import UsageError
+from ycsbpy.jobs.participant import Participant
 from ycsbpy.tables.columns import KEY_COLUMN, ColumnManager, lengths_of
 from ycsbpy.workload.field_check import CheckedWorkload, FieldCheck, format_declaration
 from ycsbpy.workload.registry import declared_fields
@@ -15,7 +16,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ycsbpy.drivers.columns import ColumnCatalog
-    from ycsbpy.jobs.job import Job, Notify
+    from ycsbpy.jobs.job import Notify
+    from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
@@ -27,11 +29,12 @@ _ADVICE_FOR_STREAMED_TRACE = (
 )
 
 
-class JobColumns:
+class JobColumns(Participant):
     """Prepares the table for the declared fields, and ends the job at an operation that needs others."""
 
-    def __init__(self, job: Job, table: BenchmarkTable, catalog: ColumnCatalog) -> None:
-        self._job = job
+    def __init__(self, running: RunningJob, table: BenchmarkTable, catalog: ColumnCatalog) -> None:
+        super().__init__(running)
+        job = self._job = running.job
         self._table = table
         self._trace = job.adapter.trace
         if self._trace is None:
@@ -76,7 +79,7 @@ class JobColumns:
         if not is_first:
             await self._manager.alter(notify, warn)
 
-    async def run_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+    async def surround_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run a phase, and check the fields of each operation unless all are known."""
         columns = self._manager.existing.lengths  # empty if the table is missing, or the user may not see its columns
         if not columns or (self._trace is not None and not self._trace.is_streamed):

@@ -1,5 +1,7 @@
 """The result of a sweep, or of several reports: as a table, as CSV, and for pandas."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Self

@@ -57,7 +57,9 @@ class ConnectedClients:
         connect = hooks_of(self.workload).try_open_client_sessions(
             self.driver, self.plan.phase, self.plan.expected_client_count
         )
-        if not await self.stop_signal.unless_requested(connect) and database_of(driver).can_preconnect_clients:
+        if not await self.stop_signal.unless_requested(connect) and database_of(driver).driver_overrides(
+            "expect_clients"
+        ):
             await self.stop_signal.unless_requested(
                 _notify_driver_of_client_count(driver, self.plan.expected_client_count)
             )

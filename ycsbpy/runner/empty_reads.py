@@ -2,6 +2,7 @@
 
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.drivers.abilities import BuiltFromSource
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.ops import OpKind, Outcome, Result
@@ -24,7 +25,7 @@ class EmptyReads:
         self._driver = driver
         real = driver.unwrapped
         is_ours = type(real).__module__.startswith("ycsbpy.")
-        self._is_plugin = not is_ours and not database_of(real).is_built_from_source
+        self._is_plugin = not is_ours and not isinstance(database_of(real), BuiltFromSource)
 
     def counting(self, handlers: HandlersByOperationType, workload: Workload) -> HandlersByOperationType:
         """Return a dispatch table whose reads are counted."""

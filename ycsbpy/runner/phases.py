@@ -9,7 +9,7 @@ import time
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
@@ -57,6 +57,12 @@ LATE_START_THRESHOLD_NS = 100_000_000
 """A load generator is reported as late if it misses the agreed start time by at least this much."""
 
 
+@runtime_checkable
+class MayDuplicateRecords(Protocol):
+    def does_insert_overwrite(self, table: str) -> bool:
+        """Return whether an insert into a table overwrites a record with the same key."""
+
+
 async def run_phase(
     plan: PhasePlan,
     workload: Workload,
@@ -77,7 +83,11 @@ async def run_phase(
     stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or MeasurementSinks()
     database = database_of(driver.unwrapped)
     is_scenario_load = bool(hooks_of(workload).load_step_sizes)  # it decides itself what is safe to retry
-    if not is_scenario_load and not database.does_insert_overwrite(workload.table):
+    if (
+        not is_scenario_load
+        and isinstance(database, MayDuplicateRecords)
+        and not database.does_insert_overwrite(workload.table)
+    ):
         # a retry could duplicate a record
         plan = replace(plan, insert_retries=replace(plan.insert_retries, backoff_delays_s=()))
     if start is not None:
@@ -174,7 +184,7 @@ class _BenchmarkPhaseExecutor:
         self._engine_name = "python" if clients.native_engine is None else "native"
         self._counting_engine = counting_engine
         driver = state.driver.unwrapped
-        unreachable = driver.unreachable_stores if database_of(driver).can_list_unreachable_stores else None
+        unreachable = driver.unreachable_stores if database_of(driver).driver_overrides("unreachable_stores") else None
         self._monitor = PhaseMonitor(
             state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight
         )

@@ -56,7 +56,7 @@ def scenario_warnings(scenario: Scenario, config: Config, db_name: str, database
         if not config.is_example(name):
             yield no_effect_warning(name, f"it is for TiKV, not for {db_name}")
     is_pessimistic = settings.pessimistic or any(step.transaction == "pessimistic" for step in scenario.steps)
-    if is_pessimistic and not database.supports_pessimistic_locks and not settings.is_raw_kv_mode:
+    if is_pessimistic and not database.traits.supports_pessimistic_locks and not settings.is_raw_kv_mode:
         yield f"{db_name} has no locks: a pessimistic transaction does not wait, but is retried after a conflict"
 
 

@@ -1,8 +1,8 @@
 """Type definitions that let the ``tables`` package use a ``Job`` without importing the higher-level ``jobs``
 package."""
 
-from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Protocol
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.measure.problems import Problem
 
@@ -14,9 +14,6 @@ if TYPE_CHECKING:
 
 ProblemCallback = Callable[[Problem], None]
 """A callback that shows a problem now, and keeps it for the report."""
-BroadcastToWorkersFunction = Callable[[Any], Awaitable[Any]]
-"""A broadcast function, like ``MPI_Bcast``: every worker process calls it, and all receive the argument that worker 0
-passed. It returns ``None`` if worker 0 has exited."""
 
 
 class ReadOnlyJobView(Protocol):

@@ -226,6 +226,16 @@ class PhaseHooks:
     supported for workloads that preserve the order of operations on each key.
     """
 
+    @property
+    def samples_loaded_rows(self) -> bool:
+        """Whether this is a scenario whose runs ask only for keys that its load has written, and look up a sample."""
+        return False
+
+    @property
+    def records_left(self) -> tuple[int, ...]:
+        """How many of how many rows that sample has found before the run; empty if there was none."""
+        return ()
+
     def loaded_record_counts(self) -> Mapping[str, int]:
         """Return how many records each user-defined ``@scenario.load`` function has written so far, by function name.
         Empty unless such functions are loading data in batches."""

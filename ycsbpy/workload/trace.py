@@ -3,6 +3,7 @@
 import random
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.abilities import ttl_insert_function
 from ycsbpy.drivers.go_bindings import LETTER_OF_BYTE
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.drivers.rowcodec import field_names
@@ -185,7 +186,7 @@ class ReplayWorkload(Workload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         if not self._with_ttls:
             return {}
-        if (insert := database_of(driver).ttl_insert_function()) is None:
+        if (insert := ttl_insert_function(database_of(driver))) is None:
             raise NotSupportedError(
                 f"the trace has TTLs, which {driver.name} cannot send; tikv.apiversion=V1 omits them"
             )

@@ -125,7 +125,7 @@ def test_redis_commands_in_a_pipeline(last_bytes, first_outcome):
         with connection() as (wire, fd, reset_after):
             channel = NativeRedisConnection(wire, fd, "", seconds=600.0, max_bytes=1 << 20, errors=ERRORS)
             calls = [channel.send_commands(b"PING\r\n", 1) for _ in range(2)]
-            channel._flush_queued_commands()
+            channel._send_now()
             reset_after(last_bytes)
             return [await outcome_without_waiting(call) for call in calls]
 

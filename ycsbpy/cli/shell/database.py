@@ -14,6 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Self
 
 from ycsbpy.cli.shell.scenario_keys import ScenarioKeys
+from ycsbpy.drivers.abilities import HasAccessModes
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.jobs.connection import connect_driver
@@ -109,7 +110,8 @@ class ShellDatabase:
             return await keys.call(method, *arguments)
         if method not in ("read", "scan") and table not in self._writable_tables:
             for each in self._open_databases:
-                each.check_writes_are_safe(self._notify, table)
+                if isinstance(each, HasAccessModes):
+                    each.check_writes_are_safe(self._notify, table)
             self._writable_tables.add(table)
         if method == "insert" and table not in self._existing_tables:
             await self._create_if_missing(table)

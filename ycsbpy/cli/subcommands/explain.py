@@ -156,7 +156,7 @@ def _try_build_benchmark_job(
 
 
 def _may_be_tidb(job: Job) -> bool:
-    return database_of(driver_class(job.database)).supports_tidb
+    return database_of(driver_class(job.database)).traits.supports_tidb
 
 
 def _targets_tikv(job: Job) -> bool:

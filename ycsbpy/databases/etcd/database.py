@@ -1,28 +1,29 @@
 """etcd's subclass of ``Database``."""
 
-from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 import grpc
 
 from ycsbpy.databases.etcd.checks import check_job_allowed
+from ycsbpy.databases.etcd.driver import EtcdDriver
 from ycsbpy.databases.etcd.native import EtcdAdapter
 from ycsbpy.databases.etcd.quota import stay_within_quota
 from ycsbpy.databases.etcd.watcher import MemberWatcher
-from ycsbpy.drivers.database import Database
+from ycsbpy.drivers.database import Database, Traits
+from ycsbpy.jobs.participant import DatabaseParticipants, Participant
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Sequence
+    from collections.abc import Sequence
+    from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.etcd.driver import EtcdDriver
     from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.jobs.running_job import RunningJob
 
 
 class EtcdDatabase(Database):
     driver: EtcdDriver
-    supports_pessimistic_locks = False
+    traits = Traits(supports_pessimistic_locks=False)
 
     def is_login_refusal(self, error: BaseException) -> bool:
         return isinstance(error, grpc.aio.AioRpcError) and error.code() is grpc.StatusCode.INVALID_ARGUMENT
@@ -60,7 +61,12 @@ class EtcdDatabase(Database):
     async def find_unavailable_servers(self) -> Sequence[str]:
         return await self.driver.members.find_unavailable()
 
-    @asynccontextmanager
-    async def protect_server_during_job(self, running: RunningJob, intent: JobToValidate) -> AsyncIterator[None]:
-        async with stay_within_quota(running, self.driver.members, intent):
-            yield
+    def list_participants(self, running: RunningJob) -> DatabaseParticipants:
+        return DatabaseParticipants(guards=[_Quota(running)])
+
+
+class _Quota(Participant):
+    async def admit(self, stack: AsyncExitStack) -> None:
+        running = self.running
+        assert isinstance(running.driver, EtcdDriver)
+        await stack.enter_async_context(stay_within_quota(running, running.driver.members, running.intent))

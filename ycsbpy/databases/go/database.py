@@ -1,7 +1,7 @@
 """Fits a binding into a job: refuses what it cannot do, ends the job if it fails, and closes it."""
 
 import asyncio
-from contextlib import asynccontextmanager, nullcontext
+from contextlib import AsyncExitStack, asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.foreign_properties import ForeignProperty
@@ -9,9 +9,11 @@ from ycsbpy.databases.go.checkout import build_library, find_go, registered_name
 from ycsbpy.databases.go.driver import GoDriver, describe_binding
 from ycsbpy.databases.go.native import GoEngineAdapter
 from ycsbpy.databases.go.settings import BindingSettings, check_deletes_nothing_unasked
-from ycsbpy.drivers.database import Database, PinnedBuild
+from ycsbpy.drivers.abilities import PinnedBuild
+from ycsbpy.drivers.database import Database, Traits
 from ycsbpy.drivers.go_bindings import BindingName
 from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError
+from ycsbpy.jobs.participant import DatabaseParticipants, Participant
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.processes.cpus import usable_cores
@@ -35,14 +37,15 @@ class GoDatabase(Database):
     """The database behind a binding of go-ycsb."""
 
     driver: GoDriver
-    is_built_from_source = True
-    needs_isolated_worker = True
-    has_fixed_clients = True
-    reports_misses = False
-    classifies_errors = False
-    drops_table_on_open = True
-    needs_letters_as_values = True
-    may_use_pd = True
+    traits = Traits(
+        needs_isolated_worker=True,
+        may_use_pd=True,
+        has_fixed_clients=True,
+        reports_misses=False,
+        classifies_errors=False,
+        drops_table_on_open=True,
+        needs_letters_as_values=True,
+    )
 
     def set_progress_callback(self, notify: Notify) -> None:
         self.driver.notify = notify
@@ -57,7 +60,6 @@ class GoDatabase(Database):
         return GoEngineAdapter(self.driver.binding)
 
     def check_job_is_supported(self, job: Job, warn: Notify) -> None:
-        super().check_job_is_supported(job, warn)
         config, driver = job.config, self.driver
         if job.command == "run" and config.boolean("check.writes"):
             raise config.error("check.writes", "needs a table of its own, which a binding of go-ycsb cannot create")
@@ -89,21 +91,29 @@ class GoDatabase(Database):
             pinned = BindingName(name, name.checkout, build)
             yield PinnedBuild(pinned, {"name": str(name), **describe_binding(pinned)})
 
-    @asynccontextmanager
-    async def protect_server_during_job(self, running: RunningJob, intent: JobToValidate) -> AsyncIterator[None]:
-        binding, workload = self.driver.binding, running.job.workload
+    def list_participants(self, running: RunningJob) -> DatabaseParticipants:
+        return DatabaseParticipants(guards=[_BindingGuard(running, self.driver)])
+
+
+class _BindingGuard(Participant):
+    """Stops the job if the binding fails, and closes the binding at the end."""
+
+    def __init__(self, running: RunningJob, driver: GoDriver) -> None:
+        super().__init__(running)
+        self._driver = driver
+
+    async def admit(self, stack: AsyncExitStack) -> None:
+        running, binding = self.running, self._driver.binding
         assert binding is not None
+        workload = running.job.workload
         declares_kinds = workload.operation_names(Phase.RUN) != workload.kind_names
-        if OpKind.SCAN.name in intent.operations and declares_kinds and not binding.can_scan:
-            raise NoScansError(f"{self.driver.name} has no method Scan, and this workload has scans")
+        if OpKind.SCAN.name in running.intent.operations and declares_kinds and not binding.can_scan:
+            raise NoScansError(f"{self._driver.name} has no method Scan, and this workload has scans")
         binding.on_failure = lambda cause: _stop_after_failure(running, cause)
         if binding.failure:
             raise ClusterError(binding.failure)
-        try:
-            yield
-        finally:
-            await _close(running, binding)
-        _warn_if_cores_were_busy(running)
+        stack.callback(_warn_if_cores_were_busy, running)
+        stack.push_async_callback(_close, running, binding)
 
 
 def _stop_after_failure(running: RunningJob, cause: str) -> None:

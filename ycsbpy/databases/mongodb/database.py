@@ -13,7 +13,8 @@ from ycsbpy.databases.mongodb.login import AUTHENTICATION_FAILED_CODE
 from ycsbpy.databases.mongodb.native import MongoAdapter
 from ycsbpy.databases.mongodb.scenario_tables import MongoTableManager
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
-from ycsbpy.drivers.database import Database, IngestBatches
+from ycsbpy.drivers.database import Database, Traits
+from ycsbpy.jobs.ingest.batches import IngestBatches
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,7 +30,7 @@ class MongoDatabase(Database):
     supported_query_apis = frozenset({"command"})
     has_scenario_tables = True
     counts_cost = True
-    skips_noop_updates = True
+    traits = Traits(skips_noop_updates=True)
 
     def is_login_refusal(self, error: BaseException) -> bool:
         return isinstance(error, OperationFailure) and error.code == AUTHENTICATION_FAILED_CODE

@@ -7,7 +7,8 @@ from asyncmy.errors import MySQLError
 
 from ycsbpy.databases.mysql.driver import MysqlAdapter, MysqlDriver
 from ycsbpy.databases.sql.database import SqlDatabase
-from ycsbpy.drivers.database import IngestBatches
+from ycsbpy.drivers.database import Traits
+from ycsbpy.jobs.ingest.batches import IngestBatches
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.database import JobToValidate
@@ -18,7 +19,7 @@ _LOGIN_REFUSAL_CODES = frozenset({1044, 1045, 1049, 1130, 1698})
 
 class MysqlDatabase(SqlDatabase):
     driver: MysqlDriver
-    skips_noop_updates = True
+    traits = Traits(skips_noop_updates=True)
 
     def is_login_refusal(self, error: BaseException) -> bool:
         return isinstance(error, MySQLError) and not _LOGIN_REFUSAL_CODES.isdisjoint(error.args[:1])

@@ -1,10 +1,10 @@
 """Redis's subclass of ``Database``."""
 
-from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.redis.checks import check_job_allowed
 from ycsbpy.databases.redis.counters import fetch_info
+from ycsbpy.databases.redis.driver import RedisDriver
 from ycsbpy.databases.redis.hashes import HashLayout
 from ycsbpy.databases.redis.native import RedisAdapter
 from ycsbpy.databases.redis.properties import settings_without_effect
@@ -15,12 +15,13 @@ from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS_MESSAGE
 from ycsbpy.databases.redis.watcher import RedisWatcher
 from ycsbpy.drivers.database import Database
 from ycsbpy.errors import NotSupportedError
+from ycsbpy.jobs.participant import DatabaseParticipants, Participant
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Mapping
+    from collections.abc import Mapping
+    from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.redis.driver import RedisDriver
     from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.jobs.job import Notify
     from ycsbpy.jobs.running_job import RunningJob
@@ -76,17 +77,8 @@ class RedisDatabase(Database):
     async def check_server_can_run_job(self, intent: JobToValidate) -> None:
         await check_job_allowed(self.driver.catalog_router, intent, self.driver.server_info)
 
-    @asynccontextmanager
-    async def protect_server_during_job(self, running: RunningJob, intent: JobToValidate) -> AsyncIterator[None]:
-        has_limit = self.driver.server_info.get("maxmemory", "0") != "0"
-        is_cluster = self.driver.settings.is_cluster  # its other masters may have one
-        if (has_limit or is_cluster) and (intent.writes_data or intent.config.boolean("check.writes")):
-            from ycsbpy.databases.redis.memory import check_memory
-
-            async with await check_memory(running, self.driver, intent):
-                yield
-        else:
-            yield
+    def list_participants(self, running: RunningJob) -> DatabaseParticipants:
+        return DatabaseParticipants(guards=[_MemoryLimit(running)])
 
     async def count_evictions(self) -> dict[str, str] | None:
         if self.driver.server_version == "unknown":  # twemproxy would close the connection
@@ -103,3 +95,15 @@ class RedisDatabase(Database):
 
     async def may_read_stale_data(self) -> bool:
         return bool(master_address_of_replica(self.driver.server_info))
+
+
+class _MemoryLimit(Participant):
+    async def admit(self, stack: AsyncExitStack) -> None:
+        driver, intent = self.running.driver, self.running.intent
+        assert isinstance(driver, RedisDriver)
+        has_limit = driver.server_info.get("maxmemory", "0") != "0"
+        is_cluster = driver.settings.is_cluster  # its other masters may have one
+        if (has_limit or is_cluster) and (intent.writes_data or intent.config.boolean("check.writes")):
+            from ycsbpy.databases.redis.memory import check_memory
+
+            await stack.enter_async_context(await check_memory(self.running, driver, intent))

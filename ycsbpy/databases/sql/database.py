@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.watcher import ServerStatsMonitor
-from ycsbpy.drivers.database import Database
+from ycsbpy.drivers.database import Database, ServerStatsWatcher
 from ycsbpy.drivers.force import refuse_unless_forced
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ class SqlDatabase(Database):
     def create_table_manager(self) -> ScenarioTableManager:
         return self.driver.create_table_manager()
 
-    def create_server_watcher(self) -> ServerStatsMonitor:
+    def create_server_watcher(self) -> ServerStatsWatcher:
         return ServerStatsMonitor(self.driver.read_stats_and_table_options, self.driver.ping)
 
     def does_insert_overwrite(self, table: str) -> bool:

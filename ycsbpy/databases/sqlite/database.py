@@ -2,7 +2,8 @@
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.database import Database, IngestBatches
+from ycsbpy.drivers.database import Database, Traits
+from ycsbpy.jobs.ingest.batches import IngestBatches
 
 if TYPE_CHECKING:
     from ycsbpy.databases.sqlite.driver import SqliteDriver
@@ -11,7 +12,7 @@ if TYPE_CHECKING:
 
 class SqliteDatabase(Database):
     driver: SqliteDriver
-    skips_noop_updates = True
+    traits = Traits(skips_noop_updates=True)
 
     def batches_for_key_order(self) -> IngestBatches:
         return IngestBatches(max_records=1000, max_bytes=2 << 20, clients=1)

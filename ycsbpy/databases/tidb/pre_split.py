@@ -52,10 +52,10 @@ class _Region(NamedTuple):
 
 def check_job_supports_pre_split(job: Job) -> None:
     """Raise ``NotSupportedError`` for a workload whose table cannot be split."""
-    if not job.adapter.are_record_keys_unknown:
+    if not job.adapter.tables.are_record_keys_unknown:
         check_supports_presplit(job.workload)
         return
-    if not (tables := job.adapter.max_primary_key_by_table()):
+    if not (tables := job.adapter.tables.max_primary_key_by_table()):
         raise NotSupportedError("presplit: needs a scenario that loads its tables and declares traits(key_ranges=…)")
     if job.settings.pre_split * len(tables) > MAX_PRE_SPLIT_REGIONS:
         raise job.config.error(
@@ -72,7 +72,7 @@ def check_server_can_split_regions(driver: MysqlDriver) -> None:
 async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     """Split the load's table into Regions, and return a one-line summary. An incomplete split is not an error, because
     the load works regardless."""
-    if tables := job.adapter.max_primary_key_by_table():
+    if tables := job.adapter.tables.max_primary_key_by_table():
         return await _split_scenario_tables(job, driver, tables)
     layout = await driver.catalog().refresh_table_definition(job.workload.table)
     if not layout.key_index.is_primary:

@@ -13,6 +13,7 @@ from ycsbpy.databases.tikv.client.data_kind import raw_txn_mismatch_error
 from ycsbpy.databases.tikv.client.errors import Failure, WriteOutcome
 from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.databases.tikv.client.storage_api import check_api_version
+from ycsbpy.drivers.abilities import ttl_insert_function
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.catalog import BuiltInCatalog
 from ycsbpy.drivers.registry import database_of
@@ -102,7 +103,7 @@ class TikvCatalog(BuiltInCatalog):
     async def write_note(self, table: str, name: str, text: str) -> None:
         """Store one named metadata entry for a table. It does not expire, whatever ``tikv.ttl`` says."""
         insert: Callable[..., Any] = self._driver.insert
-        if self._settings().ttl and (insert_with_ttl := database_of(self._driver.unwrapped).ttl_insert_function()):
+        if self._settings().ttl and (insert_with_ttl := ttl_insert_function(database_of(self._driver.unwrapped))):
             insert = partial(insert_with_ttl, ttl=0)
         row = {self._first_field_name(): text.encode()}
         self._raise_on_failure(await self._call_driver(insert, METADATA_TABLE, _metadata_key(table, name), row))

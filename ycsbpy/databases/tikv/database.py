@@ -1,9 +1,8 @@
 """The TiKV-specific steps of a command, used for every driver that sets ``needs_tikv``, including plugins."""
 
 import asyncio
-from contextlib import asynccontextmanager, closing, contextmanager
+from contextlib import asynccontextmanager, closing
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config import TikvSettings
@@ -11,33 +10,25 @@ from ycsbpy.config.values import format_value, printable
 from ycsbpy.databases.tikv.client.store_probes import find_unavailable_stores
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
-from ycsbpy.databases.tikv.playground.benchmark_feed import DashboardMetricsSender, find_playground_by_pd
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
-from ycsbpy.databases.tikv.safety.disk_space import check_free_space, watch_disks
+from ycsbpy.databases.tikv.safety.disk_space import check_free_space
 from ycsbpy.databases.tikv.safety.guard import ClusterSafetyChecker
 from ycsbpy.drivers.database import Database, SelectedDriver
-from ycsbpy.measure.overview import IngestMethod
-from ycsbpy.measure.progress import CompositeProgressObserver
-from ycsbpy.ops import Phase
+from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.wording import WarningLine
 from ycsbpy.workload.registry import settings_of
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
+    from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.tikv.ingest.checks import IngestPlan
-    from ycsbpy.databases.tikv.observe.store_poller import StorePoller
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.database import AddEvents, ClusterChangeWatcher, JobToValidate
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
     from ycsbpy.jobs.job import Job, Notify
+    from ycsbpy.jobs.participant import DatabaseParticipants, Participant
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.measure.progress import ProgressObserver
     from ycsbpy.ops import Result
-    from ycsbpy.proto import metapb_pb2 as metapb
-    from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher
 
 _PYTHON_DRIVER = SelectedDriver("python", TikvPythonDriver)
 _DEFAULT_MAX_RAFT_ENTRY_BYTES = 8 * 2**20
@@ -49,9 +40,6 @@ class TikvDatabase(Database):
     _explicit_settings: TikvSettings | None = None
     _discovered_pd: tuple[str, str] | None = None
     """The discovered PD addresses, and how they were found."""
-    _stores_for_files: Sequence[metapb.Store] = ()
-    _ingest_plan: IngestPlan | None = None
-    _store_poller: StorePoller | None = None
 
     @property
     def has_native_engine(self) -> bool:
@@ -185,15 +173,20 @@ class TikvDatabase(Database):
     def counts_cost(self) -> bool:
         return not self._cluster().is_tikv_emulator
 
-    @property
     def may_ingest_files(self) -> bool:
         return not self._cluster().is_tikv_emulator
 
-    async def can_ingest_files(self, running: RunningJob) -> bool:
+    async def create_file_ingest(self, running: RunningJob) -> Participant | None:
         from ycsbpy.databases.tikv.ingest.checks import find_stores_for_files
+        from ycsbpy.databases.tikv.ingest.phase import FileIngest
 
-        self._stores_for_files = await find_stores_for_files(running, self._cluster(), self.choice.driver_class)
-        return bool(self._stores_for_files)
+        stores = await find_stores_for_files(running, self._cluster(), self.choice.driver_class)
+        return FileIngest(running, self.tikv, stores) if stores else None
+
+    def list_participants(self, running: RunningJob) -> DatabaseParticipants:
+        from ycsbpy.databases.tikv.participants import list_participants
+
+        return list_participants(running, self._cluster(), is_discovered=self._discovered_pd is not None)
 
     async def find_unavailable_servers(self) -> Sequence[str]:
         if self.is_fresh:
@@ -201,33 +194,6 @@ class TikvDatabase(Database):
         guard = ClusterSafetyChecker(self._cluster(), lambda _: None, self.driver)
         with closing(guard.new_pd_lookup_client()) as directory:
             return await find_unavailable_stores(directory, self.tikv)
-
-    @asynccontextmanager
-    async def protect_server_during_job(self, running: RunningJob, intent: JobToValidate) -> AsyncIterator[None]:
-        job = running.job
-        guard = ClusterSafetyChecker(self._cluster(), running.report_problem, self.driver, running.notify)
-        if job.may_write:
-            guard.reject_damaging_writes(intent.table)
-        sends_files = job.ingest_method is IngestMethod.FILES
-        await guard.check_raw_access_is_safe(intent.table, splits=job.should_pre_split_table or sends_files)
-        if self.tikv.replica_read != "leader":
-            from ycsbpy.databases.tikv.safety.follower_reads import check_follower_reads_are_safe
-
-            await check_follower_reads_are_safe(guard, intent)
-        if sends_files:
-            from ycsbpy.databases.tikv.ingest.checks import plan_ingest
-
-            self._ingest_plan = await plan_ingest(job, self.tikv, self._stores_for_files, running.warn)
-        if intent.writes_data:
-            sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
-            await guard.check_ttl_supported(intent.table, by_workload=sets_ttl)
-        if intent.loads_records:
-            async with watch_disks(running, guard, self.tikv):
-                yield
-            return
-        if intent.writes_data:
-            await check_free_space(guard, self.tikv)
-        yield
 
     async def check_raw_or_txn_mode_is_safe(self, notify: Notify) -> None:
         await self._new_safety_checker(notify).check_raw_access_is_safe(self.config.text("table"))
@@ -267,67 +233,14 @@ class TikvDatabase(Database):
 
     # -- writing
 
-    def driver_for_drop(self) -> tuple[Driver | SyncDriver, Config]:
+    @asynccontextmanager
+    async def open_driver_for_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver, Config]]:
         # The driver would refuse a table that has both raw and transactional data, so it is opened for another one.
         config = self.config.with_value("table", "ycsbpy.none", "drop")
         driver = TikvPythonDriver.from_settings(replace(self.tikv, replica_read="leader"), config)
-        return driver, _split_table_name_at_colon(self.config)
-
-    def prepare_driver_for_drop(self, driver: Driver | SyncDriver) -> None:
-        cast("TikvPythonDriver", driver).use_reserve()
-
-    async def prepare_table_for_load(self, running: RunningJob) -> None:
-        if running.pre_splits_table and self._ingest_plan is None:
-            from ycsbpy.databases.tikv.tables.pre_split import pre_split
-
-            assert isinstance(self.driver, TikvPythonDriver)  # ensured by `check_job_is_supported`
-            running.notify(await pre_split(running.job.workload, self.driver, running.job.settings.pre_split))
-
-    def get_phase_runner(self, running: RunningJob) -> PhaseRunner | None:
-        if self._ingest_plan is None:
-            return None
-        from ycsbpy.databases.tikv.ingest.phase import run_ingest_phase
-
-        return partial(run_ingest_phase, running, self.tikv, self._ingest_plan)
-
-    @asynccontextmanager
-    async def record_cluster_events(self, running: RunningJob, add_events: AddEvents) -> AsyncIterator[None]:
-        from ycsbpy.databases.tikv.observe.events import record_pd_events
-
-        job = running.job
-        with record_pd_events(job, self.tikv, add_events) as self._store_poller:
-            if job.outputs.write_log or job.settings.start_at_ns is not None:
-                from ycsbpy.databases.tikv.observe.clock_check import clock_skew_warnings
-
-                for warning in await asyncio.to_thread(clock_skew_warnings, self.tikv.pd, self.tikv.tls_files):
-                    running.warn(warning)
-            yield
-
-    def create_settling_watcher(self, job: Job) -> ClusterChangeWatcher | None:
-        from ycsbpy.databases.tikv.observe.settling import create_settling_watcher
-
-        return create_settling_watcher(job, self.tikv, self._store_poller)
-
-    def list_store_watchers(self, job: Job) -> list[PhaseWatcher]:
-        if not job.config.boolean("diagnosis"):
-            return []
-        from ycsbpy.databases.tikv.diagnosis.phases import watch_stores
-
-        return [partial(watch_stores, self.tikv.pd, self.tikv.tls_files)]
-
-    @contextmanager
-    def attach_dashboard_observer(self, observer: ProgressObserver) -> Iterator[ProgressObserver]:
-        """Yield an observer that also sends live results to the cluster's web dashboard.
-
-        Only local clusters that this user started with ``ycsbpy playground`` have a dashboard. For other clusters,
-        yield ``observer`` unchanged.
-        """
-        home = None if self._discovered_pd is None else find_playground_by_pd(self.tikv.pd)
-        if home is None:
-            yield observer
-            return
-        with DashboardMetricsSender(home) as feed:
-            yield CompositeProgressObserver(observer, feed)
+        async with open_driver(driver, notify):
+            driver.use_reserve()
+            yield driver, _split_table_name_at_colon(self.config)
 
 
 def _split_table_name_at_colon(config: Config) -> Config:

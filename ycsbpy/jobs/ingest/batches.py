@@ -1,16 +1,23 @@
 """Chooses the batch size and the clients of an ingest, where the user has not."""
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.origins import Origin, is_setting_source_one_of
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.config.settings import WorkloadSettings
-    from ycsbpy.drivers.database import IngestBatches
 
 _FIELD_OVERHEAD_BYTES = 32
 """About what a field's name and framing take."""
+
+
+class IngestBatches(NamedTuple):
+    """The batches and the clients with which ``load --ingest`` is quickest. The defaults suit any database."""
+
+    max_records: int = 100
+    max_bytes: int = 1 << 20
+    clients: int = 16
 
 
 def config_with_batches(

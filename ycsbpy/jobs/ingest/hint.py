@@ -4,12 +4,11 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.origins import Origin, is_setting_from_resumed_load
-from ycsbpy.jobs.ingest.method import why_job_cannot_be_ingested
+from ycsbpy.jobs.ingest.method import IngestsFiles, batches_for_key_order, why_job_cannot_be_ingested
+from ycsbpy.jobs.participant import Participant
 from ycsbpy.measure.progress import NullObserver
 
 if TYPE_CHECKING:
-    from ycsbpy.drivers.database import Database
-    from ycsbpy.jobs.job import Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import PhaseProgress
     from ycsbpy.measure.summary import Summary
@@ -19,9 +18,9 @@ _LONG_LOAD_S = 60
 _MIN_SECONDS_TO_ESTIMATE = 3
 
 
-def would_ingest_help(running: RunningJob, database: Database) -> bool:
+def _would_ingest_help(running: RunningJob) -> bool:
     """Return whether the user could add ``--ingest`` to this ordinary load, and would get a quicker method."""
-    job = running.job
+    job, database = running.job, running.database
     config = job.config
     is_users_own = not (
         running.is_worker or config.is_through_link or config.origin("threadcount") is Origin.SWEEP_LOAD
@@ -32,18 +31,17 @@ def would_ingest_help(running: RunningJob, database: Database) -> bool:
         return False
     if database.batches and job.settings.batch_size == 1:
         return True
-    return database.may_ingest_files or database.batches_for_key_order() is not None
+    may_ingest_files = isinstance(database, IngestsFiles) and database.may_ingest_files()
+    return may_ingest_files or batches_for_key_order(database) is not None
 
 
-class IngestHint(NullObserver):
+class IngestHint(Participant, NullObserver):
     """Watches a load, and shows the hint as soon as its pace says that it will take over a minute."""
 
-    def __init__(self, notify: Notify) -> None:
-        self._notify = notify
-        self._is_shown = False
+    _is_shown = False
 
-    async def watch(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
-        return await run(request.with_observer(self))
+    async def surround_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        return await run(request.with_observer(self) if _would_ingest_help(self.running) else request)
 
     def progress(self, progress: PhaseProgress) -> None:
         elapsed_s = progress.elapsed_ns / NS_PER_SECOND
@@ -53,4 +51,6 @@ class IngestHint(NullObserver):
         expected_s = elapsed_s * progress.planned / succeeded
         if min(expected_s, progress.seconds or expected_s) > _LONG_LOAD_S:
             self._is_shown = True
-            self._notify("note: this load will take over a minute; unless you measure inserts, --ingest is quicker")
+            self.running.notify(
+                "note: this load will take over a minute; unless you measure inserts, --ingest is quicker"
+            )

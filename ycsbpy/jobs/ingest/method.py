@@ -1,11 +1,11 @@
 """Decides, before anything is written, whether a load can be ingested, and in which way."""
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.settings import format_setting
-from ycsbpy.drivers.database import IngestBatches
+from ycsbpy.jobs.ingest.batches import IngestBatches
 from ycsbpy.measure.overview import IngestMethod
 
 if TYPE_CHECKING:
@@ -13,10 +13,34 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Job
+    from ycsbpy.jobs.participant import Participant
     from ycsbpy.jobs.running_job import RunningJob
 
 _FOR_FILES = IngestBatches(max_records=1, clients=1)
 """The defaults of the two properties. The stores decide how many files are in flight."""
+
+
+@runtime_checkable
+class IngestsFiles(Protocol):
+    """A ``Database`` that can take a table as files."""
+
+    def may_ingest_files(self) -> bool:
+        """Return whether this kind of server does, without asking the server."""
+
+    async def create_file_ingest(self, running: RunningJob) -> Participant | None:
+        """Return what sends the job's records as files instead of running its clients, if that is safe."""
+
+
+@runtime_checkable
+class LoadsInKeyOrder(Protocol):
+    """A ``Database`` whose table and metadata share one log, so that a checkpoint proves the records before it."""
+
+    def batches_for_key_order(self) -> IngestBatches | None:
+        """Return how to load the server in key order, or ``None`` if that is not known to be quicker."""
+
+
+def batches_for_key_order(database: Database) -> IngestBatches | None:
+    return database.batches_for_key_order() if isinstance(database, LoadsInKeyOrder) else None
 
 
 def check_job_can_be_ingested(job: Job) -> None:
@@ -49,17 +73,22 @@ def _conflicting_properties(job: Job) -> Iterator[str]:
     return (name for name, value in is_conflict.items() if value)
 
 
-async def choose_ingest_method(running: RunningJob, database: Database) -> Job:
-    """Return the job with the quickest safe method for the connected database, and with its batches and clients."""
-    job = running.job
+async def choose_ingest_method(running: RunningJob) -> None:
+    """Give the job the quickest safe method for the connected database, with its batches, clients and participant."""
+    job, database = running.job, running.database
     check_job_can_be_ingested(job)  # now with the settings of --resume
     method, batches = IngestMethod.BATCHES, IngestBatches()
     if not _continues_by_record_number(running):
-        if await database.can_ingest_files(running):
+        if isinstance(database, IngestsFiles):
+            running.ingest = await database.create_file_ingest(running)
+        if running.ingest is not None:
             method, batches = IngestMethod.FILES, _FOR_FILES
-        elif sorted_batches := database.batches_for_key_order():
+        elif sorted_batches := batches_for_key_order(database):
+            from ycsbpy.jobs.ingest.key_order import KeyOrderIngest
+
+            running.ingest = KeyOrderIngest(running)
             method, batches = IngestMethod.KEY_ORDER, sorted_batches
-    return replace(job.with_ingest_batches(batches, can_batch=database.batches), ingest_method=method)
+    running.job = replace(job.with_ingest_batches(batches, can_batch=database.batches), ingest_method=method)
 
 
 def _continues_by_record_number(running: RunningJob) -> bool:

@@ -1,72 +1,149 @@
-"""Prepares a job's table: drops it if requested, creates it, and marks it as in use so that other commands can detect
-conflicts.
-
-These are a job's first writes to the database, and happen after validation.
-"""
+"""What a job does with its table: it checks that it may write there, creates the table, marks it as in use, and looks
+for lost records at the end."""
 
 from contextlib import AsyncExitStack, asynccontextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NoReturn
 
-from ycsbpy.drivers.catalog import TableSample
-from ycsbpy.jobs.admission import make_heartbeat_info
-from ycsbpy.jobs.kinds.scenario_load import check_end_of_load, finish_load
+from ycsbpy.drivers.abilities import ReplicatesSelectively
+from ycsbpy.drivers.catalog import NOTES, TableSample
+from ycsbpy.drivers.force import is_forced
+from ycsbpy.jobs.fresh_values import set_seed_for_field_values
+from ycsbpy.jobs.participant import Participant
 from ycsbpy.jobs.workload_checks import run_workload_checks
 from ycsbpy.tables.checks.after_phase import detect_data_loss
-from ycsbpy.tables.heartbeat import Heartbeat, send_periodic_heartbeats
-from ycsbpy.tables.lifecycle.factory import adapt
+from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, check_no_conflicting_writer, send_periodic_heartbeats
+from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.table import BenchmarkTable
+from ycsbpy.workload.core import span_of_inserts
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable, Iterator
 
-    from ycsbpy.drivers.database import Database
-    from ycsbpy.jobs.job_connection import JobConnection
+    from ycsbpy.jobs.job import Job
     from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.measure.summary import Summary
 
 
-@asynccontextmanager
-async def create_table_and_mark_in_use(
-    running: RunningJob, database: Database, resources: JobConnection
-) -> AsyncIterator[None]:
-    """Create the job's table on entry, and check it for lost records on exit.
+class TableSteps(Participant):
+    """The steps for a user's ``Workload`` class or a trace. Other kinds of workloads override the last methods."""
 
-    Within the context, a heartbeat in the database shows other commands that the table is in use.
+    def list_later_participants(self) -> Iterator[Participant]:
+        """Yield the workload's participants that need the finished table."""
+        if self.running.job.command == "load":
+            from ycsbpy.jobs.kinds.checkpoints import Checkpoints
 
-    The ``with`` body runs even if the job is stopped during setup, so the table may not be ready in that case.
-    """
-    async with AsyncExitStack() as stack:
-        heartbeat = await running.stop.unless_requested(_prepare_table(running, database, resources, stack))
-        yield
-        if running.has_run_measured_phase:
-            await _check_data_after_last_phase(running, resources, heartbeat)
-            await run_workload_checks(running, resources.driver)
+            yield Checkpoints(self.running)
+        elif needs_preload(self.running):
+            from ycsbpy.jobs.kinds.preload import Preload
 
+            yield Preload(self.running)
 
-async def _prepare_table(
-    running: RunningJob, database: Database, resources: JobConnection, stack: AsyncExitStack
-) -> Heartbeat | None:
-    job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
-    adapter = adapt(resources.workload)
-    if table is not None and job.drops_table:
-        await drop_data(running, table)
-    if table is not None and job.may_write:
-        from ycsbpy.tables.lifecycle.foreign_rows import claim_table
+    async def admit(self, stack: AsyncExitStack) -> None:
+        """Refuse a job whose writes could harm an application or another command, or would leave a mixed table."""
+        running, job, table = self.running, self.running.job, self.running.table
+        if table is None or not job.may_write:
+            return
+        from ycsbpy.jobs.row_checks import check_for_foreign_rows
 
-        stack.push_async_callback(adapter.save_table_metadata_at_job_end, table)
-        heartbeat = await stack.enter_async_context(
-            send_periodic_heartbeats(
-                table, make_heartbeat_info(job), running.report_problem, running.stop, job.workload
+        writer = WriterProcessInfo("drop") if job.drops_table else _make_heartbeat_info(job)
+        await check_no_conflicting_writer(table, writer, job.config, running.report_problem)
+        sample = await check_for_foreign_rows(running, table, self._intercept_writes, stack)
+        if job.loads_table:
+            await self._check_safe_to_load(table, sample)
+        if job.command == "run" and isinstance(running.database, ReplicatesSelectively):
+            schema, dot, _ = table.name.rpartition(".")
+            table.why_metadata_may_vanish = await running.database.why_not_replicated(schema + dot + NOTES)
+
+    @asynccontextmanager
+    async def surround_job(self) -> AsyncIterator[None]:
+        """Meanwhile, a heartbeat in the database shows other commands that the table is in use."""
+        running = self.running
+        set_seed_for_field_values(running.job, running.workload)
+        async with AsyncExitStack() as stack:
+            heartbeat = await running.stop.unless_requested(self._prepare_table(stack))
+            yield
+            if running.has_run_measured_phase:
+                summary = running.phase_summaries[-1]
+                await self._check_for_lost_records(heartbeat, summary)
+                if running.job.command == "load":
+                    await self._finish_load(summary)
+                await run_workload_checks(running, running.driver)
+
+    async def _prepare_table(self, stack: AsyncExitStack) -> Heartbeat | None:
+        running, job, table = self.running, self.running.job, self.running.table
+        heartbeat = None
+        if table is not None and job.drops_table:
+            await drop_data(running, table)
+        if table is not None and job.may_write:
+            from ycsbpy.tables.lifecycle.foreign_rows import claim_table
+
+            stack.push_async_callback(self._save_metadata_at_end, table)
+            writer = _make_heartbeat_info(job)
+            heartbeat = await stack.enter_async_context(
+                send_periodic_heartbeats(table, writer, running.report_problem, running.stop, job.workload)
             )
+            await self._create_table(table)
+            if running.columns is not None:
+                await running.columns.alter_table(running.start_barrier, running.notify, running.warn)
+            await claim_table(job, table)
+            await self._track_records(table, stack)
+        if job.command == "load" or running.is_database_new:
+            await self._begin_load()
+        return heartbeat
+
+    async def _check_for_lost_records(self, heartbeat: Heartbeat | None, summary: Summary) -> None:
+        running, job, table = self.running, self.running.job, self.running.table
+        problem = await running.stop.unless_requested(
+            detect_data_loss(job, running.driver, table, running.workload, summary)
         )
-        await adapter.create_table(table)
-        if running.columns is not None:
-            await running.columns.alter_table(running.start_barrier, running.notify, running.warn)
-        await claim_table(job, table)
-        await stack.enter_async_context(adapter.track_inserts_and_deletes(job, driver, table))
-    if job.command == "load" or resources.database_starts_empty:
-        await adapter.begin_load(job, driver, table, running.notify)
-    await database.prepare_table_for_load(running)
-    return heartbeat
+        if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
+            from ycsbpy.tables.checks.after_load import PostLoadCheck
+
+            check = PostLoadCheck(job, running.driver, table, running.checkpointer, summary)
+            await running.stop.unless_requested(check.run(heartbeat, running.notify))
+            problem = check.data_loss_problem()
+        if problem is not None:
+            running.problems.append(problem)
+
+    # -- what differs between the kinds of workloads
+
+    async def _check_safe_to_load(self, table: BenchmarkTable, sample: TableSample) -> None:
+        """Raise ``UsageError`` if earlier loads make it unsafe to load."""
+        from ycsbpy.tables.lifecycle.leftovers import check_no_other_records_remain
+
+        job = self.running.job
+        if job.command == "load" and not job.drops_table:
+            await check_no_other_records_remain(job, table, sample, self.running.report_problem)
+
+    def _intercept_writes(self, on_write: Callable[[], NoReturn]) -> bool:
+        """Make the run call ``on_write`` instead of each write, if only running shows whether the workload writes.
+        Return whether that is the case."""
+        return False
+
+    async def _create_table(self, table: BenchmarkTable) -> None:
+        await table.catalog.create(table.name)
+
+    async def _track_records(self, table: BenchmarkTable, stack: AsyncExitStack) -> None:
+        """Let the table's metadata follow the records that a run adds and removes, until ``stack`` closes."""
+
+    async def _begin_load(self) -> None:
+        """Prepare for the first record, for example by creating a scenario's schema."""
+
+    async def _finish_load(self, summary: Summary) -> None:
+        running = self.running
+        if running.table is not None:
+            from ycsbpy.tables.actions.analyze import update_table_statistics
+
+            await running.stop.unless_requested(
+                update_table_statistics(running.table, running.job.config, running.notify, running.warn)
+            )
+
+    async def _save_metadata_at_end(self, table: BenchmarkTable) -> None:
+        """Store the metadata that a later drop needs. This is called even after a failure."""
+
+
+def needs_preload(running: RunningJob) -> bool:
+    return running.is_database_new or bool(running.job.preload_record_count)
 
 
 async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
@@ -101,24 +178,33 @@ async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
         table.claimed_fields = []
 
 
-async def _check_data_after_last_phase(
-    running: RunningJob, resources: JobConnection, heartbeat: Heartbeat | None
-) -> None:
-    """Check for lost records after the last phase. After a load, also run the ``after_load`` hooks and update the table
-    statistics."""
-    job, table, summary, stop = running.job, resources.table, running.phase_summaries[-1], running.stop
-    problem = await stop.unless_requested(detect_data_loss(job, resources.driver, table, resources.workload, summary))
-    if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
-        from ycsbpy.tables.checks.after_load import PostLoadCheck
+def _make_heartbeat_info(job: Job) -> WriterProcessInfo:
+    """Describe a job's writes: its command, its record format, and whether it inserts or deletes.
 
-        check = PostLoadCheck(job, resources.driver, table, running.checkpointer, summary)
-        await stop.unless_requested(check.run(heartbeat, running.notify))
-        problem = check.data_loss_problem()
-    if problem is not None:
-        running.problems.append(problem)
-    await finish_load(running, resources.driver, table, summary)
-    if job.command == "load" and table is not None:
-        from ycsbpy.tables.actions.analyze import update_table_statistics
-
-        await stop.unless_requested(update_table_statistics(table, job.config, running.notify, running.warn))
-        await check_end_of_load(running, table)
+    The description is stored in the database while the job runs, so that other commands can detect conflicting writes.
+    """
+    records = {}
+    if job.config_matches_workload:
+        manifest = Manifest.from_config(job.config)
+        records = {**manifest.record_format, "workload": manifest.workload}
+        if job.command == "run" and not manifest.is_from_scenario:
+            # The built-in workloads can run on each other's records.
+            del records["workload"]
+        if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
+            records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}
+    inserts_or_deletes = job.command == "run" and (
+        bool(job.workload.appends_from) or job.adapter.deletes_oldest_records
+    )
+    shard = job.settings.shard
+    group = f"{shard.count} shards, seed {job.seed}"
+    return WriterProcessInfo(
+        job.command,
+        records,
+        inserts_or_deletes,
+        shard.index,
+        group,
+        is_exclusive=job.loads_by_key_ranges,
+        is_through_link=job.config.is_through_link,
+        is_forced=is_forced(job.config),
+        inserted=span_of_inserts(job.workload) if inserts_or_deletes else [],
+    )

@@ -46,7 +46,7 @@ class ProbeClient:
 
     async def expect_clients(self, count: int) -> None:
         """Let the driver open the connections for this many calls at a time."""
-        if self.database.can_preconnect_clients:
+        if self.database.driver_overrides("expect_clients"):
             expect = partial(self.driver.expect_clients, count)  # type: ignore[union-attr]
             await call_lifecycle_method(expect, may_block=isinstance(self.driver, SyncDriver))
 

@@ -4,16 +4,18 @@ import asyncio
 import time
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config import Config
 from ycsbpy.config.masking import sanitize_for_output
+from ycsbpy.drivers.abilities import HasAccessModes, ReplicatesSelectively, count_evictions
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.driver_context import open_driver
+from ycsbpy.jobs.participant import Participant
 from ycsbpy.jobs.write_probes.client import ProbeClient, probe_key
 from ycsbpy.jobs.write_probes.reader import ProbeReader
 from ycsbpy.jobs.write_probes.writer import MAX_IN_FLIGHT, ProbeWriter
@@ -47,12 +49,20 @@ _RENEWAL_INTERVAL_S = 1.0
 _UNUSED_PROPERTIES = ("fieldlength", "fieldlengthdistribution", "shard")
 
 
-class ProbedRun:
+@runtime_checkable
+class HasDriverConfig(Protocol):
+    def driver_config(self) -> Config:
+        """Return the configuration from which a copy of the driver, with connections of its own, can be made."""
+
+
+class ProbedRun(Participant):
     """Writes probes while a phase runs, and adds to its summary how many of them the database has lost."""
 
-    def __init__(self, running: RunningJob, database: Database) -> None:
-        self._running = running
-        self._database = database
+    acts_in_parent = True
+
+    def __init__(self, running: RunningJob) -> None:
+        super().__init__(running)
+        database = self._database = running.database
         self._table = ProbeTable(running.job.workload.table)
         self._config = _probe_config(database, self._table.name)
         self._earlier_evictions: Mapping[str, str] = {}
@@ -65,21 +75,21 @@ class ProbedRun:
         """Where the probes' old and new connections lead."""
         self._reader = ProbeReader(())
 
-    async def run(self, run_phase: PhaseRunner, request: RunPhaseArguments) -> Summary:
+    async def surround_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
         """Run the phase. If no probe can be written, raise ``UsageError`` or ``ClusterError`` before it starts."""
         self._check_probes_can_reconnect()
         async with AsyncExitStack() as stack:
             with use_connection_log(ConnectionLog()):
-                client = await self._running.stop.unless_requested(self._prepare(stack))
+                client = await self.running.stop.unless_requested(self._prepare(stack))
             if client is None:
-                return await run_phase(request)
+                return await run(request)
             writer = ProbeWriter(client)
             clock_offset_s = time.time() - asyncio.get_running_loop().time()
             failure = "the run has failed"
             try:
                 async with _in_background(self._renew_entry(client)):
                     async with _in_background(writer.write_until_cancelled()):
-                        summary = await run_phase(request)
+                        summary = await run(request)
                     self._reader = ProbeReader(writer.acknowledged_s)
                     failure = await self._unless_interrupted(self._judge(client))
             finally:
@@ -99,7 +109,8 @@ class ProbedRun:
     @asynccontextmanager
     async def _connect(self, *, is_first: bool) -> AsyncIterator[ProbeClient]:
         def check_safety(database: Database) -> None:
-            database.check_writes_are_safe(lambda _: None)
+            if isinstance(database, HasAccessModes):
+                database.check_writes_are_safe(lambda _: None)
 
         async with AsyncExitStack() as stack:
             existing = self._database.user_driver
@@ -107,7 +118,7 @@ class ProbedRun:
                 await stack.enter_async_context(open_driver(copy, lambda _: None))
                 existing = copy
             connecting = connect_driver(
-                self._running.job.database,
+                self.running.job.database,
                 self._config,
                 lambda _: None,
                 may_start=False,
@@ -123,8 +134,9 @@ class ProbedRun:
         driver = self._database.user_driver
         if driver is None or not type(driver).__module__.startswith("ycsbpy."):
             return None
-        config = self._database.driver_config()
-        return None if config is None else driver.from_config(config)
+        return (
+            driver.from_config(self._database.driver_config()) if isinstance(self._database, HasDriverConfig) else None
+        )
 
     async def _prepare(self, stack: AsyncExitStack) -> ProbeClient:
         """Connect, create the table, and try a write."""
@@ -134,11 +146,12 @@ class ProbedRun:
                 client = await stack.enter_async_context(self._connect(is_first=True))
                 clients = MAX_IN_FLIGHT + 1
                 if client.driver is self._database.user_driver:
-                    clients += self._running.job.settings.clients
+                    clients += self.running.job.settings.clients
                 await client.expect_clients(clients)
-                await client.database.protect_replication(client.table)
-                self._why_not_replicated = await client.database.why_not_replicated(client.table)
-                self._earlier_evictions = await client.database.count_evictions() or {}
+                if isinstance(client.database, ReplicatesSelectively):
+                    await client.database.protect_replication(client.table)
+                    self._why_not_replicated = await client.database.why_not_replicated(client.table)
+                self._earlier_evictions = await count_evictions(client.database) or {}
                 self._shard_term = client.database.shard_term()
                 if client.catalog is not None:
                     await self._table.register(client.catalog)
@@ -158,9 +171,9 @@ class ProbedRun:
 
     def _warn_of_other_durability(self) -> None:
         """Name the settings of the workload that may weaken its writes, but not the probes."""
-        scenario = getattr(self._running.job.workload, "scenario", None)
+        scenario = getattr(self.running.job.workload, "scenario", None)
         if getattr(scenario, "_connect_steps", None):
-            self._running.warn(
+            self.running.warn(
                 f"{_FLAG}: the probes do not run on_connect; if it changes durability, set that in the URL or with -p"
             )
 
@@ -170,7 +183,7 @@ class ProbedRun:
             await asyncio.sleep(_RENEWAL_INTERVAL_S)
             with suppress(YcsbpyError, TimeoutError):
                 async with asyncio.timeout(_ATTEMPT_TIMEOUT_S):
-                    self._note_evictions(await client.database.count_evictions() or {})
+                    self._note_evictions(await count_evictions(client.database) or {})
                     await self._table.register(client.catalog)
 
     def _note_evictions(self, counters: Mapping[str, str] | None) -> None:
@@ -189,7 +202,7 @@ class ProbedRun:
         self._addresses["new"] = _address_of(client)
         if self._why_not_replicated and not all(await client.find([b"first"])):
             self._doubt = f"the new server lacks their table, and {self._why_not_replicated}"
-            self._running.warn(f"{_FLAG}: the former server may still have the table {self._table.name}")
+            self.running.warn(f"{_FLAG}: the former server may still have the table {self._table.name}")
             return
         if self._reader.unread:
             if not client.database.batches:
@@ -197,7 +210,7 @@ class ProbedRun:
             await self._reader.write_marker(client)
             await self._reader.read_rest(client, on_progress)
         if self._reader.missing or self._reader.lacks_old_marker:
-            self._note_evictions(await client.database.count_evictions())
+            self._note_evictions(await count_evictions(client.database))
 
     async def _remove(self, client: ProbeClient, on_progress: Callable[[], None]) -> None:
         if client.catalog is not None:
@@ -218,11 +231,11 @@ class ProbedRun:
         if failure := await self._unless_interrupted(remove()):
             drop = format_command("ycsbpy", "drop", "--table", self._table.name)
             advice = "" if client.catalog is None else f"; {drop} removes them"
-            self._running.warn(f"{_FLAG}: the probes in {self._table.name} may remain ({failure}){advice}")
+            self.running.warn(f"{_FLAG}: the probes in {self._table.name} may remain ({failure}){advice}")
 
     async def _unless_interrupted(self, work: Coroutine[Any, Any, str]) -> str:
         """Return the reason for which ``work`` has failed, if any. Only a new stop request interrupts it."""
-        stop, interrupt = self._running.stop, StopSignal()
+        stop, interrupt = self.running.stop, StopSignal()
         with use_connection_log(ConnectionLog()), force_leader_reads(), stop.listening(interrupt.request):
             interrupt.reason = ""
             failure = await interrupt.unless_requested(work)
@@ -252,7 +265,7 @@ class ProbedRun:
             if now() >= deadline_s:
                 return reason
             if not has_failed:
-                self._running.notify(f"{_FLAG}: trying for up to {patience_s:g} s: {sanitize_for_output(reason)}")
+                self.running.notify(f"{_FLAG}: trying for up to {patience_s:g} s: {sanitize_for_output(reason)}")
             has_failed = True
             await asyncio.sleep(_RETRY_PAUSE_S)
 

@@ -10,6 +10,7 @@ import math
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ycsbpy.drivers.abilities import ReplicatesSelectively
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.write_probes.client import probe_key
 
@@ -55,7 +56,8 @@ class ProbeReader:
         """Write the new marker once. If the table has vanished, create it, so that its probes are found missing."""
         if not self._has_new_marker:
             self.markers.append(b"marker%d" % len(self.markers))
-            await client.database.protect_replication(client.table)
+            if isinstance(client.database, ReplicatesSelectively):
+                await client.database.protect_replication(client.table)
             await client.create_table()
             await client.insert(self.markers[-1])
             self._has_new_marker = True

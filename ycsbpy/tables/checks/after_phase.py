@@ -41,7 +41,7 @@ async def detect_data_loss(
             if table is not None and await _was_table_emptied(job, table, adapter, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
                 return make_problem(ProblemKind.TABLE_LOST, text)
-            if job.command == "load" and await adapter.has_loaded_nothing(table, summary):
+            if job.command == "load" and await adapter.tables.has_loaded_nothing(table, summary):
                 text = f"no call of {' or '.join(summary.by_kind)} wrote anything; --dry-run shows the calls"
                 is_allowed = are_missing_records_allowed(job, summary.accounting.ok, summary.accounting.ok)
                 return make_problem(ProblemKind.NOTHING_WRITTEN, text, is_warning=is_allowed)

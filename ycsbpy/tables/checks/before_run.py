@@ -242,7 +242,7 @@ async def _report_table_never_loaded(job: ReadOnlyJobView, report: ProblemCallba
     """Report that the table has no recorded load: as an error if it is empty, and otherwise as a warning. A run on an
     unloaded table would look misleadingly fast."""
     is_empty = await table.is_empty()
-    text = adapt(job.workload).message_for_unloaded_table(table, is_empty=is_empty)
+    text = adapt(job.workload).tables.message_for_unloaded_table(table, is_empty=is_empty)
     advice = "load it first" if is_empty else "load it first, or write --ignore-manifest"
     _report_or_raise(job, report, make_problem(ProblemKind.NOT_LOADED, f"{text}; {advice}"), is_fatal=is_empty)
 

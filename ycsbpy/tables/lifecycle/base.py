@@ -1,4 +1,4 @@
-"""What commands such as ``drop`` and ``sweep`` do with a workload's tables, without a job."""
+"""What is known about a workload's tables, also for commands without a job, such as ``drop`` and ``sweep``."""
 
 from typing import TYPE_CHECKING
 
@@ -9,18 +9,19 @@ from ycsbpy.tables.metadata.manifest import CLAIM_METADATA_KEY, DELETES_METADATA
 from ycsbpy.tables.table import BenchmarkTable
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.scenarios.resume_point import ResumePoint
 
 
 class DataLifecycle:
     """Opens, examines and drops a workload's tables.
 
-    This is the part of ``WorkloadAdapter`` that needs only the configuration. The defaults are for a single table.
+    It needs only the configuration. The defaults are for a single table.
     """
 
     tables_listed_in_script: Sequence[str] = ()
@@ -45,6 +46,19 @@ class DataLifecycle:
         return BenchmarkTable(
             driver, catalog, name, uses_metadata=uses_metadata, is_evictable=database_may_evict_records(config)
         )
+
+    def max_primary_key_by_table(self) -> Mapping[str, Sequence[int]]:
+        """Return, for each table, the highest value that each primary key column will have. Split points are computed
+        from these values, to pre-split the table before a load."""
+        return {}
+
+    def message_for_unloaded_table(self, table: BenchmarkTable, *, is_empty: bool) -> str:
+        """Return the message to show when a table appears never to have been loaded by ycsbpy."""
+        return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
+
+    async def has_loaded_nothing(self, table: BenchmarkTable | None, summary: Summary) -> bool:
+        """Return whether a scenario's load has ended well without a write, and has left its tables empty."""
+        return False
 
     async def infer_config_from_table_contents(self, table: BenchmarkTable, config: Config) -> Config:
         """Fill in settings such as the record count by inspecting the table. Used when the table's load settings were

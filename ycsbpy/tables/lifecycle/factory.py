@@ -17,10 +17,7 @@ if TYPE_CHECKING:
 
 
 def adapt(workload: Workload, *, is_ready_made: bool = False) -> WorkloadAdapter:
-    """Return the adapter for the workload's kind. ``is_ready_made`` says that it was passed as an object.
-
-    Only its job knows that a load is ingested, so take the steps of a load from ``Job.adapter``.
-    """
+    """Return the adapter for the workload's kind. ``is_ready_made`` says that it was passed as an object."""
     if isinstance(workload, CoreWorkload):
         return RecordsAdapter(workload, is_ready_made=is_ready_made)
     if isinstance(getattr(workload, "config", None), DataLoadingConfig):
@@ -40,7 +37,7 @@ def adapt(workload: Workload, *, is_ready_made: bool = False) -> WorkloadAdapter
 
 def make_data_lifecycle(config: Config) -> DataLifecycle:
     """Return the object that opens, examines and drops the tables of the configured workload."""
-    return adapt(config.make_workload(0)) if isinstance(config, DataLoadingConfig) else DataLifecycle()
+    return adapt(config.make_workload(0)).tables if isinstance(config, DataLoadingConfig) else DataLifecycle()
 
 
 def open_table(driver: DriverBase, config: Config, name: str = "") -> BenchmarkTable | None:

@@ -1,35 +1,25 @@
-"""The adapters of workloads that number their records as YCSB does."""
+"""The adapter of workloads that number their records as YCSB does."""
 
-from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.tables.lifecycle.adapter import WorkloadAdapter
-from ycsbpy.tables.progress.checkpoints import RecordCheckpointer
-from ycsbpy.tables.progress.deletes import has_deletes, read_deleted_ranges, track_deletes
-from ycsbpy.tables.progress.inserts import track_inserts
+from ycsbpy.tables.progress.deletes import has_deletes, read_deleted_ranges
 from ycsbpy.workload.core import CoreWorkload, initial_record_range, set_value_seed, with_record_range
 from ycsbpy.workload.gaps import MissingRecordRanges
 from ycsbpy.workload.originals import records_of_original_run
 from ycsbpy.workload.user_errors import is_defined_by_ycsbpy
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
-
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.catalog import TableSample
-    from ycsbpy.tables.job_view import ProblemCallback, ReadOnlyJobView
-    from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.table import BenchmarkTable
-
-_DISTRIBUTIONS_FROM_THE_END = ("latest", "exponential")
 
 
 class RecordsAdapter(WorkloadAdapter):
     """Serves ``CoreWorkload`` and its subclasses."""
 
     workload: CoreWorkload
+    kind = "records"
     has_value_seed = True
 
     def __init__(self, workload: CoreWorkload, *, is_ready_made: bool = False) -> None:
@@ -57,46 +47,10 @@ class RecordsAdapter(WorkloadAdapter):
     def initial_records(self, config: Config) -> range:
         return initial_record_range(self.workload)
 
-    def requested_records(self, config: Config) -> range:
-        if self.workload.settings.requestdistribution in _DISTRIBUTIONS_FROM_THE_END:
-            return range(self.workload.settings.recordcount)
-        return self.initial_records(config)
-
     def set_value_seed(self, seed: int) -> None:
         set_value_seed(self.workload, seed)
-
-    def make_checkpointer(self, job: ReadOnlyJobView, table: BenchmarkTable) -> Checkpointer:
-        return RecordCheckpointer(table, job.config, self.workload)
 
     async def undeleted_ranges(self, driver: Driver | SyncDriver, table: BenchmarkTable, records: range) -> list[range]:
         if not records:
             return [records]
         return (await read_deleted_ranges(driver, table, self.workload)).undeleted_subranges(records)
-
-    @asynccontextmanager
-    async def track_inserts_and_deletes(
-        self, job: ReadOnlyJobView, driver: Driver | SyncDriver, table: BenchmarkTable
-    ) -> AsyncIterator[None]:
-        async with track_deletes(job, driver, table, self.workload), track_inserts(job, driver, table, self.workload):
-            yield
-
-
-class IngestAdapter(RecordsAdapter):
-    """Serves a load with ``--ingest``."""
-
-    async def check_safe_to_load(
-        self, job: ReadOnlyJobView, table: BenchmarkTable, sample: TableSample, report: ProblemCallback
-    ) -> None:
-        from ycsbpy.tables.progress.ingested_ranges import check_table_can_be_ingested
-
-        if not job.drops_table:  # otherwise, the check follows the drop
-            await check_table_can_be_ingested(table, job)
-        await super().check_safe_to_load(job, table, sample, report)
-
-    def make_checkpointer(self, job: ReadOnlyJobView, table: BenchmarkTable) -> Checkpointer:
-        from ycsbpy.tables.progress.ingested_ranges import IngestCheckpointer, KeyOrderCheckpointer
-
-        if not job.loads_by_key_ranges:
-            return super().make_checkpointer(job, table)
-        kind = IngestCheckpointer if job.ingest_method is IngestMethod.FILES else KeyOrderCheckpointer
-        return kind(table, job.config, self.workload)

@@ -63,7 +63,7 @@ async def first_unused_record(
 ) -> int:
     """Return the first record number from ``start`` on after which the table has no record, or none among the next
     ``room`` numbers. Raises ``ClusterError`` if a read fails."""
-    can_look_up = database_of(driver).reports_misses
+    can_look_up = database_of(driver).traits.reports_misses
     # a stub server for tests returns every key, so the search would never end
     if can_look_up and await _record_exists(driver, workload, MAX_RECORDS_OR_OPERATIONS):
         return start
@@ -105,7 +105,7 @@ async def first_existing_record(
     - ``size``: how many record numbers to search.
     - ``search_beyond``: also probe higher numbers, in larger steps, in case the whole range has been deleted.
     """
-    if not database_of(driver).reports_misses:
+    if not database_of(driver).traits.reports_misses:
         return start
     gaps = possibly_missing_records(workload).fully_unacknowledged_ranges()
 
@@ -179,7 +179,7 @@ async def estimate_missing_fraction(
 
 async def records_exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
     """Return whether each of the numbered records exists. Raises ``ClusterError`` if a read fails."""
-    if not database_of(driver).reports_misses:
+    if not database_of(driver).traits.reports_misses:
         raise NotSupportedError(f"{driver.name} cannot tell which records exist")
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):

@@ -21,7 +21,7 @@ STEPS = {
     "schema": (f"{GUARD}.validate", 2),
     "manifest": (f"{CHECKPOINTER}.store_initial_checkpoint", 1),
     "first batch": ("ycsbpy.jobs.running_job:RunningJob.run_measured_phase", 1),
-    "first index": ("ycsbpy.tables.lifecycle.scenario:run_post_load_hooks", 1),
+    "first index": ("ycsbpy.jobs.kinds.scenario_load:run_post_load_hooks", 1),
     "second index": ("ycsbpy.scenario.after_load:call_hook_with_db", 2),
     "last checkpoint": ("ycsbpy.tables.scenarios.step_checkpoints:MultiStepLoadCheckpointer.mark_load_complete", 1),
 }

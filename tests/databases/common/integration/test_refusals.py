@@ -180,7 +180,7 @@ def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loade
         raise UsageError("the last refusal")
 
     with monkeypatch.context() as patch:
-        patch.setattr("ycsbpy.jobs.execute._prepare_and_run", lambda *arguments, **_: refuse())
+        patch.setattr("ycsbpy.jobs.execute._run_with", lambda *arguments, **_: refuse())
         assert "the last refusal" in refusal(loaded, "run")
     assert contents(loaded)[0]["user-killed"] == killed
     monkeypatch.setattr(heartbeat, "HEARTBEAT_TIMEOUT_S", 2)

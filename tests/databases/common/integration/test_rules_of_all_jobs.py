@@ -165,9 +165,8 @@ def subclasses_of(base):
 
 def test_each_kind_of_workload_is_tested():
     assert set(workload_names()) <= set(KINDS)
-    ingest = Job.from_config("load", "memory", ycsbpy.make_config({"recordcount": 1, "ingest": True}))
     core = Job.from_config("load", "memory", ycsbpy.make_config({"recordcount": 1}))
-    tested = {WorkloadAdapter, ScenarioAdapter, TraceAdapter, type(ingest.adapter), type(core.adapter)}
+    tested = {WorkloadAdapter, ScenarioAdapter, TraceAdapter, type(core.adapter)}
     assert {adapter for adapter in subclasses_of(WorkloadAdapter) if adapter.__module__.startswith("ycsbpy.")} == tested
 
 

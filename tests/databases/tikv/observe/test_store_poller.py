@@ -4,11 +4,10 @@ import asyncio
 import threading
 from types import SimpleNamespace
 
-from ycsbpy.config import make_config
+from ycsbpy.config import TikvSettings, make_config
+from ycsbpy.databases.tikv.observe.participants import PdEvents, Settling
 from ycsbpy.databases.tikv.observe.pd_http import PdHttp
 from ycsbpy.databases.tikv.observe.settling import SettlingWatcher
-from ycsbpy.drivers.registry import make_database
-from ycsbpy.jobs.watchers import list_watchers
 
 
 def test_one_thread_lists_the_stores_for_events_and_settling(monkeypatch):
@@ -39,13 +38,12 @@ def test_one_thread_lists_the_stores_for_events_and_settling(monkeypatch):
         during=None,
         command="load",
     )
-    running = SimpleNamespace(job=job, is_worker=False)
-    database = make_database("tikv", make_config({"tikv.pd": "127.0.0.1:1"}))
+    running = SimpleNamespace(job=job, add_events=list)
+    events = PdEvents(running, TikvSettings.from_config(make_config({"tikv.pd": "127.0.0.1:1"})))
 
     async def run_job():
-        async with database.record_cluster_events(running, list):
-            [watcher] = list_watchers(running, database, None)
-            await watcher(run_phase, SimpleNamespace(with_observer=lambda _: None))
+        async with events.surround_job():
+            await Settling(events).surround_phase(run_phase, SimpleNamespace(with_observer=lambda _: None))
 
     asyncio.run(run_job())
     [thread] = askers

@@ -11,8 +11,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.databases.tikv.ingest.checks import plan_ingest
 from ycsbpy.databases.tikv.ingest.loader import TableLoader
 from ycsbpy.databases.tikv.ingest.sst_client import RETRY_DELAYS_S, IngestStoppedError
+from ycsbpy.jobs.participant import Participant
 from ycsbpy.measure.count_types import Accounting, Attempts, ErrorCount, merge_errors
 from ycsbpy.measure.facts import with_observed
 from ycsbpy.measure.overview import INGEST_ENGINE
@@ -31,16 +33,36 @@ from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.key_ranges import plan_passes
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from contextlib import AsyncExitStack
+
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.ingest.checks import IngestPlan
     from ycsbpy.databases.tikv.ingest.loader import AbandonedUploads
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.phase_runner import RunPhaseArguments
+    from ycsbpy.proto import metapb_pb2 as metapb
+    from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
 
 _INSERT = OpKind.INSERT.name
 _ERRORS_OF_LOST_STORES = ("store_unreachable", "connection_lost", "timeout")
+
+
+class FileIngest(Participant):
+    """Sends a load's records as SST files, instead of running its clients."""
+
+    _plan: IngestPlan
+
+    def __init__(self, running: RunningJob, settings: TikvSettings, stores: Sequence[metapb.Store]) -> None:
+        super().__init__(running)
+        self._settings, self._stores = settings, stores
+
+    async def admit(self, stack: AsyncExitStack) -> None:
+        self._plan = await plan_ingest(self.running.job, self._settings, self._stores, self.running.warn)
+
+    async def surround_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        return await run_ingest_phase(self.running, self._settings, self._plan, request)
 
 
 async def run_ingest_phase(

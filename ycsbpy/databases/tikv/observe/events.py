@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.observe.snapshot import RegionFacts, StoreFacts
     from ycsbpy.databases.tikv.observe.store_poller import StoreListing
-    from ycsbpy.drivers.database import AddEvents
+    from ycsbpy.jobs.event_log import AddEvents
     from ycsbpy.jobs.job import Job
 
 PD_TIMEOUT_S = 2.0
