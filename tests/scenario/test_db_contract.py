@@ -17,6 +17,7 @@ import ycsbpy
 import ycsbpy.scenario
 from ycsbpy._native.channels import Rows
 from ycsbpy._native.workload import OperationRngFactory
+from ycsbpy.config.user_code import signature_of
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.before_drop import _DbForBeforeDropHooks
@@ -308,7 +309,7 @@ def test_no_stand_in_is_forgotten():
 
 def test_a_subclass_has_the_parameters_of_db():
     def parameters(kind, name):
-        found = inspect.signature(getattr(kind, name)).parameters.values()
+        found = signature_of(getattr(kind, name)).parameters.values()
         return [(each.name, each.kind, each.default) for each in found]
 
     for kind in Db.__subclasses__():

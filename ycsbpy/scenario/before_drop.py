@@ -8,8 +8,6 @@ The cleanup functions drop SQL objects that ycsbpy does not track (see ``script_
 3. Retry the statements that failed because an object was still in use, such as a column's type.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import partial
