@@ -17,7 +17,6 @@ from ycsbpy.config.property_class import AUTO_CLIENTS, Role
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.drivers.registry import declared_database
 from ycsbpy.errors import UsageError
-from ycsbpy.history.recorder import config_for_linearizability_check
 from ycsbpy.jobs.journal import PartialResultsJournal
 from ycsbpy.measure.objectives import Objective, PeriodObjective, parse_slos, resolve_slo_operations
 from ycsbpy.measure.overview import IngestMethod
@@ -146,6 +145,8 @@ class Job:
         invalid settings.
         """
         if config.text("history"):
+            from ycsbpy.history.recorder import config_for_linearizability_check
+
             config = config_for_linearizability_check(config)
         if isinstance(config, ConfigWithWorkload):
             config = config.with_load_or_run_defaults(command)

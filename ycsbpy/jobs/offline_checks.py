@@ -11,7 +11,6 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.database import JobToValidate
 from ycsbpy.drivers.registry import database_of, make_database
 from ycsbpy.errors import ClusterError, NoScansError, NotSupportedError
-from ycsbpy.history.recorder import require_async_driver
 from ycsbpy.jobs.cost_checks import check_cost_can_be_counted
 from ycsbpy.jobs.memory_check import check_records_fit_in_memory
 from ycsbpy.jobs.plans import phase_plans
@@ -107,6 +106,8 @@ def check_driver_supports_job(job: Job, driver: DriverBase, intent: JobToValidat
     _check_data_limits(job, database.data_limits)
     job.adapter.check_driver_supports_workload(driver, intent)
     if job.outputs.history:
+        from ycsbpy.history.recorder import require_async_driver
+
         require_async_driver(driver)
     plan = phase_plans(job, load_first=False)[-1]
     if reason := why_native_engine_cannot_run(driver, workload, plan):

@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.engine_adapter import RequiredWorkloadFeatures
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.history.recorder import RecordingDriver
 from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.workload.base import Workload, hooks_of
 
@@ -27,6 +26,8 @@ def why_native_engine_cannot_run(driver: DriverBase, workload: Workload, plan: P
     if plan.insert_retries.max_retries:
         return "the engine leaves retries of inserts to Python"
     if (adapter := database_of(driver).create_engine_adapter()) is None:
+        from ycsbpy.history.recorder import RecordingDriver
+
         return "--history records each call" if isinstance(driver, RecordingDriver) else f"the driver is {driver.name}"
     return adapter.why_workload_is_unsupported(
         RequiredWorkloadFeatures(

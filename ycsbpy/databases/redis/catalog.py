@@ -16,7 +16,6 @@ from ycsbpy.databases.redis.checks import check_can_drop, check_can_list_keys
 from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.hashes import parse_hash_reply
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
-from ycsbpy.databases.redis.scenario_commands import CommandTable
 from ycsbpy.drivers.catalog import ROWS_AT_EACH_END, BuiltInCatalog, TableSample
 from ycsbpy.drivers.transient_errors import DatabaseCallError
 from ycsbpy.ops import Result
@@ -25,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
 
     from ycsbpy.databases.redis.router import Router
+    from ycsbpy.databases.redis.scenario_commands import CommandTable
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Outcome, Row
 
@@ -52,6 +52,8 @@ class RedisCatalog(BuiltInCatalog):
 
     async def fetch_command_table(self) -> CommandTable:
         """Fetch the server's information about its commands, such as which are read-only."""
+        from ycsbpy.databases.redis.scenario_commands import CommandTable
+
         commands = CommandTable()
         await commands.load_from_server(self._router.masters())
         return commands

@@ -9,9 +9,6 @@ from ycsbpy.databases.redis.hashes import HashLayout
 from ycsbpy.databases.redis.native import RedisAdapter
 from ycsbpy.databases.redis.properties import settings_without_effect
 from ycsbpy.databases.redis.roles import master_address_of_replica
-from ycsbpy.databases.redis.scenario_commands import check_command_or_pipeline
-from ycsbpy.databases.redis.scenario_tables import RedisTableManager
-from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS_MESSAGE
 from ycsbpy.databases.redis.watcher import RedisWatcher
 from ycsbpy.drivers.database import Database
 from ycsbpy.errors import NotSupportedError
@@ -22,6 +19,7 @@ if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
+    from ycsbpy.databases.redis.scenario_tables import RedisTableManager
     from ycsbpy.drivers.database import JobToValidate
     from ycsbpy.jobs.job import Notify
     from ycsbpy.jobs.running_job import RunningJob
@@ -50,14 +48,20 @@ class RedisDatabase(Database):
     def validate_job_before_connect(self, intent: JobToValidate) -> None:
         self.driver.runs_scenario = intent.is_scenario
         if intent.transaction_option_values:
+            from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS_MESSAGE
+
             raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
         for warning in settings_without_effect(self.driver.config):
             intent.warn(warning)
 
     def validate_and_split_statements(self, arguments: tuple[object, ...]) -> None:
+        from ycsbpy.databases.redis.scenario_commands import check_command_or_pipeline
+
         check_command_or_pipeline(arguments)
 
     def create_table_manager(self) -> RedisTableManager:
+        from ycsbpy.databases.redis.scenario_tables import RedisTableManager
+
         return RedisTableManager(self.driver.catalog())
 
     def create_engine_adapter(self) -> RedisAdapter:

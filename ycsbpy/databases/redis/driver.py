@@ -16,7 +16,6 @@ from ycsbpy.databases.redis.layouts import parse_count_reply, record_key
 from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings
 from ycsbpy.databases.redis.roles import check_not_sentinel, fetch_info_ignoring_login_errors, master_address_of_replica
 from ycsbpy.databases.redis.router import NOT_MASTER_ERROR_CODES, Router
-from ycsbpy.databases.redis.sessions import RedisSessionFactory
 from ycsbpy.databases.redis.strings import JsonStringLayout
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.connection_log import LoginRejectedError
@@ -30,6 +29,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.redis.layouts import RecordWrite
+    from ycsbpy.databases.redis.sessions import RedisSessionFactory
     from ycsbpy.ops import Operation
 
 _SCAN_UNSUPPORTED_RESULT = Result(Outcome.FAILED, error="no_scans", detail="Redis cannot read records in key order")
@@ -122,6 +122,8 @@ class RedisDriver(Driver):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return the object through which scenarios send Redis commands. The commands use the native engine's
         connections."""
+        from ycsbpy.databases.redis.sessions import RedisSessionFactory
+
         if self._sessions is None:
             self._sessions = RedisSessionFactory(self.settings, self.router)
         return self._sessions

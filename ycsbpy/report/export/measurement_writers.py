@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.history.recorder import HistoryFile
 from ycsbpy.measure.sinks import MeasurementSinks
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.ops import KIND_NAMES
@@ -25,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.config import Latency, OutputSettings
+    from ycsbpy.history.recorder import HistoryFile
     from ycsbpy.measure.count_types import Series
     from ycsbpy.measure.sinks import HistogramSink
     from ycsbpy.measure.summary import Summary
@@ -82,6 +82,8 @@ class MeasurementWriters:
                     )
                 )
             if path := settings.history:
+                from ycsbpy.history.recorder import HistoryFile
+
                 self.history = self._open_writer(
                     lambda files: HistoryFile(path, open_for_writing(files.register_output_file(path)))
                 )
