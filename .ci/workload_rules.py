@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 _KINDS = re.compile(
-    r"\b((BankTransfer|Core|Replay|Scenario)Workload|ScenarioDataLoader|(Ingest|Records|Scenario|Trace)Adapter)\b"
+    r"\b((BankTransfer|Core|Replay|Scenario)Workload|ScenarioDataLoader|(Records|Scenario|Trace)Adapter)\b"
 )
 _MAY_TEST_CLASSES = (
     *(f"ycsbpy/tables/lifecycle/{name}.py" for name in ("factory", "records", "scenario")),
