@@ -9,7 +9,7 @@ namespace ycsbpy::bytes {
 
 inline void store64(char* out, std::uint64_t word) noexcept {
     if constexpr (std::endian::native == std::endian::big) {
-        word = __builtin_bswap64(word);
+        word = std::byteswap(word);
     }
     std::memcpy(out, &word, sizeof word);
 }
@@ -18,7 +18,7 @@ inline void store64(char* out, std::uint64_t word) noexcept {
     std::uint64_t word;
     std::memcpy(&word, in, sizeof word);
     if constexpr (std::endian::native == std::endian::big) {
-        word = __builtin_bswap64(word);
+        word = std::byteswap(word);
     }
     return word;
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "common/generators/exponential.hpp"
 #include "common/generators/key_names.hpp"
@@ -71,7 +72,7 @@ class KeyChooser {
     /// Whether `sequential` needs a counter instead of the operation's number, so that inserts skip no record.
     [[nodiscard]] static bool counts_requests(const WorkloadSpec& spec) noexcept {
         return spec.original != Original::none && spec.requestdistribution == RequestDistribution::sequential &&
-               spec.proportions[static_cast<std::size_t>(OpKind::insert)] > 0 && spec.shards == 1;
+               spec.proportions[std::to_underlying(OpKind::insert)] > 0 && spec.shards == 1;
     }
 
     [[nodiscard]] static std::uint64_t hot_record_count(const WorkloadSpec& spec) noexcept {

@@ -37,7 +37,7 @@ inline constexpr std::uint64_t kFnvPrime = 1099511628211;
 
 /// The absolute value of FNV-1a over the eight bytes of a number, highest byte first. Same as go-ycsb's util.Hash64.
 [[nodiscard]] constexpr std::uint64_t fnv64_big_endian(std::uint64_t number) noexcept {
-    return fnv64(__builtin_bswap64(number));
+    return fnv64(std::byteswap(number));
 }
 
 /// How the number in a key is derived from the record number.

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "common/generators/portable_math.hpp"
 #include "common/generators/workload_spec.hpp"
@@ -71,7 +72,7 @@ class ZipfianKeySpace {
     /// Growing the range during a run would change which records are hot, so space is reserved in advance. As in YCSB,
     /// the reserve is twice the expected inserts. It is capped at nine keys per loaded record.
     [[nodiscard]] static std::uint64_t key_count_reserved_for_inserts(const WorkloadSpec& spec) noexcept {
-        const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
+        const double proportion = spec.proportions[std::to_underlying(OpKind::insert)];
         const double expected = static_cast<double>(spec.operationcount) * proportion * 2;
         const bool no_end = spec.operationcount == 0 && proportion > 0;
         const std::uint64_t inserts = no_end || expected >= static_cast<double>(kMaxRecords)

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <utility>
 
 #include "common/generators/mix.hpp"
 #include "common/generators/rng.hpp"
@@ -29,7 +30,7 @@ class InsertKeyPartitioner {
     static constexpr std::uint64_t kOtherShard = ~std::uint64_t{0};
 
     explicit InsertKeyPartitioner(const WorkloadSpec& spec)
-        : _shards(spec.proportions[static_cast<std::size_t>(OpKind::insert)] > 0 ? spec.shards : 1),
+        : _shards(spec.proportions[std::to_underlying(OpKind::insert)] > 0 ? spec.shards : 1),
           _shard(spec.shard),
           _batch(spec.batchsize),
           _rows(spec.operationcount),

@@ -8,6 +8,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/generators/integer_ranges.hpp"
@@ -119,7 +120,7 @@ inline void check_record_counts(const WorkloadSpec& s) {
 
 inline void check_shard(const WorkloadSpec& s) {
     require(s.shards <= kMaxShards && s.shard < s.shards, "shard: must be below the number of shards, at most 1000");
-    require(s.shards == 1 || s.proportions[static_cast<std::size_t>(OpKind::remove)] == 0,
+    require(s.shards == 1 || s.proportions[std::to_underlying(OpKind::remove)] == 0,
             "shard: shards cannot delete records, because the others would still read them");
     require(s.batchsize >= 1 && s.batchsize <= kMaxRecords, "batchsize: must be from 1 to 2^60");
 }

@@ -526,8 +526,8 @@ class ClientLoop : public LoopThread {
         acknowledge_inserts(client, Outcome::failed);
         _recorder.record_unsent_operation(recorded_kind(client), client.intended_ns, now);
         if (client.op.kind == OpKind::read_modify_write && client.batch == nullptr) {
-            _inner.record_unsent_operation(static_cast<std::size_t>(OpKind::read), client.intended_ns, now);
-            _inner.record_unsent_operation(static_cast<std::size_t>(OpKind::update), client.intended_ns, now);
+            _inner.record_unsent_operation(std::to_underlying(OpKind::read), client.intended_ns, now);
+            _inner.record_unsent_operation(std::to_underlying(OpKind::update), client.intended_ns, now);
         }
     }
 

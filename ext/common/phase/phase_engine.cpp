@@ -6,6 +6,7 @@
 #include <numeric>
 #include <stdexcept>
 #include <thread>
+#include <utility>
 
 #include "common/generators/operation_source.hpp"
 #include "common/phase/loop_thread.hpp"
@@ -67,12 +68,12 @@ LoadGeneratorBase::LoadGeneratorBase(const PhasePlan& plan, const OperationSourc
         throw std::invalid_argument("batch_size: an operation has one row at the least");
     }
     const auto& shares = source.spec().proportions;
-    const bool has_scans = plan.phase != PhaseKind::load && shares[static_cast<std::size_t>(OpKind::scan)] > 0;
+    const bool has_scans = plan.phase != PhaseKind::load && shares[std::to_underlying(OpKind::scan)] > 0;
     if (plan.batch_size > 1 && has_scans) {
         throw std::invalid_argument("batch_size: a scan is one request by itself; it cannot be part of a batch");
     }
     const bool only_reads = plan.phase == PhaseKind::run && std::accumulate(shares.begin(), shares.end(), 0.0) ==
-                                                                shares[static_cast<std::size_t>(OpKind::read)];
+                                                                shares[std::to_underlying(OpKind::read)];
     if (plan.reads_per_batch != 1 && (!only_reads || plan.batch_size > 1 || plan.queue != nullptr)) {
         throw std::invalid_argument(
             "reads_per_batch: the phase must consist of single reads that the engine generates");

@@ -6,6 +6,7 @@
 #include <limits>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "common/generators/workload_spec.hpp"
 
@@ -16,7 +17,7 @@ inline constexpr std::string_view kMissingRecordMessage = "the record is missing
 
 /// Whether `dataintegrity` requires each read to find its record, which it cannot if the workload deletes.
 [[nodiscard]] inline bool requires_every_record(const WorkloadSpec& spec) noexcept {
-    return spec.proportions[static_cast<std::size_t>(OpKind::remove)] == 0;
+    return spec.proportions[std::to_underlying(OpKind::remove)] == 0;
 }
 
 /// The reads that returned wrong data, and those that found no record although it must exist.

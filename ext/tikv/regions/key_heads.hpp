@@ -42,7 +42,7 @@ class CommonPrefix {
         } else {
             std::memcpy(&head, key.data() + _size, key.size() - _size);
         }
-        return std::endian::native == std::endian::little ? __builtin_bswap64(head) : head;
+        return std::endian::native == std::endian::little ? std::byteswap(head) : head;
     }
 
   private:
