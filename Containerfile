@@ -6,6 +6,9 @@ WORKDIR /source
 COPY . .
 # What pip installs: this folder, or for a release, the tested wheel in the folder WHEELS.
 ARG WHEELS=
+COPY --from=docker.io/mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+RUN if [ -z "$WHEELS" ]; then .ci/install-gcc /opt/gcc; fi
+ENV PATH=/opt/gcc/bin:$PATH
 RUN package=. && if [ -n "$WHEELS" ]; then package=$(ls "$WHEELS"/ycsbpy-*-cp314-*_"$(uname -m)".whl); fi && \
     YCSBPY_STATIC=1 pip install --no-cache-dir --prefix /installed --find-links "${WHEELS:-.}" "$package[fleet,mysql,pg,redis,mongodb]"
 

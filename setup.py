@@ -70,7 +70,7 @@ if switch("COVERAGE"):
     COMPILE += ["--coverage"]
     LINK += ["--coverage"]
 if switch("STATIC"):
-    # Not -static-libgcc: GCC 12's unwinder needs glibc 2.35 if it is linked statically.
+    # Not -static-libgcc: GCC's unwinder needs glibc 2.35 if it is linked statically.
     LINK += ["-static-libstdc++", "-Wl,--exclude-libs,ALL", "-Wl,--gc-sections", "-Wl,-s"]
     OPENSSL = ["-l:libssl.a", "-l:libcrypto.a"]
 if switch("PORTABLE"):

@@ -25,7 +25,8 @@ jobs:
           restore-keys: ci-
       - uses: actions/setup-go@v6
         with: {go-version: "1.27", cache: false}
-      - uses: mamba-org/setup-micromamba@v2 # for .ci/install-servers
+      - uses: mamba-org/setup-micromamba@v2 # for the compiler and the servers
+      - run: .ci/install-gcc /opt/gcc && echo /opt/gcc/bin >>"$GITHUB_PATH"
       - run: PIP_CACHE_DIR="$PWD/build/pip" .ci/run
         if: github.event_name != 'schedule' && github.ref_type != 'tag'
       - run: PIP_CACHE_DIR="$PWD/build/pip" COVERAGE="$GITHUB_STEP_SUMMARY" .ci/run full

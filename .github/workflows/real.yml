@@ -23,6 +23,8 @@ jobs:
           sh "$RUNNER_TEMP/install.sh"
           echo "$HOME/.tiup/bin" >>"$GITHUB_PATH"
       - run: sudo apt-get update -qq && sudo apt-get install -qq -y --no-install-recommends mariadb-client-core
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/install-gcc /opt/gcc && echo /opt/gcc/bin >>"$GITHUB_PATH"
       - run: make dev
       - run: .ci/real ${{ matrix.version }} --basetemp "$RUNNER_TEMP/real"
       - name: Keep the logs of PD and TiKV

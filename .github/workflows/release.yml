@@ -17,7 +17,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: apt-get update && apt-get install -y libssl-dev zlib1g-dev g++-aarch64-linux-gnu qemu-user-static nftables
-      - uses: mamba-org/setup-micromamba@v2 # for .ci/install-servers
+      - uses: mamba-org/setup-micromamba@v2 # for the compiler and the servers
+      - run: .ci/install-gcc /opt/gcc && echo /opt/gcc/bin >>"$GITHUB_PATH"
       - run: pip install uv && uv python install 3.15 && echo "$HOME/.local/bin" >> "$GITHUB_PATH"
       - name: The tag is the version
         run: test "$GITHUB_REF_NAME" = "v$(sed -n 's/^__version__ = "\(.*\)"/\1/p' ycsbpy/version.py)"
