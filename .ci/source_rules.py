@@ -36,7 +36,12 @@ def main() -> int:
             if path.is_relative_to(ROOT):
                 name = path.relative_to(PROJECT).as_posix()
                 tree = modules[name] = ast.parse(text)
-                rules += [of_modules(tree), broken_message_rules(name, tree), broken_workload_rules(name, tree)]
+                rules += [
+                    of_modules(tree),
+                    of_closures(tree),
+                    broken_message_rules(name, tree),
+                    broken_workload_rules(name, tree),
+                ]
             if path.is_relative_to(PROJECT / "tests"):
                 rules.append(of_tests(path, text))
         problems += [f"{path.relative_to(PROJECT)}:{line}: {problem}" for rule in rules for line, problem in rule]
@@ -77,6 +82,25 @@ def test_names() -> Iterator[str]:
 def of_modules(tree: ast.Module) -> Iterator[tuple[int, str]]:
     if not ast.get_docstring(tree):
         yield 1, "no docstring"
+
+
+def of_closures(tree: ast.Module) -> Iterator[tuple[int, str]]:
+    """cloudpickle evaluates the annotations of an inner function, so these must be strings, or name imported types."""
+    if any(isinstance(node, ast.ImportFrom) and node.module == "__future__" for node in tree.body):
+        return
+    guards = [node for node in tree.body if isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING"]
+    absent = {node.asname or node.name for guard in guards for node in ast.walk(guard) if isinstance(node, ast.alias)}
+    for inner in {inner for outer in functions_in(tree) for inner in functions_in(outer)}:
+        signature = [inner.args, inner.returns] if inner.returns else [inner.args]
+        names = {node.id for part in signature for node in ast.walk(part) if isinstance(node, ast.Name)}
+        if names & absent:
+            yield inner.lineno, "this function cannot be pickled without `from __future__ import annotations`"
+
+
+def functions_in(parent: ast.AST) -> Iterator[ast.FunctionDef | ast.AsyncFunctionDef]:
+    for node in ast.walk(parent):
+        if node is not parent and isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            yield node
 
 
 def exports() -> Iterator[str]:

@@ -1,5 +1,7 @@
 """Runs a load or benchmark job from the command line: shows progress, prints the result and saves the reports."""
 
+from __future__ import annotations
+
 import errno
 from contextlib import contextmanager, nullcontext
 from dataclasses import replace

@@ -4,6 +4,8 @@ Counts hardly vary between runs, so one run on each side is enough. What remains
 and another mix of operations.
 """
 
+from __future__ import annotations
+
 import math
 from collections import defaultdict
 from dataclasses import replace

@@ -1,5 +1,7 @@
 """Divides the accepted probability of a false verdict, 5 %, among metrics and comparisons (Bonferroni's correction)."""
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

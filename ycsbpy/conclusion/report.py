@@ -4,6 +4,8 @@ It reads only facts (``measure/facts.py``), and never its own earlier output. So
 comparison with a baseline does, attaches it and calls ``conclude`` again, instead of editing the result.
 """
 
+from __future__ import annotations
+
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 

@@ -1,5 +1,7 @@
 """Finds the data that a server has before a sweep loads any."""
 
+from __future__ import annotations
+
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 

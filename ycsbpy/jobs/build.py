@@ -5,6 +5,8 @@ load stored in the database. The job is first built without the manifest, so tha
 rebuilt after connecting.
 """
 
+from __future__ import annotations
+
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial

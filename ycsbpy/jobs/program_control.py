@@ -1,5 +1,7 @@
 """Lets a program watch and stop its job: the arguments ``on_progress`` and ``stop`` of ``load`` and ``run``."""
 
+from __future__ import annotations
+
 import asyncio
 import logging
 import math

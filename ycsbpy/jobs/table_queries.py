@@ -1,5 +1,7 @@
 """Reads a table's metadata outside a job, on a separate connection."""
 
+from __future__ import annotations
+
 from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING
 

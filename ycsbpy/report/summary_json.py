@@ -1,5 +1,7 @@
 """Converts the summary of a phase to JSON and back. ``measure.dataclass_json`` handles most fields generically."""
 
+from __future__ import annotations
+
 from dataclasses import astuple, replace
 from typing import TYPE_CHECKING, Any
 

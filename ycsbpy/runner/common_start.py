@@ -1,5 +1,7 @@
 """Lets several load generators begin a phase at the same moment."""
 
+from __future__ import annotations
+
 import time
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any

@@ -1,5 +1,7 @@
 """Calls the driver's method for each kind of operation, and turns exceptions and interruptions into results."""
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.workload import bind_driver_methods

@@ -1,5 +1,7 @@
 """Counts the reads that a plugin calls successful although it returns no record, which is less work than a real one."""
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.abilities import BuiltFromSource

@@ -11,6 +11,8 @@ In three cases, the Python driver sends the remaining operations:
 - A scenario's operations find no rows so often that calling them again costs more than running them in Python.
 """
 
+from __future__ import annotations
+
 import asyncio
 import time
 from collections import deque

@@ -1,6 +1,8 @@
 """Runs a scenario's ``after_load`` hooks. A resumed load runs them again from the start."""
-# ruff: noqa: SLF001  these parts of Db and Scenario are hidden from users
 
+from __future__ import annotations
+
+# ruff: noqa: SLF001  these parts of Db and Scenario are hidden from users
 from functools import partial
 from typing import TYPE_CHECKING
 

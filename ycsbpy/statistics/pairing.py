@@ -4,6 +4,8 @@ A *block* is a set of variants that ran back to back in each round. All its runs
 their differences stay as they were measured.
 """
 
+from __future__ import annotations
+
 import math
 from statistics import fmean, median
 from typing import TYPE_CHECKING

@@ -5,6 +5,8 @@ them (``readmodifywriteproportion``). If two transfers overlap and one overwrite
 written, money is lost or created. Isolated transactions prevent this. ``ycsbpy verify economy`` counts the money.
 """
 
+from __future__ import annotations
+
 import random
 from typing import TYPE_CHECKING
 

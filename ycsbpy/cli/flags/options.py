@@ -1,5 +1,7 @@
 """Flags that several commands share. ``BenchArguments`` holds the parsed flags of the workload commands."""
 
+from __future__ import annotations
+
 import os
 from dataclasses import dataclass, field, replace
 from functools import partial, wraps

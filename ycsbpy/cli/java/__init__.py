@@ -7,6 +7,8 @@
 Each command imports this module, so it only decides whether the others are needed.
 """
 
+from __future__ import annotations
+
 import re
 from functools import wraps
 from typing import TYPE_CHECKING, Any

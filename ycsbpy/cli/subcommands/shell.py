@@ -1,5 +1,7 @@
 """The command ``ycsbpy shell``: runs commands on single records, from a terminal, a pipe or the command line."""
 
+from __future__ import annotations
+
 import asyncio
 import io
 import shutil

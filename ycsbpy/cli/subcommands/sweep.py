@@ -1,5 +1,7 @@
 """The command ``ycsbpy sweep``."""
 
+from __future__ import annotations
+
 import sys
 from contextlib import nullcontext, suppress
 from dataclasses import replace

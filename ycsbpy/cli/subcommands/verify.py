@@ -1,5 +1,7 @@
 """The command ``ycsbpy verify``: checks Region replication, Region balance, stored records and linearizability."""
 
+from __future__ import annotations
+
 import json
 import math
 from functools import partial

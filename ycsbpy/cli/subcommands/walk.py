@@ -1,5 +1,7 @@
 """The command ``ycsbpy walk``: runs TiKV's tutorial "Replication and Rebalancing" automatically."""
 
+from __future__ import annotations
+
 import json
 import shutil
 import sys

@@ -8,6 +8,8 @@ fails with a conflict in these cases:
   key, but etcd has no key locks.
 """
 
+from __future__ import annotations
+
 import asyncio
 import time
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -1,5 +1,7 @@
 """Manages tables in MongoDB. A table is a collection, and its metadata is in the collection ``ycsbpy.tables``."""
 
+from __future__ import annotations
+
 from contextlib import nullcontext
 from functools import partial
 from typing import TYPE_CHECKING

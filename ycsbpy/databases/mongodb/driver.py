@@ -4,6 +4,8 @@ whose fields are binary.
 Most calls are plain commands, because PyMongo's cursors and result objects need a third more CPU.
 """
 
+from __future__ import annotations
+
 import asyncio
 from contextlib import suppress
 from dataclasses import replace

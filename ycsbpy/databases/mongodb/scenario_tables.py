@@ -3,6 +3,8 @@
 A collection's UUID distinguishes it from an earlier collection with the same name.
 """
 
+from __future__ import annotations
+
 import hashlib
 import json
 from collections.abc import Collection, Mapping

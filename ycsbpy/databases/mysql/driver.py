@@ -1,5 +1,7 @@
 """The driver for MySQL, MariaDB and TiDB, based on asyncmy."""
 
+from __future__ import annotations
+
 import copy
 import re
 from collections import Counter

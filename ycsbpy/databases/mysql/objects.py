@@ -13,8 +13,10 @@ An object is still the recorded one if these values match:
 - for a view: its query;
 - for a routine, trigger or event: its definition and its creation time.
 """
-# ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
+from __future__ import annotations
+
+# ruff: noqa: S608  the dialect quotes all names, and data are parameters
 import hashlib
 import re
 import secrets

@@ -10,6 +10,8 @@ Row lock waits are read from InnoDB, because the process list shows them as runn
 privilege. Without it, only the total lock wait time is known.
 """
 
+from __future__ import annotations
+
 import re
 from collections import Counter
 from typing import TYPE_CHECKING, Any

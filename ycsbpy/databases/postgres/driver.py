@@ -1,5 +1,7 @@
 """The driver for PostgreSQL and CockroachDB, based on asyncpg."""
 
+from __future__ import annotations
+
 import asyncio
 import re
 import secrets

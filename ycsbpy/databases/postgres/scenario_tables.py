@@ -2,8 +2,10 @@
 
 Objects are identified by OID, and drops are transactional.
 """
-# ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
+from __future__ import annotations
+
+# ruff: noqa: S608  the dialect quotes all names, and data are parameters
 import json
 from typing import TYPE_CHECKING
 

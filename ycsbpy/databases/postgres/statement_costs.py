@@ -3,6 +3,8 @@
 Its key is a hash of the parsed statement, with the types of its parameters. ``EXPLAIN VERBOSE`` shows that hash.
 """
 
+from __future__ import annotations
+
 import re
 from contextlib import suppress
 from itertools import islice, product

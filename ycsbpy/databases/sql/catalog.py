@@ -1,6 +1,8 @@
 """Table management for SQL databases. A table's metadata is stored in the table ``ycsbpy_notes`` in the same schema."""
-# ruff: noqa: S608  the dialect quotes all names, and data are parameters
 
+from __future__ import annotations
+
+# ruff: noqa: S608  the dialect quotes all names, and data are parameters
 import json
 from dataclasses import replace
 from functools import partial

@@ -18,6 +18,8 @@ A pessimistic transaction uses up to two connections:
 - Neither can lock an absent key exclusively.
 """
 
+from __future__ import annotations
+
 import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, cast

@@ -4,6 +4,8 @@ Errors and counts have the same meaning as when the scenario runs in Python. The
 ``ext/servers/sql/planned_operations.hpp``.
 """
 
+from __future__ import annotations
+
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any, cast
 

@@ -4,6 +4,8 @@ Many servers and proxies implement the MySQL or PostgreSQL protocol. They may re
 close the connection, and still be able to run the workload.
 """
 
+from __future__ import annotations
+
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

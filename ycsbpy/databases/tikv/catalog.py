@@ -1,5 +1,7 @@
 """Manages tables in TiKV. A table is a key prefix, and its metadata is stored as records in ``METADATA_TABLE``."""
 
+from __future__ import annotations
+
 import asyncio
 import re
 from contextlib import contextmanager, suppress

@@ -4,6 +4,8 @@ A step is one load function, such as "insert the customers". The ``after_load`` 
 run last.
 """
 
+from __future__ import annotations
+
 import asyncio
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace

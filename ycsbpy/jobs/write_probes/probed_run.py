@@ -1,5 +1,7 @@
 """Runs a phase with ``--check-writes``: prepares the probes' table, writes, reads back, and removes it."""
 
+from __future__ import annotations
+
 import asyncio
 import time
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress

@@ -5,6 +5,8 @@ id. The header has an error only if there is one, because some clients treat any
 some errors in the header with status OK (``PdError``), and others with the status UNKNOWN (``CallError``).
 """
 
+from __future__ import annotations
+
 import inspect
 from typing import TYPE_CHECKING, Any, Protocol
 

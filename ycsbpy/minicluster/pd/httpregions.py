@@ -1,5 +1,7 @@
 """PD's HTTP API: Regions by id, key, store or problem, their statistics, splits and scatters."""
 
+from __future__ import annotations
+
 import heapq
 from collections import Counter
 from typing import TYPE_CHECKING

@@ -5,6 +5,8 @@ tolerance. Running operators count against a move, so that balancing comes to an
 Regions, empty ones are not moved (tikv/pd#8285). Leaders move only if the difference in their number exceeds ten.
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.minicluster.model import Role

@@ -4,6 +4,8 @@ The order is PD's: an abandoned joint state, replicas on down stores, replicas o
 replicas, learners left by an earlier operator, too many replicas, a better place by location labels.
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster.model import Role

@@ -1,5 +1,7 @@
 """A store's gRPC service ``tikvpb.Tikv``."""
 
+from __future__ import annotations
+
 import asyncio
 from functools import partial
 from time import perf_counter

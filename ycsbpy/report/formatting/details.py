@@ -1,5 +1,7 @@
 """Formats the details shown below a result's metrics, as (title, sentence) pairs."""
 
+from __future__ import annotations
+
 from dataclasses import replace
 from math import ceil, floor
 from statistics import median_high

@@ -1,5 +1,7 @@
 """HTML building blocks that several reports share."""
 
+from __future__ import annotations
+
 from html import escape
 from typing import TYPE_CHECKING
 

@@ -9,6 +9,8 @@ The journal for ``run.json`` is ``run.json.unfinished-…`` in the same folder. 
 the job writes no report, or if the report's disk is full.
 """
 
+from __future__ import annotations
+
 import fcntl
 import glob
 import hashlib

@@ -1,5 +1,7 @@
 """Collects the failures and the caveats of a sweep's runs. Each appears once, however many variants it concerns."""
 
+from __future__ import annotations
+
 from functools import partial
 from typing import TYPE_CHECKING
 

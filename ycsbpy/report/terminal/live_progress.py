@@ -4,6 +4,8 @@ One line has the rate, p99, errors and remaining time. Further lines show the Ti
 The display is erased when the run ends.
 """
 
+from __future__ import annotations
+
 import os
 import sys
 from datetime import datetime

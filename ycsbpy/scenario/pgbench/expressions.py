@@ -1,5 +1,7 @@
 """Parses the expressions of ``\\set`` and ``\\if`` into closures, with the precedences of pgbench's ``exprparse.y``."""
 
+from __future__ import annotations
+
 import operator
 import re
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -1,5 +1,7 @@
 """Runs the commands of a pgbench script, in a coroutine or for a plan of the native engine."""
 
+from __future__ import annotations
+
 import asyncio
 from contextlib import suppress
 from decimal import Decimal

@@ -1,5 +1,7 @@
 """Declares the scenario of some pgbench scripts: an operation for each, and a parameter for each variable they need."""
 
+from __future__ import annotations
+
 import inspect
 import keyword
 import re

@@ -10,6 +10,8 @@ higher numbers.
 A binding of go-ycsb is never asked. Its answer would prove nothing, and some exit if a record is missing.
 """
 
+from __future__ import annotations
+
 import asyncio
 import threading
 from typing import TYPE_CHECKING

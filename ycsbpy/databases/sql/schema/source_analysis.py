@@ -1,5 +1,7 @@
 """Finds the statements in a scenario's source code, and the objects that they name, without sending them."""
 
+from __future__ import annotations
+
 import re
 from contextlib import suppress
 from itertools import pairwise

@@ -3,6 +3,8 @@
 It supports every version of the storage API, column families, times to live and TLS.
 """
 
+from __future__ import annotations
+
 from functools import partial
 from typing import TYPE_CHECKING
 

@@ -7,6 +7,8 @@ While a store does not respond, the client polls PD. If the Region has a new lea
 Writes get more time than reads, because cancelling a write leaves its outcome unknown.
 """
 
+from __future__ import annotations
+
 import asyncio
 import bisect
 import random

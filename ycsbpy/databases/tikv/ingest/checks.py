@@ -1,5 +1,7 @@
 """Decides, before anything is written, whether an ingest can send files, and into how many Regions."""
 
+from __future__ import annotations
+
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing

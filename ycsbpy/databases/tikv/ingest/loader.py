@@ -3,6 +3,8 @@
 It waits for PD and for stores until it is cancelled. But a range gets only a few uploads, because the stores keep each.
 """
 
+from __future__ import annotations
+
 import asyncio
 from bisect import bisect_left
 from collections import Counter

@@ -1,5 +1,7 @@
 """Asks a cluster's stores how many gRPC threads and cores they have."""
 
+from __future__ import annotations
+
 import re
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING

@@ -9,6 +9,8 @@ The path of a Unix socket is limited to about a hundred bytes. A longer path is 
 available.
 """
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import json

@@ -4,6 +4,8 @@ Each store reserves some space. With less free space than that, it rejects trans
 all writes.
 """
 
+from __future__ import annotations
+
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, suppress

@@ -11,6 +11,8 @@ primary key's status is checked, and an uncommitted transaction is rolled back. 
 fails too.
 """
 
+from __future__ import annotations
+
 import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

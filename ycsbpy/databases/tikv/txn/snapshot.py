@@ -1,5 +1,7 @@
 """Reads all keys as they were at one timestamp."""
 
+from __future__ import annotations
+
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
