@@ -81,5 +81,5 @@ def test_they_outlive_the_process(points: GcPoints, clock: VirtualClock, kept: K
     points.update("backup", 60, 100)
     again = GcPoints(clock, kept[-1], kept.append)
     assert again.safe_point == 7
-    assert again.services() == sorted(points._points.values())
+    assert again._points == points._points
     assert len(kept) == 3  # the cluster's; gc_worker's first; the backup's

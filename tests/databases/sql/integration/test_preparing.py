@@ -46,6 +46,7 @@ def run_and_count(server, scenario, **properties):
     """Each client's requests before its first transaction and from then on."""
     with Proxy(server.port) as proxy:
         properties |= server.properties_at(proxy.port) | {"threadcount": CLIENTS, "seed": 1}
+        properties["native.threads"] = 1  # with a thread each, a quick client could take another's only operation
         summary = run(server, scenario, **properties)
     assert summary.accounting.ok == summary.accounting.done
     clients = [list(requests_in(server, bytes(sent))) for sent in proxy.requests.values() if b"BEGIN" in sent]
