@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.during_plan import DuringPlan
-    from ycsbpy.jobs.ingest.batches import IngestBatches
+    from ycsbpy.jobs.ingest_batches import IngestBatches
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.facts import JobFacts
     from ycsbpy.measure.summary import Summary
@@ -196,7 +196,7 @@ class Job:
             slos=slos,
         )
         if job.ingests:
-            from ycsbpy.jobs.ingest.batches import IngestBatches
+            from ycsbpy.jobs.ingest_batches import IngestBatches
 
             # Use the default batch size and clients until the server is known. The checks and the driver need them.
             return job.with_ingest_batches(IngestBatches(), can_batch=job.declared_database.batches)
@@ -204,7 +204,7 @@ class Job:
 
     def with_ingest_batches(self, batches: IngestBatches, *, can_batch: bool) -> Job:
         """Return the ingest with these batches and clients, unless the user has chosen others."""
-        from ycsbpy.jobs.ingest.batches import config_with_batches
+        from ycsbpy.jobs.ingest_batches import config_with_batches
 
         if (core := self.adapter.core) is None or not self.adapter.can_be_ingested:
             return self  # it will be refused

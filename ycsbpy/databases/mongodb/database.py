@@ -14,7 +14,7 @@ from ycsbpy.databases.mongodb.native import MongoAdapter
 from ycsbpy.databases.mongodb.scenario_tables import MongoTableManager
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.drivers.database import Database, Traits
-from ycsbpy.jobs.ingest.batches import IngestBatches
+from ycsbpy.jobs.ingest_batches import IngestBatches
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

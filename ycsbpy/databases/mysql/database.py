@@ -8,7 +8,7 @@ from asyncmy.errors import MySQLError
 from ycsbpy.databases.mysql.driver import MysqlAdapter, MysqlDriver
 from ycsbpy.databases.sql.database import SqlDatabase
 from ycsbpy.drivers.database import Traits
-from ycsbpy.jobs.ingest.batches import IngestBatches
+from ycsbpy.jobs.ingest_batches import IngestBatches
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.database import JobToValidate

@@ -7,7 +7,7 @@ import asyncpg
 from ycsbpy.databases.postgres.driver import PostgresAdapter, PostgresDriver
 from ycsbpy.databases.postgres.settings import LoginRefusedError
 from ycsbpy.databases.sql.database import SqlDatabase
-from ycsbpy.jobs.ingest.batches import IngestBatches
+from ycsbpy.jobs.ingest_batches import IngestBatches
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.database import JobToValidate

@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.database import Database, Traits
-from ycsbpy.jobs.ingest.batches import IngestBatches
+from ycsbpy.jobs.ingest_batches import IngestBatches
 
 if TYPE_CHECKING:
     from ycsbpy.databases.sqlite.driver import SqliteDriver

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from ycsbpy.config.origins import is_setting_from_resumed_load
 from ycsbpy.config.settings import format_setting
-from ycsbpy.jobs.ingest.batches import IngestBatches
+from ycsbpy.jobs.ingest_batches import IngestBatches
 from ycsbpy.measure.overview import IngestMethod
 
 if TYPE_CHECKING:
