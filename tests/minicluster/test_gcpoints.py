@@ -60,7 +60,7 @@ def test_a_safe_point_holds_for_its_time_to_live(points: GcPoints, clock: Virtua
 
 def test_a_time_to_live_beyond_all_time_is_for_ever(points: GcPoints) -> None:
     points.update("backup", FOR_EVER - 5, 1)
-    assert sorted(points._points.values())[0].expires_s == FOR_EVER
+    assert min(points._points.values()).expires_s == FOR_EVER
 
 
 @pytest.mark.parametrize(

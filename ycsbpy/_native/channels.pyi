@@ -421,6 +421,7 @@ class GrpcRequest:
     """
 
     def __await__(self) -> Generator[Any, None, bytes]: ...
+    def cancel(self, msg: str | None = None) -> bool: ...
 
 @final
 class NativeGrpcConnection(NativeDbConnection):

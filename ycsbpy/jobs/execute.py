@@ -126,6 +126,11 @@ async def _resolve_and_run(running: RunningJob, workers: WorkerLauncher | None, 
         running.notify(f"driver {database.choice.name}: {database.choice.reason}")
     connection = await stack.enter_async_context(AsyncExitStack())
     is_connected = await stop.unless_requested(_connect(running, connection, is_needed=needs_database))
+    ingest = None
+    if is_connected and running.job.ingests:
+        from ycsbpy.jobs.ingest.method import choose_ingest_method
+
+        ingest = await stop.unless_requested(choose_ingest_method(running))
     if stop.reason:
         return
     if job.config_to_complete_from_db is not None and not is_remote:
@@ -133,7 +138,7 @@ async def _resolve_and_run(running: RunningJob, workers: WorkerLauncher | None, 
     started = None if workers is None else await stop.unless_requested(workers.start(running, database, stack))
     if stop.reason:
         return
-    participants = list(list_participants(running))
+    participants = list(list_participants(running, ingest))
     if started is None:
         await stop.unless_requested(admit_job(running, participants, connection))
         await _run_with(running, participants, run_phases)
@@ -151,14 +156,9 @@ async def _connect(running: RunningJob, stack: AsyncExitStack, *, is_needed: boo
         if description := database.describe_address():
             running.notify(f"note: {running.job.database} is a {description}")
         return False
-    if is_needed:
-        await connect_job_to_database(running, stack)
-    elif not await try_connect_to_database(running, stack):
-        return False
-    if running.job.ingests:
-        from ycsbpy.jobs.ingest.method import choose_ingest_method
-
-        await choose_ingest_method(running)
+    if not is_needed:
+        return await try_connect_to_database(running, stack)
+    await connect_job_to_database(running, stack)
     return True
 
 

@@ -151,7 +151,7 @@ async def _open_job_table(running: RunningJob) -> None:
     if job.adapter.may_have_own_fields and database.user_driver is None and isinstance(table.catalog, ColumnCatalog):
         from ycsbpy.jobs.workload_columns import JobColumns
 
-        running.columns = JobColumns(running, table, table.catalog)
+        running.columns = JobColumns(running.job, table, table.catalog)
         await running.columns.open()
 
 

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.jobs.admission import AllServersUp, ClientConnections, ServerChecks
 from ycsbpy.jobs.participant import DatabaseParticipants, HasParticipants, Participant
-from ycsbpy.jobs.watchers import CommandWatchers, EventRecording, ServerStats
+from ycsbpy.jobs.watchers import CommandWatchers, EventRecording, FieldChecks, ServerStats
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -14,8 +14,11 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
 
 
-def list_participants(running: RunningJob) -> Iterator[Participant]:
-    """Yield the participants of a connected job, from the outermost to the one that is closest to the clients."""
+def list_participants(running: RunningJob, ingest: Participant | None) -> Iterator[Participant]:
+    """Yield the participants of a connected job, from the outermost to the one that is closest to the clients.
+
+    ``ingest`` sends the records of a load with ``--ingest`` as files or in key order.
+    """
     job, database = running.job, running.database
     own = database.list_participants(running) if isinstance(database, HasParticipants) else DatabaseParticipants()
     table_steps: TableSteps = import_module(f"ycsbpy.jobs.kinds.{job.adapter.kind}").TableSteps(running)
@@ -39,8 +42,7 @@ def list_participants(running: RunningJob) -> Iterator[Participant]:
 
         yield ExistingRecords(running)
         yield MissWatcher(running)
-    if running.columns is not None:
-        yield running.columns
+    yield FieldChecks(running)
     if is_first_shard and not running.is_worker and job.capacity_search is None:
         yield from _list_once_for_all_shards(running, own)
     if job.command == "load":
@@ -52,8 +54,8 @@ def list_participants(running: RunningJob) -> Iterator[Participant]:
         yield from own.metrics
         yield ServerStats(running)
     yield CommandWatchers(running)
-    if running.ingest is not None:
-        yield running.ingest
+    if ingest is not None:
+        yield ingest
 
 
 def _list_once_for_all_shards(running: RunningJob, own: DatabaseParticipants) -> Iterator[Participant]:

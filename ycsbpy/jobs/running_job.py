@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.database import Database, JobToValidate
     from ycsbpy.jobs.cluster_changes import ClusterChangeWatcher
     from ycsbpy.jobs.job import Job, Notify
-    from ycsbpy.jobs.participant import Participant
     from ycsbpy.jobs.workload_columns import JobColumns
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.progress import ProgressObserver
@@ -93,8 +92,6 @@ class RunningJob:
     """The driver's timeouts, to explain a downtime."""
     columns: JobColumns | None = None
     """Prepares the table's columns, if the workload is a user's class and the database has columns."""
-    ingest: Participant | None = None
-    """Sends the records of a load with ``--ingest`` as files or in key order."""
     add_events: AddEvents = lambda _: None
     """Adds to ``events`` while the job runs, and shows them. Other threads may call it."""
     cluster_changes: ClusterChangeWatcher | None = None

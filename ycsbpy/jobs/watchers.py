@@ -62,6 +62,14 @@ class CommandWatchers(Participant):
         return await run_watched(self.running.job.watchers, run, request)
 
 
+class FieldChecks(Participant):
+    """Ends the job at an operation for whose fields the table has no columns."""
+
+    async def surround_phase(self, run: PhaseRunner, request: RunPhaseArguments) -> Summary:
+        columns = self.running.columns
+        return await (run(request) if columns is None else columns.surround_phase(run, request))
+
+
 class ServerStats(Participant):
     """Attaches the server's statistics and the results of liveness probes to a phase's summary."""
 

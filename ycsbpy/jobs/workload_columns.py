@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, cast
 from ycsbpy.config.user_code import location_of
 from ycsbpy.drivers.columns import UNLIMITED_LENGTH
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs.participant import Participant
 from ycsbpy.tables.columns import KEY_COLUMN, ColumnManager, lengths_of
 from ycsbpy.workload.field_check import CheckedWorkload, FieldCheck, format_declaration
 from ycsbpy.workload.registry import declared_fields
@@ -16,8 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ycsbpy.drivers.columns import ColumnCatalog
-    from ycsbpy.jobs.job import Notify
-    from ycsbpy.jobs.running_job import RunningJob
+    from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
@@ -29,12 +27,11 @@ _ADVICE_FOR_STREAMED_TRACE = (
 )
 
 
-class JobColumns(Participant):
+class JobColumns:
     """Prepares the table for the declared fields, and ends the job at an operation that needs others."""
 
-    def __init__(self, running: RunningJob, table: BenchmarkTable, catalog: ColumnCatalog) -> None:
-        super().__init__(running)
-        job = self._job = running.job
+    def __init__(self, job: Job, table: BenchmarkTable, catalog: ColumnCatalog) -> None:
+        self._job = job
         self._table = table
         self._trace = job.adapter.trace
         if self._trace is None:

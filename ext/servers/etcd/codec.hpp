@@ -155,7 +155,7 @@ class Session final : public servers::Session {
     const std::int64_t _settings_timeout_ns;
     const servers::CodecArgs _expired_token_errors;
     std::vector<http2::hpack::EncodedHeaders> _heads;  ///< request headers for each method
-    std::deque<EtcdRequestSequence> _exchanges;  ///< the driver calls, by their index in `_calls`
+    std::deque<EtcdRequestSequence> _exchanges;        ///< the driver calls, by their index in `_calls`
     const char* _close_reason = nullptr;
     std::int64_t _first_tick_ns = -1;
     grpc::UnaryCalls _calls;

@@ -73,22 +73,26 @@ def _conflicting_properties(job: Job) -> Iterator[str]:
     return (name for name, value in is_conflict.items() if value)
 
 
-async def choose_ingest_method(running: RunningJob) -> None:
-    """Give the job the quickest safe method for the connected database, with its batches, clients and participant."""
+async def choose_ingest_method(running: RunningJob) -> Participant | None:
+    """Give the job the quickest safe method for the connected database, with its batches and clients.
+
+    Return the participant that sends the records as files or in key order, unless the method is plain batches.
+    """
     job, database = running.job, running.database
     check_job_can_be_ingested(job)  # now with the settings of --resume
-    method, batches = IngestMethod.BATCHES, IngestBatches()
+    method, batches, sender = IngestMethod.BATCHES, IngestBatches(), None
     if not _continues_by_record_number(running):
         if isinstance(database, IngestsFiles):
-            running.ingest = await database.create_file_ingest(running)
-        if running.ingest is not None:
+            sender = await database.create_file_ingest(running)
+        if sender is not None:
             method, batches = IngestMethod.FILES, _FOR_FILES
         elif sorted_batches := batches_for_key_order(database):
             from ycsbpy.jobs.ingest.key_order import KeyOrderIngest
 
-            running.ingest = KeyOrderIngest(running)
+            sender = KeyOrderIngest(running)
             method, batches = IngestMethod.KEY_ORDER, sorted_batches
     running.job = replace(job.with_ingest_batches(batches, can_batch=database.batches), ingest_method=method)
+    return sender
 
 
 def _continues_by_record_number(running: RunningJob) -> bool:
