@@ -33,12 +33,6 @@ from ycsbpy.jobs.offline_checks import validate_job_without_connecting
 from ycsbpy.jobs.participants import list_participants
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.watchers import serve_live_metrics_over_http
-from ycsbpy.jobs.worker_parent import (
-    WorkerLauncher,
-    run_on_workers,
-    set_up_database_for_workers,
-    try_connect_to_database,
-)
 from ycsbpy.measure.progress import CompositeProgressObserver, NullObserver, ProgressObserver
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
@@ -52,6 +46,7 @@ if TYPE_CHECKING:
     from ycsbpy.errors import YcsbpyError
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.jobs.participant import Participant
+    from ycsbpy.jobs.worker_parent import WorkerLauncher
     from ycsbpy.report.document import Document
 
 
@@ -143,6 +138,8 @@ async def _resolve_and_run(running: RunningJob, workers: WorkerLauncher | None, 
         await stop.unless_requested(admit_job(running, participants, connection))
         await _run_with(running, participants, run_phases)
         return
+    from ycsbpy.jobs.worker_parent import run_on_workers, set_up_database_for_workers
+
     if is_connected:
         await stop.unless_requested(set_up_database_for_workers(running, participants, connection))
     await connection.aclose()
@@ -157,6 +154,8 @@ async def _connect(running: RunningJob, stack: AsyncExitStack, *, is_needed: boo
             running.notify(f"note: {running.job.database} is a {description}")
         return False
     if not is_needed:
+        from ycsbpy.jobs.worker_parent import try_connect_to_database
+
         return await try_connect_to_database(running, stack)
     await connect_job_to_database(running, stack)
     return True

@@ -16,8 +16,7 @@ from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten
 from ycsbpy.tables.metadata.manifest import TABLES_EMPTIED_METADATA_KEY
 from ycsbpy.tables.progress.checkpoints import read_checkpoints
 from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
-from ycsbpy.tables.scenarios.resume_point import reload_advice, resume_advice
-from ycsbpy.tables.scenarios.step_checkpoints import describe_steps_added_since_load, describe_unfinished_load
+from ycsbpy.tables.scenarios.resume_point import describe_unfinished_load, reload_advice, resume_advice
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -106,12 +105,11 @@ def _load_state_from_checkpoints(table: BenchmarkTable, config: Config, records:
     planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records
     if rest := range(first_unwritten_record(parts, records.start), planned):
         return _make_unfinished_status(table, rest)
-    if (
-        is_of_scenario
-        and isinstance(config, DataLoadingConfig)
-        and (text := describe_steps_added_since_load(table, config, parts))
-    ):
-        return TableLoadState(LoadStatus.PARTLY_LOADED, text)
+    if is_of_scenario and isinstance(config, DataLoadingConfig):
+        from ycsbpy.tables.scenarios.step_checkpoints import describe_steps_added_since_load
+
+        if text := describe_steps_added_since_load(table, config, parts):
+            return TableLoadState(LoadStatus.PARTLY_LOADED, text)
     return TableLoadState(LoadStatus.COMPLETE)
 
 

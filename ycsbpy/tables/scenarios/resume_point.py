@@ -7,12 +7,14 @@ Without that log, it uses the last checkpoint. Records may then be written twice
 """
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ycsbpy.config.values import printable
 from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.runner.stop import REFUSED_CALL
+from ycsbpy.tables.metadata.load_parts import ShardLoadRange, first_unwritten_record
 from ycsbpy.tables.progress.checkpoints import (
     CHECKPOINT_FORMAT,
     checkpoint_values,
@@ -202,3 +204,26 @@ class NonIdempotentWriteGuard(NullObserver):
 
 def _find_not_idempotent_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
     return next((one for one in errors if one.error in (NOT_IDEMPOTENT_ERROR_NAME, READ_MODIFY_WRITE_ERROR_NAME)), None)
+
+
+def checkpointed_load_steps(table: BenchmarkTable) -> list[Any] | None:
+    """Return the name and record count of each load step, as stored in the table's checkpoint, or ``None`` if it lists
+    no steps."""
+    return next(filter(None, checkpoint_values(table, "steps")), None)
+
+
+def describe_unfinished_load(table: BenchmarkTable, parts: list[ShardLoadRange]) -> str:
+    """Return a message that names the step and record at which a multi-step load was interrupted. Return an empty
+    string if the load is complete or has no steps."""
+    steps, number = checkpointed_load_steps(table), first_unwritten_record(parts, 0)
+    if steps is None or number >= max(part.end for part in parts):
+        return ""
+    location = "before the end of after_load"
+    with suppress(TypeError, ValueError):  # the checkpoint is corrupt
+        for name, count in steps:
+            if number < count:
+                position = f"at record {number:,} of {count:,} of" if number else "in"
+                location = f"{position} the step {printable(str(name))}"
+                break
+            number -= count
+    return f"the load is unfinished: it has stopped {location}; {resume_advice(table)}"

@@ -4,15 +4,13 @@ Records are numbered consecutively across the steps. Changing the steps changes 
 checkpoint lists the steps and their record counts.
 """
 
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.tables.metadata.load_parts import first_unwritten_record
-from ycsbpy.tables.progress.checkpoints import CHECKPOINT_FORMAT, checkpoint_values, read_checkpoints
+from ycsbpy.tables.progress.checkpoints import CHECKPOINT_FORMAT, read_checkpoints
 from ycsbpy.tables.scenarios.recovery import ScenarioCheckpointer
-from ycsbpy.tables.scenarios.resume_point import reload_advice, resume_advice
+from ycsbpy.tables.scenarios.resume_point import checkpointed_load_steps, reload_advice
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -108,7 +106,7 @@ def describe_steps_added_since_load(
     as_loaded = config.with_value("recordcount", table.dataset_manifest.properties["recordcount"], "")
     now = _count_records_per_load_step(cast("DataLoadingConfig", as_loaded))
     end = max(part.recordcount for part in parts)
-    stored = _checkpointed_load_steps(table)
+    stored = checkpointed_load_steps(table)
     if not stored or (len(stored) == 1 and not config.loads_data_in_stages and now[0][1] == end):
         # A later load has added records.
         stored = [["", end]]
@@ -126,26 +124,3 @@ def describe_steps_added_since_load(
     if config.has_after_load_hooks and end == sum(then.values()):
         return f"the load is unfinished: it was made without after_load; {advice}"
     return ""
-
-
-def _checkpointed_load_steps(table: BenchmarkTable) -> list[Any] | None:
-    """Return the name and record count of each load step, as stored in the table's checkpoint, or ``None`` if it lists
-    no steps."""
-    return next(filter(None, checkpoint_values(table, "steps")), None)
-
-
-def describe_unfinished_load(table: BenchmarkTable, parts: list[ShardLoadRange]) -> str:
-    """Return a message that names the step and record at which a multi-step load was interrupted. Return an empty
-    string if the load is complete or has no steps."""
-    steps, number = _checkpointed_load_steps(table), first_unwritten_record(parts, 0)
-    if steps is None or number >= max(part.end for part in parts):
-        return ""
-    location = "before the end of after_load"
-    with suppress(TypeError, ValueError):  # the checkpoint is corrupt
-        for name, count in steps:
-            if number < count:
-                position = f"at record {number:,} of {count:,} of" if number else "in"
-                location = f"{position} the step {printable(str(name))}"
-                break
-            number -= count
-    return f"the load is unfinished: it has stopped {location}; {resume_advice(table)}"
