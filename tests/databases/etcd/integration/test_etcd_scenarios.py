@@ -10,6 +10,8 @@ from shared_servers import on
 import ycsbpy
 from ycsbpy.databases.etcd.native_calls import NativeCalls
 
+pytestmark = pytest.mark.sanitized
+
 
 @pytest.fixture
 def sent_natively(monkeypatch):

@@ -116,6 +116,7 @@ def test_keys_and_bytes_are_counted(server, table):
 
 @on_one
 @both_ways
+@pytest.mark.sanitized
 def test_only_the_writes_of_a_pipeline_count_as_written(server, table):
     pipeline = [("GET", "k" * 1000), ("SET", table, "x"), ("GET", "k" * 1000)]
     calls = perform(server, lambda db: db.command(pipeline))[0].calls["single"]
@@ -124,6 +125,7 @@ def test_only_the_writes_of_a_pipeline_count_as_written(server, table):
 
 @on_one
 @both_ways
+@pytest.mark.sanitized
 def test_a_command_is_sent_when_it_is_awaited(server, table):
     async def work(db):
         later = db.command("APPEND", table, "b")
