@@ -38,7 +38,9 @@ class ExistingRecords(Participant):
 async def _workload_for_existing_records(
     running: RunningJob, driver: Driver | SyncDriver, table: BenchmarkTable | None
 ) -> Workload:
-    job, workload, core = running.job, running.job.workload, running.job.adapter.core
+    job = running.job
+    workload = running.job.workload
+    core = running.job.adapter.core
     if table is not None:
         await check_not_dropped(table)
     if core is not None and not job.needs_existing_data:  # a verification has chosen its records

@@ -138,7 +138,9 @@ async def _open_and_time_closing(running: RunningJob, driver: Driver | SyncDrive
 
 
 async def _open_job_table(running: RunningJob) -> None:
-    job, database, driver = running.job, running.database, running.driver
+    job = running.job
+    database = running.database
+    driver = running.driver
     running.is_database_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
     if running.is_database_new:
         return

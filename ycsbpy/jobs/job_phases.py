@@ -31,7 +31,10 @@ if TYPE_CHECKING:
 
 async def run_phases(running: RunningJob, files: MeasurementWriters) -> None:
     """Run the warm-up, if there is one, and the measured phase. ``files`` are for the measured phase only."""
-    job, stop, driver, table = running.job, running.stop, running.driver, running.table
+    job = running.job
+    stop = running.stop
+    driver = running.driver
+    table = running.table
     *unmeasured, measured = phase_plans(job, load_first=False)
     measured = replace(measured, starts_with_empty_table=running.table_starts_empty)
     if table is not None and table.has_accepted_write:  # so the address is no replica's

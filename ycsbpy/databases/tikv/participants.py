@@ -49,7 +49,9 @@ class _Guard(_OnCluster):
     """Refuses a job that would harm the cluster, stops a load before it fills a disk, and warns of skewed clocks."""
 
     async def admit(self, stack: AsyncExitStack) -> None:
-        running, job, intent = self.running, self.running.job, self.running.intent
+        running = self.running
+        job = self.running.job
+        intent = self.running.intent
         guard = ClusterSafetyChecker(self._cluster, running.report_problem, running.driver, running.notify)
         if job.may_write:
             guard.reject_damaging_writes(intent.table)

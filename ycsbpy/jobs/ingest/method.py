@@ -80,7 +80,9 @@ async def choose_ingest_method(running: RunningJob) -> Participant | None:
     """
     job, database = running.job, running.database
     check_job_can_be_ingested(job)  # now with the settings of --resume
-    method, batches, sender = IngestMethod.BATCHES, IngestBatches(), None
+    method = IngestMethod.BATCHES
+    batches = IngestBatches()
+    sender = None
     if not _continues_by_record_number(running):
         if isinstance(database, IngestsFiles):
             sender = await database.create_file_ingest(running)

@@ -40,7 +40,9 @@ class TableSteps(Participant):
 
     async def admit(self, stack: AsyncExitStack) -> None:
         """Refuse a job whose writes could harm an application or another command, or would leave a mixed table."""
-        running, job, table = self.running, self.running.job, self.running.table
+        running = self.running
+        job = self.running.job
+        table = self.running.table
         if table is None or not job.may_write:
             return
         from ycsbpy.jobs.row_checks import check_for_foreign_rows
@@ -70,7 +72,9 @@ class TableSteps(Participant):
                 await run_workload_checks(running, running.driver)
 
     async def _prepare_table(self, stack: AsyncExitStack) -> Heartbeat | None:
-        running, job, table = self.running, self.running.job, self.running.table
+        running = self.running
+        job = self.running.job
+        table = self.running.table
         heartbeat = None
         if table is not None and job.drops_table:
             await drop_data(running, table)
@@ -92,7 +96,9 @@ class TableSteps(Participant):
         return heartbeat
 
     async def _check_for_lost_records(self, heartbeat: Heartbeat | None, summary: Summary) -> None:
-        running, job, table = self.running, self.running.job, self.running.table
+        running = self.running
+        job = self.running.job
+        table = self.running.table
         problem = await running.stop.unless_requested(
             detect_data_loss(job, running.driver, table, running.workload, summary)
         )

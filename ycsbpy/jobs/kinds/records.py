@@ -24,7 +24,9 @@ class TableSteps(plain.TableSteps):
         await super()._check_safe_to_load(table, sample)
 
     async def _track_records(self, table: BenchmarkTable, stack: AsyncExitStack) -> None:
-        job, driver, workload = self.running.job, self.running.driver, self.running.workload
+        job = self.running.job
+        driver = self.running.driver
+        workload = self.running.workload
         assert isinstance(workload, CoreWorkload)
         await stack.enter_async_context(track_deletes(job, driver, table, workload))
         await stack.enter_async_context(track_inserts(job, driver, table, workload))

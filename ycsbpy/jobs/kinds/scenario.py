@@ -52,7 +52,9 @@ class TableSteps(plain.TableSteps):
         workload = running.job.workload
         assert isinstance(workload, ScenarioWorkload)
         assert isinstance(workload.config, ScenarioConfig)
-        self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
+        self._workload = workload
+        self._scenario = workload.scenario
+        self._config = workload.config
         self._tables = ScenarioTables(workload)
 
     def list_later_participants(self) -> Iterator[Participant]:
@@ -133,7 +135,10 @@ class TableSteps(plain.TableSteps):
         """Create the benchmark's tables. In a multi-process load, the first process creates them while the others
         wait."""
         running = self.running
-        job, driver, table, notify = running.job, running.driver, running.table, running.notify
+        job = running.job
+        driver = running.driver
+        table = running.table
+        notify = running.notify
         schema, catalog = partial(self._workload.create_schema, driver, notify), get_scenario_table_group(table)
         if isinstance(catalog, ScenarioKeyValueTable) and self._workload.is_loaded_via_key_value_api:
             await catalog.table_manager.create_key_value_table(self._workload.table)

@@ -112,7 +112,10 @@ class _AfterLoadHooks:
 
     def __init__(self, config: Config, driver: DriverBase, table: BenchmarkTable | None, notify: Notify) -> None:
         assert isinstance(config, ScenarioConfig)
-        self._config, self._driver, self._table, self._notify = config, driver, table, notify
+        self._config = config
+        self._driver = driver
+        self._table = table
+        self._notify = notify
 
     @property
     def is_retryable(self) -> bool:

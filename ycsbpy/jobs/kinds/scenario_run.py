@@ -33,7 +33,9 @@ class BeforeRun(Participant):
 
     def __init__(self, running: RunningJob, workload: ScenarioWorkload, config: ScenarioConfig) -> None:
         super().__init__(running)
-        self._workload, self._scenario, self._config = workload, workload.scenario, config
+        self._workload = workload
+        self._scenario = workload.scenario
+        self._config = config
         self._writing_hooks = workload.scenario._before_run_hooks_that_write  # noqa: SLF001  ours
 
     @asynccontextmanager

@@ -39,7 +39,9 @@ class ScenarioTables(DataLifecycle):
 
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
-        self.workload, self._scenario, self._config = workload, workload.scenario, workload.config
+        self.workload = workload
+        self._scenario = workload.scenario
+        self._config = workload.config
         self.tables_listed_in_script = workload.tables
         self.runs_custom_ddl = bool(self._scenario.schema_steps) or self._config.has_after_load_hooks
 
