@@ -8,7 +8,6 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.offline_checks import check_driver_supports_job, to_job_to_validate
 from ycsbpy.jobs.participant import Participant
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.ops import Phase
 from ycsbpy.runner.driver_calls import get_custom_operation_handlers
 from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.wording import format_truncated_list
@@ -31,7 +30,7 @@ async def admit_job(running: RunningJob, participants: Sequence[Participant], st
     running.workload = job.workload
     running.intent = to_job_to_validate(job, running.warn, is_new=running.is_database_new)
     check_driver_supports_job(job, driver, running.intent)
-    get_custom_operation_handlers(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
+    get_custom_operation_handlers(driver, job.workload, job.measured_phase)
     if running.intent.resumes_load:
         running.side_effects_of_force.append("skips the checks of --resume")
     async with collect_refusals(running.side_effects_of_force):

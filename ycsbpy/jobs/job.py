@@ -278,6 +278,10 @@ class Job:
         return self.command == "load" and self.settings.pre_split != 1
 
     @property
+    def measured_phase(self) -> Phase:
+        return Phase.LOAD if self.command == "load" else Phase.RUN
+
+    @property
     def ingests(self) -> bool:
         """Whether this is a load with ``--ingest``."""
         return self.command == "load" and self.config.boolean("load.ingest")

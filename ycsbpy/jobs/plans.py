@@ -28,7 +28,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     settings = job.settings
     shard = settings.shard
     measured = PhasePlan(
-        phase=Phase.LOAD if job.command == "load" else Phase.RUN,
+        phase=job.measured_phase,
         max_operations=settings.max_operations,
         clients=shard.operations_in_shard(settings.clients),
         clients_in_all_processes=0 if shard.is_unsharded else settings.clients,

@@ -63,7 +63,7 @@ class GoDatabase(Database):
         config, driver = job.config, self.driver
         if job.command == "run" and config.boolean("check.writes"):
             raise config.error("check.writes", "needs a table of its own, which a binding of go-ycsb cannot create")
-        if job.workload.own_calls(driver, Phase.LOAD if job.command == "load" else Phase.RUN):
+        if job.workload.own_calls(driver, job.measured_phase):
             raise NotSupportedError(f"{driver.name}: a binding of go-ycsb cannot run a workload with calls of its own")
         check_deletes_nothing_unasked(driver.binding_name.binding, job)
         for file in (job.outputs.raw_file.removesuffix("/dev/stdout"), job.outputs.history):

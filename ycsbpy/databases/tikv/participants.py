@@ -12,7 +12,6 @@ from ycsbpy.databases.tikv.safety.guard import ClusterSafetyChecker
 from ycsbpy.jobs.participant import DatabaseParticipants, Participant
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.measure.progress import CompositeProgressObserver
-from ycsbpy.ops import Phase
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -62,7 +61,7 @@ class _Guard(_OnCluster):
 
             await check_follower_reads_are_safe(guard, intent)
         if intent.writes_data:
-            sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
+            sets_ttl = job.workload.sets_ttl(job.measured_phase)
             await guard.check_ttl_supported(intent.table, by_workload=sets_ttl)
         if intent.loads_records:
             await stack.enter_async_context(watch_disks(running, guard, self._tikv))
