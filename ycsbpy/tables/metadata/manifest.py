@@ -74,12 +74,14 @@ _BUILT_IN_WORKLOADS = ("", "core", BANK_TRANSFER_WORKLOAD_NAME)
 
 def properties_that_define_dataset(config: Config) -> dict[str, str]:
     """Return the properties that determine which records a table has, and what they contain."""
-    everything = config.everything()
-    names, usual = (
-        (*_DATASET_PROPERTIES, *_parameters_affecting_load(config)),
-        _defaults_to_omit(config),
-    )
-    return {name: everything[name] for name in names if everything[name] != usual.get(name)}
+    shown = _as_displayed(config, *_DATASET_PROPERTIES, *_parameters_affecting_load(config))
+    usual = _defaults_to_omit(config)
+    return {name: text for name, text in shown.items() if text != usual.get(name)}
+
+
+def _as_displayed(config: Config, *names: str) -> dict[str, str]:
+    """Return a part of ``config.everything()``, which is too slow for the many manifests of one command."""
+    return {name: config._display_value(name) for name in names}  # noqa: SLF001  ours
 
 
 def _defaults_for_omitted_properties(config: Config) -> dict[str, str]:
@@ -113,8 +115,7 @@ def with_legacy_secret_masking(manifest: Mapping[str, str]) -> dict[str, str]:
 def _parameters_affecting_load(config: Config) -> list[str]:
     """Return the names of the scenario parameters that affect the load, excluding secrets."""
     names = config.params_affecting_loaded_data() if isinstance(config, ConfigWithWorkload) else ()
-    everything = config.everything() if names else {}
-    return [name for name in sorted(names) if MASK not in everything[name]]
+    return [name for name, text in _as_displayed(config, *sorted(names)).items() if MASK not in text]
 
 
 def _parameters_affecting_ddl(config: Config) -> list[str]:
@@ -128,12 +129,8 @@ def _secret_fingerprints(config: Config) -> dict[str, str]:
     """Return a hash of each secret setting that affects the loaded data. The hashes are saved in place of the
     secrets."""
     parameters = config.params_affecting_loaded_data() if isinstance(config, ConfigWithWorkload) else ()
-    everything = config.everything()
-    return {
-        name: _fingerprint_secret_property(config, name)
-        for name in (*_DATASET_PROPERTIES, *_LOAD_ONLY_PROPERTIES, *parameters)
-        if MASK in everything[name]
-    }
+    shown = _as_displayed(config, *_DATASET_PROPERTIES, *_LOAD_ONLY_PROPERTIES, *parameters)
+    return {name: _fingerprint_secret_property(config, name) for name, text in shown.items() if MASK in text}
 
 
 def _fingerprint_secret_property(config: Config, name: str) -> str:
@@ -174,8 +171,7 @@ class Manifest:
     def from_config(cls, config: Config, seed: int | None = None) -> Manifest:
         """Collect from ``config`` the settings that a load saves with its table, such as the record count and key
         format."""
-        everything, workload = config.everything(), config.text("workload")
-        load_properties = {name: everything[name] for name in _LOAD_ONLY_PROPERTIES}
+        workload = config.text("workload")
         workload = "core" if workload in CORE_WORKLOAD_NAMES else workload
         properties = properties_that_define_dataset(config)
         secrets = _secret_fingerprints(config)
@@ -185,7 +181,7 @@ class Manifest:
             total_records=config.integer("recordcount"),
             seed=seed,
             workload=workload,
-            properties_for_load_phase=load_properties,
+            properties_for_load_phase=_as_displayed(config, *_LOAD_ONLY_PROPERTIES),
             explicit_properties=given,
             secret_fingerprints=secrets,
             parameters_affecting_ddl=tuple(_parameters_affecting_ddl(config)),
