@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.common_start import PhaseStartBarrier
     from ycsbpy.runner.phase_runner import PhaseRunner, PhaseWatcher, RunPhaseArguments
     from ycsbpy.runner.stop import StopSignal
-    from ycsbpy.tables.progress.checkpoints import Checkpointer
+    from ycsbpy.tables.progress.checkpointer import Checkpointer
     from ycsbpy.tables.table import BenchmarkTable
 
 

@@ -14,7 +14,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.measure.facts import has_observed
 from ycsbpy.measure.overview import IngestMethod
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.tables.progress.checkpoints import Checkpointer, RecordCheckpointer
+from ycsbpy.tables.progress.checkpointer import Checkpointer, RecordCheckpointer
 from ycsbpy.tables.progress.repair import can_detect_lost_records, plan_repair
 
 if TYPE_CHECKING:

@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.scenario.step_order import LoadStepBarrier
-    from ycsbpy.tables.progress.checkpoints import Checkpointer
+    from ycsbpy.tables.progress.checkpointer import Checkpointer
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.heartbeat import Heartbeat
     from ycsbpy.tables.job_view import ReadOnlyJobView
-    from ycsbpy.tables.progress.checkpoints import Checkpointer
+    from ycsbpy.tables.progress.checkpointer import Checkpointer
     from ycsbpy.tables.table import BenchmarkTable
 
 

@@ -15,7 +15,8 @@ from ycsbpy.tables.heartbeat import HEARTBEAT_TIMEOUT_S
 from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX
 from ycsbpy.tables.metadata.manifest import INGESTED_RANGES_METADATA_KEY
 from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
-from ycsbpy.tables.progress.checkpoints import RecordCheckpointer, read_checkpoints
+from ycsbpy.tables.progress.checkpointer import RecordCheckpointer
+from ycsbpy.tables.progress.checkpoints import read_checkpoints
 from ycsbpy.tables.records.failover_watch import FailoverWatch
 
 if TYPE_CHECKING:

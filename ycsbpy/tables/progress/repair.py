@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.job_view import ReadOnlyJobView
     from ycsbpy.tables.metadata.load_parts import ShardLoadRange
-    from ycsbpy.tables.progress.checkpoints import Checkpointer
+    from ycsbpy.tables.progress.checkpointer import Checkpointer
     from ycsbpy.tables.records.lost_records import LostRecords
     from ycsbpy.workload.base import Workload
 

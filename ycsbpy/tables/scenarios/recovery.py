@@ -13,7 +13,8 @@ from ycsbpy.config.outages import retry_delays_for_load
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome
 from ycsbpy.tables.metadata.suspect_ranges import PossiblyLostRecords
-from ycsbpy.tables.progress.checkpoints import Checkpointer, checkpoint_values, read_checkpoints
+from ycsbpy.tables.progress.checkpointer import Checkpointer
+from ycsbpy.tables.progress.checkpoints import checkpoint_values, read_checkpoints
 from ycsbpy.tables.progress.outage import retry_after_outage
 from ycsbpy.tables.scenarios.catalog import ScenarioTableGroup
 from ycsbpy.tables.scenarios.resume_point import reload_advice, why_load_progress_is_unreliable, why_log_forbids_resume

@@ -23,13 +23,13 @@ from ycsbpy.errors import RunError, UsageError
 from ycsbpy.processes.child import python_environment
 from ycsbpy.report.document import read_document
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.tables.progress.checkpoints import Checkpointer
+from ycsbpy.tables.progress.checkpointer import Checkpointer
 
 SMALL = {"fieldcount": 1, "fieldlength": 8}
 KILLED_ONCE_PROGRESS_IS_STORED = """
 import os, signal, sys
 from ycsbpy.cli.app import app
-from ycsbpy.tables.progress.checkpoints import Checkpointer
+from ycsbpy.tables.progress.checkpointer import Checkpointer
 
 write = Checkpointer._write_checkpoint
 

@@ -14,7 +14,7 @@ import ycsbpy
 from ycsbpy.drivers.connection_log import current_connection_log
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables.checks import after_load
-from ycsbpy.tables.progress.checkpoints import Checkpointer
+from ycsbpy.tables.progress.checkpointer import Checkpointer
 from ycsbpy.tables.records import lost_records
 
 SHAPE = {"recordcount": 400, "insertorder": "ordered", "fieldcount": 1, "threadcount": 4}

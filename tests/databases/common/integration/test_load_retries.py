@@ -9,7 +9,7 @@ from shared_servers import FIVE_DATABASES, on
 import ycsbpy
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.ops import Operation, OpKind
-from ycsbpy.tables.progress.checkpoints import Checkpointer
+from ycsbpy.tables.progress.checkpointer import Checkpointer
 
 RECORDS = 300
 

@@ -18,7 +18,7 @@ from ycsbpy.tables import heartbeat
 from ycsbpy.tables.actions import analyze
 from ycsbpy.tables.actions.drop import TableDropper
 from ycsbpy.tables.checks import after_load, after_phase
-from ycsbpy.tables.progress.checkpoints import Checkpointer
+from ycsbpy.tables.progress.checkpointer import Checkpointer
 
 NONE = {"readproportion": 0, "updateproportion": 0}
 DELETES = {**NONE, "deleteproportion": 1}

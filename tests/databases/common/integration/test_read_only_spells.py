@@ -16,7 +16,7 @@ WAITS = (
     "ycsbpy.runner.retries:InsertRetrier._retry_delay_s",
 )
 GUARD = "ycsbpy.databases.sql.schema.script_guard:DestructiveSqlGuard"
-CHECKPOINTER = "ycsbpy.tables.progress.checkpoints:Checkpointer"
+CHECKPOINTER = "ycsbpy.tables.progress.checkpointer:Checkpointer"
 STEPS = {
     "schema": (f"{GUARD}.validate", 2),
     "manifest": (f"{CHECKPOINTER}.store_initial_checkpoint", 1),
