@@ -21,7 +21,6 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import error_if_job_cannot_use_workers
 from ycsbpy.ops import Phase
 from ycsbpy.runner.engine_choice import why_native_engine_cannot_run
-from ycsbpy.runner.process_count import choose_process_count, max_auto_processes
 from ycsbpy.scenario.workers_property import AUTO_WORKERS_KEYWORD, WORKERS_PROPERTY, workers_setting
 from ycsbpy.wording import WarningLine, format_count
 
@@ -207,6 +206,8 @@ def _max_useful_workers(job: Job, database: Database) -> int:
     plan, driver = phase_plans(job, load_first=False)[-1], database.driver
     if job.workload.native_source is not None and not why_native_engine_cannot_run(driver, job.workload, plan):
         return 1  # the engine uses all cores by itself
+    from ycsbpy.runner.process_count import choose_process_count, max_auto_processes
+
     if job.capacity_search is not None:  # a search chooses its own clients and rates
         return max_auto_processes(driver)
     return choose_process_count(plan, driver)

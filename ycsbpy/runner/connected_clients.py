@@ -17,13 +17,14 @@ from ycsbpy.wording import format_count
 from ycsbpy.workload.base import hooks_of
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
+    from collections.abc import AsyncIterator, Awaitable, Callable
 
     from ycsbpy.drivers.base import Driver
     from ycsbpy.drivers.engine_adapter import NativeEngineAdapter
     from ycsbpy.measure.sinks import MeasurementSinks
     from ycsbpy.runner.engine import NativeEngineRunner, NativeEngineStatsReader
     from ycsbpy.runner.look_ahead import OperationPregenerator
+    from ycsbpy.runner.phase_state import FinalClientStats, PhaseState
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
@@ -45,12 +46,15 @@ class ConnectedClients:
     operation_pregenerator: OperationPregenerator | None = None
     """Generates operations in Python for the native engine; ``None`` if the engine generates them itself."""
     python_fallback_reason: str = ""
+    run_python_clients: Callable[[PhaseState], Awaitable[FinalClientStats]] | None = None
+    """Runs the clients, once ``connect_python_clients`` has connected them."""
 
     async def connect_python_clients(self, reason: str) -> None:
         """Connect the clients through the Python driver, because the native engine cannot run them for ``reason``.
         Raises ``NotSupportedError`` if the settings require the native engine."""
         check_python_fallback_allowed(reason, self.workload, self.plan)
         self.python_fallback_reason = reason
+        self.run_python_clients = _import_python_clients(self.driver)
         if self.operation_pregenerator is not None:
             self.workload = self.operation_pregenerator.workload_for_rest_of_phase()
         driver = self.driver.unwrapped
@@ -149,6 +153,17 @@ async def _try_connect_native_engine(
     if prefill and ahead is not None:
         ahead.prefill_queue()
     return ""
+
+
+def _import_python_clients(driver: Driver | SyncDriver) -> Callable[[PhaseState], Awaitable[FinalClientStats]]:
+    """Return the function that runs this driver's clients in Python. It is imported before the phase is measured."""
+    if isinstance(driver, SyncDriver):
+        from ycsbpy.runner.threads import run_clients_on_threads
+
+        return run_clients_on_threads
+    from ycsbpy.runner.coroutines import run_clients_as_coroutines
+
+    return partial(run_clients_as_coroutines, driver=driver)
 
 
 async def _notify_driver_of_client_count(driver: Any, count: int) -> None:

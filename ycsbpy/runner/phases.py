@@ -28,14 +28,11 @@ from ycsbpy.measure.windows import added
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import TooFewClientsDetector, client_limit_problem
 from ycsbpy.runner.connected_clients import open_client_connections
-from ycsbpy.runner.coroutines import run_clients_as_coroutines
 from ycsbpy.runner.phase_state import PhaseState
-from ycsbpy.runner.process_count import python_bottleneck_advice
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.run_problems import late_start_problem
 from ycsbpy.runner.slo_monitor import SloMonitor
 from ycsbpy.runner.stop import StopSignal, monitored_by
-from ycsbpy.runner.threads import run_clients_on_threads
 from ycsbpy.workload.base import hooks_of
 
 if TYPE_CHECKING:
@@ -258,15 +255,11 @@ class _BenchmarkPhaseExecutor:
         return replace(rest, ended_ns=ended_ns, request_attempts=attempts + (in_engine.request_attempts or Attempts(0)))
 
     async def _run_in_python(self) -> FinalClientStats:
-        state = self._state
-        if isinstance(state.driver, SyncDriver):
-            return await run_clients_on_threads(state)
-        result = await run_clients_as_coroutines(state, state.driver)
-        return (
-            result
-            if self._counting_engine is None
-            else replace(result, request_attempts=self._counting_engine.request_counts())
-        )
+        assert self._connected.run_python_clients is not None
+        result = await self._connected.run_python_clients(self._state)
+        if self._counting_engine is None or isinstance(self._state.driver, SyncDriver):
+            return result
+        return replace(result, request_attempts=self._counting_engine.request_counts())
 
     def _fetch_engine_counters(self) -> None:
         """Copy the C++ engine's latest counters and latencies into this phase's statistics. Does nothing if the engine
@@ -482,6 +475,8 @@ class _BenchmarkPhaseExecutor:
             *connections.warnings_for_report(),
         ]
         if result.client_bottleneck_detector is not None:
+            from ycsbpy.runner.process_count import python_bottleneck_advice
+
             service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
             advice = python_bottleneck_advice(self._plan, self._state.driver.unwrapped)
             if delayed := result.client_bottleneck_detector.detect_client_bottleneck(service_ns, advice):
