@@ -16,9 +16,6 @@ from ycsbpy.databases.tikv.client.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.client.raw_client import RawKvClient
 from ycsbpy.databases.tikv.client.region_client import CallFailed
 from ycsbpy.databases.tikv.driver import TikvDriver
-from ycsbpy.databases.tikv.txn.client import TxnClient
-from ycsbpy.databases.tikv.txn.commit import CommitOptions
-from ycsbpy.databases.tikv.txn.lock_thread import LockResolverThread
 from ycsbpy.errors import DriverError
 from ycsbpy.version import __version__
 
@@ -28,6 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.clock import Clock
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.client.lock_resolver import LockResolver
+    from ycsbpy.databases.tikv.txn.client import TxnClient
     from ycsbpy.drivers.access import KeyValueApi
 
 _API_VERSIONS = {"V1": 0, "V1TTL": 0, "V2": 2}
@@ -118,6 +116,8 @@ class TikvPythonDriver(TikvDriver):
 
     def lock_resolver(self) -> LockResolver:
         """Create a lock resolver for the native engine. The caller must close it."""
+        from ycsbpy.databases.tikv.txn.lock_thread import LockResolverThread
+
         return LockResolverThread(self._new_txn_client)
 
     async def _disconnect(self) -> None:
@@ -147,6 +147,9 @@ class TikvPythonDriver(TikvDriver):
         return DriverError(f"{self.name}: the driver is not open")
 
     def _new_txn_client(self) -> TxnClient:
+        from ycsbpy.databases.tikv.txn.client import TxnClient
+        from ycsbpy.databases.tikv.txn.commit import CommitOptions
+
         if self._pd is None:
             raise self._not_open_error()
         return TxnClient(
