@@ -14,14 +14,14 @@ from ycsbpy.diagnosis.phase_metrics import (
 )
 from ycsbpy.diagnosis.server_breakdown import compute_server_latency_breakdowns
 from ycsbpy.diagnosis.server_metrics import ServerMetrics
-from ycsbpy.diagnosis.server_rules import find_server_bottlenecks, server_event_findings
 from ycsbpy.diagnosis.server_time import attribute_server_time
+from ycsbpy.measure.diagnosis import KEYS_EVICTED_RULE_ID, SERVER_RESTARTED_RULE_ID, Finding
 from ycsbpy.ops import TOTAL
+from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.diagnosis import (
-        Diagnosis,
-    )
+    from ycsbpy.measure.diagnosis import Diagnosis
+    from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
 _SESSION_NAME_COLLISION_MESSAGE = "what the clients waited for (sessions of others have the same name)"
@@ -35,7 +35,7 @@ def diagnose_server(summary: Summary, recorded: Diagnosis, *, covers_all_shards:
 def diagnose_from_server_metrics(server: ServerMetrics, recorded: Diagnosis) -> Diagnosis:
     """Find the bottlenecks of a phase whose time in the database has not been split into components yet."""
     undivided, counters = server.phase_metrics, server.counters
-    summary, events = undivided.summary, server_event_findings(counters)
+    summary, events = undivided.summary, _server_event_findings(counters)
     recorded = replace(recorded, rate=summary.throughput, findings=events, _subject=None, _store_cost={})
     recorded = replace(recorded, _cost=derive_cost(server))
     if not undivided.latency_breakdowns or not undivided.mean_service_ns:
@@ -47,7 +47,11 @@ def diagnose_from_server_metrics(server: ServerMetrics, recorded: Diagnosis) -> 
     run = replace(undivided, latency_breakdowns=parts, operations_to_diagnose=focus)
     server = replace(server, phase_metrics=run)
     is_short = is_too_short_to_diagnose(run, few_slow_calls_are_enough=True)
-    causes = [] if is_short or counters.restarted else find_server_bottlenecks(server)
+    causes = []
+    if not is_short and not counters.restarted:
+        from ycsbpy.diagnosis.server_rules import find_server_bottlenecks
+
+        causes = find_server_bottlenecks(server)
     further = _SESSION_NAME_COLLISION_MESSAGE * server.has_application_name_collision, server.describe_gap()
     diagnosis = replace(
         recorded,
@@ -61,3 +65,34 @@ def diagnose_from_server_metrics(server: ServerMetrics, recorded: Diagnosis) -> 
         _operation=causes[0].operation if causes else "",
     )
     return server.complete_diagnosis(diagnosis, causes)
+
+
+def _server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
+    """Report the server restarts, key evictions and schema changes that occurred during a benchmark phase of any
+    length."""
+    found = []
+    if counters.restarted:
+        evidence = f"{', '.join(counters.restarted)} has restarted during this phase"
+        advice = "It has lost its caches, and perhaps records; see its log, and repeat the run"
+        if counters.is_tidb:
+            evidence = f"a node of TiDB at {evidence}"
+            advice = "That has ended its sessions, but the records are in the stores; see its log, and repeat the run"
+        found.append(Finding(SERVER_RESTARTED_RULE_ID, "Server restarted", evidence, advice))
+    if evicted := round(counters.counter_delta("evictions")):
+        evidence = f"the server evicted {format_count(evicted, 'key')} to stay below its memory limit"
+        found.append(
+            Finding(
+                KEYS_EVICTED_RULE_ID,
+                "Keys evicted",
+                evidence,
+                "Unless eviction is intended, give the server more memory",
+            )
+        )
+    if counters.ddl_jobs:
+        job, *others = sorted(counters.ddl_jobs, key=lambda job: job.from_wall_ns - job.until_wall_ns)
+        evidence = f"{job.name} ran for {format_latency(job.until_wall_ns - job.from_wall_ns)} of this phase"
+        if others:
+            evidence += f", beside {format_count(len(others), 'shorter job')}"
+        advice = "Unless that is the experiment, repeat the run when ADMIN SHOW DDL JOBS lists no running job"
+        found.append(Finding("ddl_job", "Schema change", evidence, advice))
+    return tuple(found)

@@ -19,8 +19,6 @@ from ycsbpy.diagnosis.server_breakdown import count_round_trips
 from ycsbpy.measure.client_cpu import client_bottleneck_of
 from ycsbpy.measure.diagnosis import (
     CLIENT_LATENCY_COMPONENTS,
-    KEYS_EVICTED_RULE_ID,
-    SERVER_RESTARTED_RULE_ID,
     SLOW_NETWORK_RULE_ID,
     UNEXPLAINED_LATENCY_COMPONENTS,
     Finding,
@@ -29,14 +27,12 @@ from ycsbpy.measure.outages.stalls import has_outage
 from ycsbpy.measure.problems import BUSY_MACHINE_TITLE
 from ycsbpy.measure.summary import has_missed_target
 from ycsbpy.measure.waits import WAIT_CATEGORY_BY_ACTIVITY
-from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ycsbpy.diagnosis.server_metrics import Rule, RulesByLatencySource, ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.server_info import ServerCounters
 
 _MIN_TIME_FRACTION_TO_DIAGNOSE = 0.1
 """The fraction of the total service time that an operation type must account for to be diagnosed."""
@@ -120,37 +116,6 @@ class _LatencyContribution(NamedTuple):
         return self.latency_breakdown.of(*self.component_names) >= MIN_BOTTLENECK_TIME_FRACTION * max(
             service_ns / 2, service_ns - self.latency_breakdown.of("core")
         )
-
-
-def server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
-    """Report the server restarts, key evictions and schema changes that occurred during a benchmark phase of any
-    length."""
-    found = []
-    if counters.restarted:
-        evidence = f"{', '.join(counters.restarted)} has restarted during this phase"
-        advice = "It has lost its caches, and perhaps records; see its log, and repeat the run"
-        if counters.is_tidb:
-            evidence = f"a node of TiDB at {evidence}"
-            advice = "That has ended its sessions, but the records are in the stores; see its log, and repeat the run"
-        found.append(Finding(SERVER_RESTARTED_RULE_ID, "Server restarted", evidence, advice))
-    if evicted := round(counters.counter_delta("evictions")):
-        evidence = f"the server evicted {format_count(evicted, 'key')} to stay below its memory limit"
-        found.append(
-            Finding(
-                KEYS_EVICTED_RULE_ID,
-                "Keys evicted",
-                evidence,
-                "Unless eviction is intended, give the server more memory",
-            )
-        )
-    if counters.ddl_jobs:
-        job, *others = sorted(counters.ddl_jobs, key=lambda job: job.from_wall_ns - job.until_wall_ns)
-        evidence = f"{job.name} ran for {format_latency(job.until_wall_ns - job.from_wall_ns)} of this phase"
-        if others:
-            evidence += f", beside {format_count(len(others), 'shorter job')}"
-        advice = "Unless that is the experiment, repeat the run when ADMIN SHOW DDL JOBS lists no running job"
-        found.append(Finding("ddl_job", "Schema change", evidence, advice))
-    return tuple(found)
 
 
 def find_server_bottlenecks(server: ServerMetrics) -> list[BottleneckCause]:
