@@ -34,6 +34,7 @@ _PYTHON_ONLY_WORKLOAD_METHODS = ("draw", "draw_as", "completed", "check", "for_t
 overrides one, its operations must be generated in Python."""
 _PRESPLIT_KEY_SAMPLE_SIZE = 100_000
 _MAX_ROWS_FOR_ROW_SIZE_ESTIMATE = 1000
+_ROWS_SAMPLED_IF_ALIKE = 20
 _MAX_BYTES_FOR_ROW_SIZE_ESTIMATE = 1 << 24
 
 
@@ -151,8 +152,10 @@ class CoreWorkload(Workload):
 
     def load_bytes(self) -> int:
         columns = {name: index for index, name in enumerate(self.settings.fieldnames)}
+        are_rows_alike = self.settings.fieldlengthdistribution == "constant"
+        sample_size = _ROWS_SAMPLED_IF_ALIKE if are_rows_alike else _MAX_ROWS_FOR_ROW_SIZE_ESTIMATE
         count, size, rows = self.settings.insertcount, 0, 0
-        while rows < min(count, _MAX_ROWS_FOR_ROW_SIZE_ESTIMATE) and size < _MAX_BYTES_FOR_ROW_SIZE_ESTIMATE:
+        while rows < min(count, sample_size) and size < _MAX_BYTES_FOR_ROW_SIZE_ESTIMATE:
             row = self._draw(Phase.LOAD, rows)
             size += len(self.table) + 1 + len(row.key) + len(encode_row(row.values or {}, columns))
             rows += 1
