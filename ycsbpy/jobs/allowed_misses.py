@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.settings import allowed_misses
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.drivers.abilities import count_evictions
-from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.registry import database_of
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.participant import Participant
@@ -23,12 +22,9 @@ from ycsbpy.measure.count_types import Accounting
 from ycsbpy.measure.facts import count_misses, facts_of, has_misses, with_facts, with_observed
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
+from ycsbpy.tables.checks.loaded_records import are_all_records_loaded, has_known_keys
 from ycsbpy.tables.lifecycle.factory import adapt
-from ycsbpy.tables.metadata.load_parts import first_unwritten_record
-from ycsbpy.tables.metadata.manifest import DELETES_METADATA_KEY
-from ycsbpy.tables.progress.checkpoints import read_checkpoints
 from ycsbpy.tables.progress.deletes import record_untracked_deletes
-from ycsbpy.tables.state import LoadStatus, read_table_state
 from ycsbpy.workload.base import declares_finds_all, hooks_of
 
 if TYPE_CHECKING:
@@ -36,11 +32,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRunner, RunPhaseArguments
     from ycsbpy.tables.lifecycle.adapter import WorkloadAdapter
-    from ycsbpy.tables.metadata.manifest import Manifest
     from ycsbpy.workload.trace import ReplayWorkload
 
 _TIMEOUT_S = 5.0
-_DISTRIBUTIONS_FROM_THE_END = ("latest", "exponential")
 _DELETES = {OpKind.DELETE.name, OpKind.BATCH_DELETE.name}
 _INSERTS = {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
 _READS = {OpKind.READ.name, OpKind.READ_MODIFY_WRITE.name, OpKind.SCAN.name}
@@ -135,14 +129,8 @@ class MissWatcher(Participant):
     async def _tell_later_runs(self) -> None:
         """Record that records of the load may be gone through this run."""
         table = self.running.table
-        if table is not None and self._has_known_keys(table.dataset_manifest):
+        if table is not None and has_known_keys(table, self.running.job.workload):
             await record_untracked_deletes(table)
-
-    def _has_known_keys(self, manifest: Manifest | None) -> bool:
-        """Whether runs ask only for keys of this load."""
-        if manifest is None:
-            return False
-        return not manifest.is_from_scenario or hooks_of(self.running.job.workload).samples_loaded_rows
 
     async def _must_all_exist(self, adapter: WorkloadAdapter, summary: Summary) -> bool:
         workload, kinds = adapter.workload, summary.by_kind.keys()
@@ -159,25 +147,10 @@ class MissWatcher(Participant):
         return are_all_loaded and not await self._may_server_lack_records()
 
     async def _are_all_loaded(self, adapter: WorkloadAdapter) -> bool:
-        """Whether a load has written all records of the run, and no run has deleted any, not even meanwhile."""
-        job, table = self.running.job, self.running.table
+        table = self.running.table
         if table is None:
             return self.running.is_database_new
-        manifest = table.dataset_manifest
-        if manifest is None or manifest.ttl or not self._has_known_keys(manifest):
-            return False
-        if not (job.config_matches_workload and manifest.matches_workload(job.config)):
-            return False
-        with force_leader_reads():
-            if DELETES_METADATA_KEY in await table.catalog.notes(table.name):
-                return False
-        if manifest.is_from_scenario:
-            return (await read_table_state(table, job.config, inspect_tables=False)).status is LoadStatus.COMPLETE
-        parts = read_checkpoints(table, job.config, manifest.data_generation_properties).values()
-        records = adapter.initial_records(job.config)
-        if adapter.core is not None and adapter.core.settings.requestdistribution in _DISTRIBUTIONS_FROM_THE_END:
-            records = range(adapter.core.settings.recordcount)
-        return first_unwritten_record(filter(None, parts), records.start) >= records.stop
+        return await are_all_records_loaded(self.running.job, table, adapter)
 
     async def _may_server_lack_records(self) -> bool:
         """Whether the server may have evicted records, or a replica may not have got them yet."""

@@ -9,9 +9,8 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, database_of, driver_class
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.actions.record_range import RecordsToVerify, find_records_to_verify
-from ycsbpy.tables.actions.table_config import fill_config_from_table_metadata
+from ycsbpy.tables.actions.table_config import can_find_table_size, fill_config_from_table_metadata
 from ycsbpy.tables.lifecycle.factory import open_table
 
 if TYPE_CHECKING:
@@ -113,8 +112,9 @@ def needs_settings_from_database(database: str, config: Config, driver: DriverBa
 
     These settings come from metadata that the load stored, or from a query such as ``SELECT MAX(id)``.
     """
-    can_find_size = isinstance(config, DataLoadingConfig) and config.has_table_size_callback
-    return is_dataset_metadata_enabled(database, config.without("ignoremanifest") if can_find_size else config, driver)
+    if can_find_table_size(config):
+        config = config.without("ignoremanifest")
+    return is_dataset_metadata_enabled(database, config, driver)
 
 
 def query_table[T, DefaultT](

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import current_connection_log
-from ycsbpy.drivers.force import refuse_unless_forced
+from ycsbpy.drivers.force import is_forced, refuse_unless_forced
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import VersionedFormat
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Collection
 
     from ycsbpy.config import Config
-    from ycsbpy.tables.job_view import ProblemCallback
+    from ycsbpy.tables.job_view import ProblemCallback, ReadOnlyJobView
     from ycsbpy.tables.table import BenchmarkTable
     from ycsbpy.workload.base import Workload
 
@@ -110,6 +110,36 @@ class WriterProcessInfo:
     @property
     def may_share_records(self) -> bool:
         return self.is_through_link or self.is_forced
+
+
+def describe_writes(job: ReadOnlyJobView, *, deletes_oldest_records: bool) -> WriterProcessInfo:
+    """Describe a job's writes: its command, its record format, and whether it inserts or deletes.
+
+    The description is stored in the database while the job runs, so that other commands can detect conflicting writes.
+    """
+    records = {}
+    if job.config_matches_workload:
+        manifest = Manifest.from_config(job.config)
+        records = {**manifest.record_format, "workload": manifest.workload}
+        if job.command == "run" and not manifest.is_from_scenario:
+            # The built-in workloads can run on each other's records.
+            del records["workload"]
+        if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
+            records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}
+    inserts_or_deletes = job.command == "run" and (bool(job.workload.appends_from) or deletes_oldest_records)
+    shard = job.settings.shard
+    group = f"{shard.count} shards, seed {job.seed}"
+    return WriterProcessInfo(
+        job.command,
+        records,
+        inserts_or_deletes,
+        shard.index,
+        group,
+        is_exclusive=job.loads_by_key_ranges,
+        is_through_link=job.config.is_through_link,
+        is_forced=is_forced(job.config),
+        inserted=span_of_inserts(job.workload) if inserts_or_deletes else [],
+    )
 
 
 def writers_with_heartbeat(table: BenchmarkTable) -> dict[str, WriterProcessInfo]:

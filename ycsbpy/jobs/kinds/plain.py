@@ -6,20 +6,22 @@ from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.drivers.abilities import ReplicatesSelectively
 from ycsbpy.drivers.catalog import NOTES, TableSample
-from ycsbpy.drivers.force import is_forced
 from ycsbpy.jobs.fresh_values import set_seed_for_field_values
 from ycsbpy.jobs.participant import Participant
 from ycsbpy.jobs.workload_checks import run_workload_checks
 from ycsbpy.tables.checks.after_phase import detect_data_loss
-from ycsbpy.tables.heartbeat import Heartbeat, WriterProcessInfo, check_no_conflicting_writer, send_periodic_heartbeats
-from ycsbpy.tables.metadata.manifest import Manifest
+from ycsbpy.tables.heartbeat import (
+    Heartbeat,
+    WriterProcessInfo,
+    check_no_conflicting_writer,
+    describe_writes,
+    send_periodic_heartbeats,
+)
 from ycsbpy.tables.table import BenchmarkTable
-from ycsbpy.workload.core import span_of_inserts
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterator
 
-    from ycsbpy.jobs.job import Job
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
 
@@ -41,13 +43,13 @@ class TableSteps(Participant):
     async def admit(self, stack: AsyncExitStack) -> None:
         """Refuse a job whose writes could harm an application or another command, or would leave a mixed table."""
         running = self.running
-        job = self.running.job
-        table = self.running.table
+        job = running.job
+        table = running.table
         if table is None or not job.may_write:
             return
         from ycsbpy.jobs.row_checks import check_for_foreign_rows
 
-        writer = WriterProcessInfo("drop") if job.drops_table else _make_heartbeat_info(job)
+        writer = WriterProcessInfo("drop") if job.drops_table else self._describe_writes()
         await check_no_conflicting_writer(table, writer, job.config, running.report_problem)
         sample = await check_for_foreign_rows(running, table, self._intercept_writes, stack)
         if job.loads_table:
@@ -71,10 +73,14 @@ class TableSteps(Participant):
                     await self._finish_load(summary)
                 await run_workload_checks(running, running.driver)
 
+    def _describe_writes(self) -> WriterProcessInfo:
+        job = self.running.job
+        return describe_writes(job, deletes_oldest_records=job.adapter.deletes_oldest_records)
+
     async def _prepare_table(self, stack: AsyncExitStack) -> Heartbeat | None:
         running = self.running
-        job = self.running.job
-        table = self.running.table
+        job = running.job
+        table = running.table
         heartbeat = None
         if table is not None and job.drops_table:
             await drop_data(running, table)
@@ -82,7 +88,7 @@ class TableSteps(Participant):
             from ycsbpy.tables.lifecycle.foreign_rows import claim_table
 
             stack.push_async_callback(self._save_metadata_at_end, table)
-            writer = _make_heartbeat_info(job)
+            writer = self._describe_writes()
             heartbeat = await stack.enter_async_context(
                 send_periodic_heartbeats(table, writer, running.report_problem, running.stop, job.workload)
             )
@@ -97,8 +103,8 @@ class TableSteps(Participant):
 
     async def _check_for_lost_records(self, heartbeat: Heartbeat | None, summary: Summary) -> None:
         running = self.running
-        job = self.running.job
-        table = self.running.table
+        job = running.job
+        table = running.table
         problem = await running.stop.unless_requested(
             detect_data_loss(job, running.driver, table, running.workload, summary)
         )
@@ -182,35 +188,3 @@ async def drop_data(running: RunningJob, table: BenchmarkTable) -> None:
     else:
         table.foreign_row = ""
         table.claimed_fields = []
-
-
-def _make_heartbeat_info(job: Job) -> WriterProcessInfo:
-    """Describe a job's writes: its command, its record format, and whether it inserts or deletes.
-
-    The description is stored in the database while the job runs, so that other commands can detect conflicting writes.
-    """
-    records = {}
-    if job.config_matches_workload:
-        manifest = Manifest.from_config(job.config)
-        records = {**manifest.record_format, "workload": manifest.workload}
-        if job.command == "run" and not manifest.is_from_scenario:
-            # The built-in workloads can run on each other's records.
-            del records["workload"]
-        if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
-            records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}
-    inserts_or_deletes = job.command == "run" and (
-        bool(job.workload.appends_from) or job.adapter.deletes_oldest_records
-    )
-    shard = job.settings.shard
-    group = f"{shard.count} shards, seed {job.seed}"
-    return WriterProcessInfo(
-        job.command,
-        records,
-        inserts_or_deletes,
-        shard.index,
-        group,
-        is_exclusive=job.loads_by_key_ranges,
-        is_through_link=job.config.is_through_link,
-        is_forced=is_forced(job.config),
-        inserted=span_of_inserts(job.workload) if inserts_or_deletes else [],
-    )

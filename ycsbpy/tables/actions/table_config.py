@@ -4,6 +4,7 @@ contents."""
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import PropertyError
+from ycsbpy.scenario.load_config import DataLoadingConfig
 from ycsbpy.tables.actions.key_profile import with_profile_of_table
 from ycsbpy.tables.actions.record_range import find_end_of_records
 from ycsbpy.tables.lifecycle.factory import make_data_lifecycle
@@ -25,6 +26,11 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import BenchmarkTable
 
 _KEY_SAMPLE_SIZE = 16
+
+
+def can_find_table_size(config: Config) -> bool:
+    """Return whether the workload finds its table's size by a query of its own, and so needs no manifest."""
+    return isinstance(config, DataLoadingConfig) and config.has_table_size_callback
 
 
 async def fill_config_from_table_metadata(driver: Driver | SyncDriver, table: BenchmarkTable, config: Config) -> Config:
