@@ -13,6 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
+from ycsbpy.jobs.connection import is_bound_to_event_loop
 from ycsbpy.jobs.job import IncompleteJobConfig, Job
 from ycsbpy.jobs.table_queries import is_dataset_metadata_enabled, needs_settings_from_database, query_table
 from ycsbpy.tables.actions.table_config import fill_config_from_interrupted_load, fill_config_from_table_metadata
@@ -142,7 +143,7 @@ def _build_job_for_early_validation(
             config_to_complete_from_db=replace(deferred, error_if_still_incomplete=original_error),
         )
     # The job cannot be built without the manifest, so read it on a separate connection.
-    if driver is not None and not driver.needs_tikv:  # it may belong to another event loop
+    if driver is not None and is_bound_to_event_loop(driver):
         raise original_error
     try:
         config = query_table(

@@ -4,7 +4,7 @@ from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.abilities import HasAccessModes
-from ycsbpy.drivers.registry import make_database
+from ycsbpy.drivers.registry import database_of, make_database
 from ycsbpy.jobs.driver_context import open_driver
 
 if TYPE_CHECKING:
@@ -14,6 +14,11 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.drivers.database import Database
     from ycsbpy.jobs.job import Notify
+
+
+def is_bound_to_event_loop(driver: DriverBase) -> bool:
+    """Return whether ``connect_driver`` would use an open driver itself, which may belong to another event loop."""
+    return not isinstance(database_of(driver), HasAccessModes)
 
 
 @asynccontextmanager
