@@ -93,10 +93,6 @@ MESSAGES: dict[str, tuple[Message, str]] = {
         Message(MessageType.SNAPSHOT, 4, 3, 6, snapshot=Snapshot(9, 6, ConfState(voters=(3, 4), learners=(5,)), b"x")),
         "08071004180320064a120a0178120d0a070a02030412010510091806",
     ),
-    "one with priority": (
-        Message(MessageType.REQUEST_VOTE, 4, 3, 7, priority=2),
-        "08051004180320077002800102",
-    ),
 }
 
 

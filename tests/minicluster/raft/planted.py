@@ -218,7 +218,6 @@ def _indexed_reads(settings: Settings) -> None:
     """Many reads by read index, and leaders that are disconnected or replaced while messages are in transit."""
     _reads(settings)
     settings.raft.update(check_quorum=False, pre_vote=False, tick_ns=0)
-    settings.raft.pop("read_only_option", None)
     settings.lease_reads = 0
     settings.straggling = 0.1
     settings.trouble_every = 0.7
@@ -228,7 +227,6 @@ def _indexed_reads(settings: Settings) -> None:
 def _changes(settings: Settings) -> None:
     """Constant configuration changes that are applied late, and network partitions."""
     settings.raft.update(check_quorum=False, tick_ns=0)
-    settings.raft.pop("read_only_option", None)
     settings.lease_reads = 0
     settings.change_every = 0.1
     settings.apply = 0.1

@@ -31,7 +31,6 @@ from ycsbpy.minicluster.raft import (
     LogCorruptionError,
     Message,
     MessageType,
-    ReadOnlyOption,
     Role,
 )
 from ycsbpy.minicluster.raft.confchange import Configuration
@@ -89,15 +88,11 @@ class Settings:
             "pre_vote": source.random() < 0.75,
             "check_quorum": lease or source.random() < 0.5,
             "tick_ns": int(TICK * 1e9) if lease else 0,
-            "skip_bcast_commit": source.random() < 0.5,
             "max_size_per_msg": source.choice([0, 40, 1 << 20]),
             "max_inflight_msgs": source.choice([1, 3, 256]),
             "max_committed_size_per_ready": source.choice([0, 60, NO_LIMIT]),
             "cache_bytes": source.choice([0, 100, 4 << 20]),
-            "forward_proposals": False,
         }
-        if lease and source.random() < 0.3:
-            raft["read_only_option"] = ReadOnlyOption.LEASE_BASED
         if not raft["max_size_per_msg"]:  # many small messages at once, in any order, would be sent over and over
             raft["max_inflight_msgs"] = min(raft["max_inflight_msgs"], 8)
         return cls(

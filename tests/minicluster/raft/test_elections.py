@@ -162,18 +162,6 @@ def test_a_leader_of_an_earlier_term_learns_that_it_is() -> None:
     assert network.raft(1).term == 7
 
 
-def test_priority_decides_between_equal_logs() -> None:
-    network = Network(3)
-    network.raft(2).raft.priority = 5
-    network.raft(1).raft.priority = 1
-    network.crash(3)
-    assert network.raft(1).campaign()
-    network.pump()
-    assert network.leaders == []
-    network.elect(2)
-    assert network.leader == 2
-
-
 # leadership transfer
 
 
@@ -185,15 +173,6 @@ def test_leadership_is_given_to_a_voter_that_is_up_to_date() -> None:
     network.pump()
     assert (network.leader, network.raft(1).leader_id) == (2, 2)
     assert network.raft(2).term == 2
-
-
-def test_a_follower_passes_the_wish_on() -> None:
-    network = Network(3)
-    network.elect(1)
-    network.tick(1, 4)
-    network.raft(3).transfer_leader(3)
-    network.pump()
-    assert network.leader == 3
 
 
 def test_a_node_that_lags_is_brought_up_to_date_first() -> None:

@@ -410,16 +410,11 @@ def test_8_a_leader_begins_with_an_empty_entry() -> None:
     assert network[1].data == [b"1.1", b"1.2"]
 
 
-def test_8_followers_take_no_proposals_but_may_pass_them_on() -> None:
+def test_8_followers_take_no_proposals() -> None:
     network = Network(3, **PLAIN)
     network.elect(1)
     with pytest.raises(ProposalDroppedError, match="node 1 leads, not this one"):
         network.raft(2).propose(b"x")
-    network = Network(3, forward_proposals=True, **PLAIN)
-    network.elect(1)
-    assert network.raft(2).propose(b"x") == 0
-    network.pump()
-    assert network[1].data == [b"x"]
 
 
 def test_nobody_leads_a_group_of_learners_alone() -> None:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from raft.network import TICK_NS, Network
 
-from ycsbpy.minicluster.raft import Message, MessageType, ReadOnlyOption, ReadState, Role
+from ycsbpy.minicluster.raft import Message, MessageType, ReadState, Role
 
 
 def led(count: int = 3, **settings: Any) -> Network:
@@ -101,18 +101,6 @@ def test_a_single_voter_proves_reads_by_itself() -> None:
     network.raft(1).read_index(b"r")
     network.pump()
     assert network[1].reads == [ReadState(1, b"r")]
-
-
-def test_a_leader_with_a_lease_may_answer_by_it() -> None:
-    network = led(read_only_option=ReadOnlyOption.LEASE_BASED)
-    network.isolate(1)
-    network.raft(1).read_index(b"r1")
-    network.pump()
-    assert network[1].reads == [ReadState(1, b"r1")]
-    network.now += 9 * TICK_NS
-    network.raft(1).read_index(b"r2")
-    network.pump()
-    assert len(network[1].reads) == 1
 
 
 # the lease

@@ -29,11 +29,12 @@ def test_proposals_of_one_pass_go_out_in_one_message() -> None:
 
 
 def test_several_entries_are_proposed_together_or_not_at_all() -> None:
-    network = led(max_uncommitted_size=1 << 20, max_size_per_msg=10)
+    network = led(max_size_per_msg=10)
     network.isolate(1)
     assert network.raft(1).propose_entries([Entry(data=b"a"), Entry(data=b"b")]) == 2
-    with pytest.raises(ProposalDroppedError, match="too many uncommitted bytes: 2"):
-        network.raft(1).propose_entries([Entry(data=b"c"), Entry(data=bytes(1 << 20))])
+    network.raft(1).transfer_leader(2)
+    with pytest.raises(ProposalDroppedError, match="being transferred"):
+        network.raft(1).propose_entries([Entry(data=b"c"), Entry(data=b"d")])
     assert network.raft(1).raft.log.last_index() == 3
 
 

@@ -21,7 +21,7 @@ data of the entries. Start with ``rawnode``: it lists the caller's duties in num
     messages, config, errors                  data types, settings, exceptions
 """
 
-from ycsbpy.minicluster.raft.config import Config, ReadOnlyOption
+from ycsbpy.minicluster.raft.config import Config
 from ycsbpy.minicluster.raft.errors import (
     CompactedError,
     ConfChangeError,
@@ -84,7 +84,6 @@ __all__ = [
     "RaftConfigError",
     "RaftError",
     "RawNode",
-    "ReadOnlyOption",
     "ReadState",
     "Ready",
     "Role",

@@ -28,11 +28,9 @@ _CANDIDATE: Final[dict[int, str]] = {
 _LEADER: Final[dict[int, str]] = {
     MessageType.APPEND_RESPONSE: "handle_append_response",
     MessageType.HEARTBEAT_RESPONSE: "handle_heartbeat_response",
-    MessageType.PROPOSE: "handle_propose",
     MessageType.READ_INDEX: "handle_read_index",
     MessageType.SNAP_STATUS: "handle_snapshot_status",
     MessageType.UNREACHABLE: "handle_unreachable",
-    MessageType.TRANSFER_LEADER: "handle_transfer_leader",
 }
 HANDLERS: Final[dict[int, dict[int, str]]] = {
     Role.FOLLOWER: _FOLLOWER,

@@ -135,10 +135,8 @@ class Election(Membership):
         return self.vote == NO_NODE and self.leader_id == NO_NODE
 
     def _log_allows(self, message: Message) -> bool:
-        """Whether the candidate's log is up-to-date, and longer than ours if this node has a higher priority."""
-        if not self.log.is_up_to_date(message.index, message.log_term):
-            return False
-        return message.index > self.log.last_index() or self.priority <= message.priority
+        """Whether the candidate's log is up-to-date."""
+        return self.log.is_up_to_date(message.index, message.log_term)
 
     def _commit_info(self) -> tuple[int, int]:
         return self.log.committed, self.log.term(self.log.committed)
@@ -157,13 +155,14 @@ class Election(Membership):
 
     # leadership transfer
 
-    def handle_transfer_leader(self, message: Message) -> None:
+    def transfer_leader(self, to: int) -> None:
         """Transfer leadership to another voter: bring its log up to date, then tell it to campaign.
 
         Ignored for learners, for nodes that are receiving a snapshot, and while a configuration change is pending,
         because the node could not campaign then. The transfer times out after one election timeout.
         """
-        to = message.sender
+        if self.role != Role.LEADER:
+            return
         progress = self.tracker.progress.get(to)
         if progress is None or not self.tracker.config.is_voter(to) or to in {self.id, self.lead_transferee}:
             return
@@ -176,13 +175,6 @@ class Election(Membership):
             self.send_timeout_now(to)
         else:
             self.maybe_send_append(progress, allow_empty=True)
-
-    def transfer_leader(self, to: int) -> None:
-        """Request a leadership transfer. A follower forwards the request to the leader."""
-        if self.role == Role.LEADER:
-            self.handle_transfer_leader(Message(MessageType.TRANSFER_LEADER, sender=to))
-        elif self.leader_id:
-            self.send(Message(MessageType.TRANSFER_LEADER, self.leader_id, to))
 
     def handle_timeout_now(self, message: Message) -> None:
         """Campaign immediately, because the leader asked for it. No pre-vote is needed: this node is not returning from

@@ -5,12 +5,11 @@ configurations of any two nodes differ by at most one change, and their quorums 
 applying a change steps down.
 """
 
-import contextlib
 from typing import TYPE_CHECKING
 
 from ycsbpy.minicluster.raft import confchange
 from ycsbpy.minicluster.raft.errors import ConfChangeError, ProposalDroppedError
-from ycsbpy.minicluster.raft.messages import NO_NODE, Entry, EntryType, Message, MessageType, Role
+from ycsbpy.minicluster.raft.messages import NO_NODE, Entry, EntryType, Role
 from ycsbpy.minicluster.raft.reads import Reads
 
 if TYPE_CHECKING:
@@ -25,53 +24,24 @@ class Membership(Reads):
     # proposing
 
     def propose(self, entries: list[Entry]) -> int:
-        """Append entries on the leader. Returns the index of the first one, or 0 if a follower forwarded them.
+        """Append entries on the leader. Returns the index of the first one.
 
-        If this raises ProposalDroppedError, nothing was appended.
+        A configuration change must be the only entry. If this raises ProposalDroppedError, nothing was appended.
         """
         if self.role != Role.LEADER:
-            self._forward(entries)
-            return 0
+            if not self.leader_id:
+                raise ProposalDroppedError(f"no leader is known in term {self.term}")
+            raise ProposalDroppedError(f"node {self.leader_id} leads, not this one")
         if self.tracker.own is None:
             raise ProposalDroppedError("this node is no longer a member of the group")
         if self.lead_transferee:
             raise ProposalDroppedError(f"leadership is being transferred to node {self.lead_transferee}")
         first = self.log.last_index() + 1
-        pending = self.pending_conf_index
-        try:
-            for place, entry in enumerate(entries):
-                if entry.entry_type != EntryType.NORMAL:
-                    self._admit_conf_change(entry, first + place)
-            if not self.append_entries(entries):
-                raise ProposalDroppedError(f"too many uncommitted bytes: {self.uncommitted_bytes}")
-        except ProposalDroppedError:
-            self.pending_conf_index = pending
-            raise
+        for index, entry in enumerate(entries, first):
+            if entry.entry_type != EntryType.NORMAL:
+                self._admit_conf_change(entry, index)
+        self.append_entries(entries)
         return first
-
-    def _forward(self, entries: list[Entry]) -> None:
-        if not self.leader_id:
-            raise ProposalDroppedError(f"no leader is known in term {self.term}")
-        if not self.config.forward_proposals:
-            raise ProposalDroppedError(f"node {self.leader_id} leads, not this one")
-        self.send(Message(MessageType.PROPOSE, self.leader_id, entries=entries))
-
-    def handle_propose(self, message: Message) -> None:
-        """Append entries that another node forwarded. No response is sent; the other node must retry if they are never
-        committed.
-
-        Configuration changes that are not allowed are replaced by empty entries.
-        """
-        if not message.entries:
-            return
-        entries = []
-        for proposed in message.entries:
-            entry = Entry(entry_type=proposed.entry_type, data=proposed.data, context=proposed.context)
-            if entry.entry_type != EntryType.NORMAL and self._reason_against(entry):
-                entry = Entry()
-            entries.append(entry)
-        with contextlib.suppress(ProposalDroppedError):
-            self.propose(entries)
 
     def _admit_conf_change(self, entry: Entry, index: int) -> None:
         """Record a configuration change as pending. Raises ProposalDroppedError if it is not allowed now."""

@@ -164,11 +164,7 @@ class ReadState:
 
 @dataclass(slots=True)
 class Message:
-    """A message between nodes of a group (``eraftpb.Message``).
-
-    ``priority`` covers both priority fields of eraftpb. When encoding, also write the old field if the value is
-    positive; when decoding, use whichever is set.
-    """
+    """A message between nodes of a group (``eraftpb.Message``)."""
 
     msg_type: int = 0
     to: int = 0
@@ -184,7 +180,6 @@ class Message:
     reject: bool = False
     reject_hint: int = 0
     context: bytes = b""
-    priority: int = 0
 
 
 @dataclass(frozen=True, slots=True)

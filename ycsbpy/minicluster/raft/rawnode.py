@@ -25,8 +25,7 @@ The caller owns the disk, the network, the clock and the state machine. It passe
 7. **Answer clients**: a proposal succeeded if its entry is applied with the index *and term* it was proposed with. It
    failed if an entry of another term is applied at its index. After a change of leader, both are still possible.
 
-Writing and applying can run in the background; only the order of the reports matters. ``advance(ready)`` combines steps
-3 and 5 for callers that do everything synchronously.
+Writing and applying can run in the background; only the order of the reports matters.
 
 Ticks
 -----
@@ -146,12 +145,12 @@ class RawNode:
         self.raft.step(message)
         return True
 
-    def propose(self, data: bytes, context: bytes = b"") -> int:
-        """Append an entry. Returns its index, or 0 if a follower forwarded it. Raises ProposalDroppedError."""
-        return self.raft.propose([Entry(data=data, context=context)])
+    def propose(self, data: bytes) -> int:
+        """Append an entry. Returns its index. Raises ProposalDroppedError."""
+        return self.raft.propose([Entry(data=data)])
 
     def propose_entries(self, entries: list[Entry]) -> int:
-        """Append entries that have only type, data and context. Returns the index of the first one. Either all are
+        """Append entries that have only data. Returns the index of the first one. Either all are
         appended or none."""
         return self.raft.propose(entries)
 
@@ -168,7 +167,7 @@ class RawNode:
         return self.raft.read_index(context)
 
     def transfer_leader(self, to: int) -> None:
-        """Ask that node ``to`` becomes leader. This can fail; check ``transferee`` and ``leader_id``."""
+        """On the leader, ask that node ``to`` takes over. This can fail; check ``transferee`` and ``leader_id``."""
         self.raft.transfer_leader(to)
 
     def campaign(self) -> bool:
@@ -243,7 +242,6 @@ class RawNode:
             ready.must_sync = True
         if log.has_committed():
             ready.committed_entries = log.next_committed(raft.config.max_committed_size_per_ready)
-            raft.count_committed(ready.committed_entries)
         if raft.messages:
             ready.messages, raft.messages = raft.messages, ready.messages
         if raft.promises:
@@ -273,14 +271,6 @@ class RawNode:
             raft.log.release(raft.tracker.matched_by_all())
         else:
             raft.log.release(index)
-
-    def advance(self, ready: Ready) -> None:
-        """Report everything in ``ready`` as written and applied."""
-        self.persisted(ready.number)
-        if ready.committed_entries:
-            self.applied(ready.committed_entries[-1].index)
-        elif ready.snapshot is not None:
-            self.applied(ready.snapshot.index)
 
     def apply_conf_change(self, change: ConfChange | ConfChangeV2) -> ConfState:
         """Apply a committed configuration change. Raises ConfChangeError if it is not allowed."""

@@ -8,7 +8,6 @@ does not know what earlier leaders committed.
 
 from typing import Final
 
-from ycsbpy.minicluster.raft.config import ReadOnlyOption
 from ycsbpy.minicluster.raft.messages import NO_NODE, Entry, Message, MessageType, ReadState, Role
 from ycsbpy.minicluster.raft.progress import ProgressState
 from ycsbpy.minicluster.raft.readonly import round_context, round_of
@@ -80,8 +79,7 @@ class Reads(Replication):
             self.reads.early.append(message)
             return
         committed = self.log.committed
-        alone = self.tracker.config.is_singleton()
-        if alone or (self.config.read_only_option == ReadOnlyOption.LEASE_BASED and self.lease_holds(self.clock())):
+        if self.tracker.config.is_singleton():
             self._answer_read(message, committed)
             return
         self.reads.add(self.round_number + 1, committed, message)

@@ -122,7 +122,7 @@ class Replication(RaftState):
         if index >= progress.pending_request_snapshot:
             progress.pending_request_snapshot = 0
         if self.maybe_commit():
-            self.commit_due = self.commit_due or self.should_send_commit()
+            self._announce_conf_commit()
         elif was_paused and progress.next_index > self.log.last_index():
             self.maybe_send_append(progress, allow_empty=True)
         if progress.next_index <= self.log.last_index():
@@ -153,15 +153,15 @@ class Replication(RaftState):
         self.lease.entries_acked(index)
         return True
 
-    def should_send_commit(self) -> bool:
-        """Whether to send followers a new commit index at once. This is always done for configuration changes."""
-        return not self.config.skip_bcast_commit or self.has_pending_conf()
+    def _announce_conf_commit(self) -> None:
+        """Send a new commit index at once for a configuration change. Otherwise, the next message carries it."""
+        self.commit_due = self.commit_due or self.has_pending_conf()
 
     def handle_persisted(self) -> None:
         """More of the leader's own log is durable, so it may commit more."""
         own = self.tracker.own
         if own is not None and own.maybe_update(self.log.persisted) and self.maybe_commit():
-            self.commit_due = self.commit_due or self.should_send_commit()
+            self._announce_conf_commit()
 
     def handle_snapshot_status(self, message: Message) -> None:
         """The transport delivered a snapshot or failed. After a failure, wait for a heartbeat response before the next

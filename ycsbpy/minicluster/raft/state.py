@@ -15,16 +15,7 @@ from ycsbpy.minicluster.raft.confchange import Configuration
 from ycsbpy.minicluster.raft.errors import LogCorruptionError
 from ycsbpy.minicluster.raft.lease import Lease
 from ycsbpy.minicluster.raft.log import RaftLog
-from ycsbpy.minicluster.raft.messages import (
-    NO_LIMIT,
-    NO_NODE,
-    VOTE_REQUESTS,
-    Entry,
-    Message,
-    MessageType,
-    ReadState,
-    Role,
-)
+from ycsbpy.minicluster.raft.messages import NO_NODE, Entry, Message, MessageType, ReadState, Role
 from ycsbpy.minicluster.raft.readonly import ReadQueue
 from ycsbpy.minicluster.raft.tracker import Tracker
 
@@ -45,12 +36,10 @@ _WITH_OWN_TERM: Final = frozenset(
 )
 """Messages whose term is set by their creator. It can differ from the node's term."""
 
-_WITHOUT_TERM: Final = frozenset({MessageType.PROPOSE, MessageType.READ_INDEX})
+_WITHOUT_TERM: Final = frozenset({MessageType.READ_INDEX})
 """Requests that are forwarded to the leader of any term."""
 
-_PROMISE_NOTHING: Final = frozenset(
-    {MessageType.HEARTBEAT_RESPONSE, MessageType.PROPOSE, MessageType.READ_INDEX, MessageType.TRANSFER_LEADER}
-)
+_PROMISE_NOTHING: Final = frozenset({MessageType.HEARTBEAT_RESPONSE, MessageType.READ_INDEX})
 """Messages that a follower may send before its changes are durable. A heartbeat response extends the leader's lease; a
 restarted node respects that by not voting at first."""
 
@@ -79,7 +68,6 @@ class RaftState:
         "messages",
         "pending_conf_index",
         "pending_request_snapshot",
-        "priority",
         "promises",
         "promotable",
         "random_tick",
@@ -93,8 +81,6 @@ class RaftState:
         "term",
         "term_start",
         "tracker",
-        "uncommitted_bytes",
-        "uncommitted_from",
         "vote",
     )
 
@@ -132,7 +118,6 @@ class RaftState:
         """Ticks since the last contact with a leader of any term. Until they reach the election timeout, this node
         votes for no other node. After a restart the time of the last contact is unknown, so counting starts at 0."""
         self.randomized_timeout = 0
-        self.priority = config.priority
         self.lead_transferee = NO_NODE
         self.pending_conf_index = 0
         """Upper bound for the index of the last configuration change. No other change is proposed until it is
@@ -141,8 +126,6 @@ class RaftState:
         self.request_elapsed = 0
         self.term_start = 0
         """Index of the first entry that this node added as leader."""
-        self.uncommitted_bytes = 0
-        self.uncommitted_from = 0
         self.messages: list[Message] = []
         self.promises: list[Message] = []
         self.read_states: list[ReadState] = []
@@ -178,8 +161,6 @@ class RaftState:
             message.sender = self.id
         if message.msg_type not in _WITH_OWN_TERM and message.msg_type not in _WITHOUT_TERM:
             message.term = self.term
-        if message.msg_type in VOTE_REQUESTS:
-            message.priority = self.priority
         if self.role == Role.LEADER or message.msg_type in _PROMISE_NOTHING:
             self.messages.append(message)
         else:
@@ -198,7 +179,7 @@ class RaftState:
         self.election_elapsed = 0
         self.heartbeat_elapsed = 0
         self.idle_ticks = 0
-        self.randomized_timeout = self.random_tick(self.config.first_election_tick, self.config.last_election_tick)
+        self.randomized_timeout = self.random_tick(self.election_timeout, 2 * self.election_timeout)
         self.lead_transferee = NO_NODE
         self.tracker.votes = {}
         self.pending_conf_index = 0
@@ -245,8 +226,6 @@ class RaftState:
         self.leader_id = self.id
         self.role = Role.LEADER
         last = log.last_index()
-        self.uncommitted_bytes = 0
-        self.uncommitted_from = last
         own = self.tracker.own
         if own is not None:
             own.become_replicate()
@@ -257,11 +236,8 @@ class RaftState:
 
     # the log
 
-    def append_entries(self, entries: list[Entry]) -> bool:
-        """Set term and index of entries and append them to the leader's log. Returns False if too many bytes are
-        uncommitted."""
-        if self.config.max_uncommitted_size != NO_LIMIT and not self._reserve(entries):
-            return False
+    def append_entries(self, entries: list[Entry]) -> None:
+        """Set term and index of entries and append them to the leader's log."""
         log, term = self.log, self.term
         index = log.last_index()
         for entry in entries:
@@ -273,23 +249,6 @@ class RaftState:
             self.lease.entry_sent(index, self.clock())
         self.append_due = True
         self.idle_ticks = 0
-        return True
-
-    def _reserve(self, entries: list[Entry]) -> bool:
-        """Count entries as uncommitted. Empty entries are always accepted, and so is the first uncommitted one."""
-        size = sum(len(entry.data) for entry in entries)
-        total = self.uncommitted_bytes + size
-        if size and self.uncommitted_bytes and total > self.config.max_uncommitted_size:
-            return False
-        self.uncommitted_bytes = total
-        return True
-
-    def count_committed(self, entries: list[Entry]) -> None:
-        """Stop counting entries as uncommitted, since they are about to be applied."""
-        if self.config.max_uncommitted_size == NO_LIMIT or self.role != Role.LEADER:
-            return
-        size = sum(len(entry.data) for entry in entries if entry.index > self.uncommitted_from)
-        self.uncommitted_bytes = max(0, self.uncommitted_bytes - size)
 
     def has_pending_conf(self) -> bool:
         """Whether there may be a configuration change that is not applied yet."""

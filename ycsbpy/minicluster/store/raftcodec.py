@@ -73,9 +73,6 @@ def message_to_pb(message: Message) -> eraftpb.Message:
         encoded.entries.extend(map(entry_bytes, message.entries))
     if message.snapshot is not None:
         encoded.snapshot.CopyFrom(_snapshot_to_pb(message.snapshot))
-    if message.priority:
-        encoded.priority = message.priority
-        encoded.deprecated_priority = max(message.priority, 0)
     return encoded
 
 
@@ -99,7 +96,6 @@ def message_from_pb(message: eraftpb.Message) -> Message:
         message.reject,
         message.reject_hint,
         message.context,
-        message.priority or message.deprecated_priority,
     )
 
 
