@@ -71,10 +71,10 @@ class MemoryStorage:
             raise UnavailableError(f"entry {high - 1} is not there; the last is {self.last_index()}")
         return limit_size(self._entries[low - first : high - first], max_bytes)
 
-    def snapshot(self, request_index: int, to: int) -> Snapshot:
+    def snapshot(self, to: int) -> Snapshot:
         """A snapshot at the committed index with the current ``conf_state`` and ``snapshot_data``."""
         index = self.hard_state.commit
-        if self.making_snapshot or index < request_index:
+        if self.making_snapshot:
             raise TemporarilyUnavailableError("no snapshot at hand")
         return Snapshot(index, self.term(index), self.conf_state, self.snapshot_data)
 

@@ -27,13 +27,13 @@ def test_replication_runs_ahead_as_far_as_the_window() -> None:
 
 def test_a_rejection_moves_back_and_an_overtaken_one_does_not() -> None:
     progress = Progress(2, 9, 4)
-    assert progress.maybe_decrease(8, 3, 0)
+    assert progress.maybe_decrease(8, 3)
     assert progress.next_index == 4
-    assert not progress.maybe_decrease(8, 2, 0)
+    assert not progress.maybe_decrease(8, 2)
     progress.maybe_update(5)
     progress.become_replicate()
-    assert not progress.maybe_decrease(4, 3, 0)
-    assert progress.maybe_decrease(7, 6, 0)
+    assert not progress.maybe_decrease(4, 3)
+    assert progress.maybe_decrease(7, 6)
     assert progress.next_index == 6
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from raft.linearizability import Operation
 from raft.network import changes
 
-from ycsbpy.minicluster.raft import ConfChangeTransition, ConfChangeV2, ProposalDroppedError, Role
+from ycsbpy.minicluster.raft import ConfChangeTransition, ConfChangeV2, ProposalDroppedError
 
 if TYPE_CHECKING:
     from raft.simnode import SimNode
@@ -181,7 +181,6 @@ class Nemesis:
             "crash all": self._crash_all,
             "pause": self._pause,
             "transfer": self._transfer,
-            "ask for snapshot": self._request_snapshot,
             "campaign": self._campaign,
             "deafen leader": self._deafen_leader,
             "transfer from the deaf": self._transfer_from_the_deaf,
@@ -266,12 +265,6 @@ class Nemesis:
         if leader is not None and not leader.paused:
             leader.raw.transfer_leader(self.world.random.choice(sorted(self.world.nodes)))
             leader.drain()
-
-    def _request_snapshot(self) -> None:
-        node = self._some_node()
-        if node is not None and node.raw.role == Role.FOLLOWER:
-            node.raw.request_snapshot()
-            node.drain()
 
     def _campaign(self) -> None:
         node = self._some_node()

@@ -50,9 +50,9 @@ class SimStorage(MemoryStorage):
 
     node: SimNode
 
-    def snapshot(self, request_index: int, to: int) -> Snapshot:
+    def snapshot(self, to: int) -> Snapshot:
         node = self.node
-        if node.saved_applied < request_index or node.world.random.random() < 0.2:
+        if node.world.random.random() < 0.2:
             raise TemporarilyUnavailableError("not yet")
         data = node.world.keep(dict(node.saved_state))
         return Snapshot(node.saved_applied, self.term(node.saved_applied), self.conf_state, data)

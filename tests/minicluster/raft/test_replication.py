@@ -108,16 +108,15 @@ def test_a_lost_snapshot_is_sent_again() -> None:
 
 
 def test_nobody_loses_acknowledged_entries_for_an_older_snapshot() -> None:
-    """This also applies to a node that asked for a snapshot, because the leader may rely on its acknowledgements."""
+    """The leader may rely on the node's acknowledgements."""
     network = led()
     network.propose(1, b"a")
     network.tick(1, 2)
-    old = network[1].storage.snapshot(0, 3)
+    old = network[1].storage.snapshot(3)
     network.isolate(2)
     network.propose(1, b"b")
     raft = network.raft(3)
     last = raft.raft.log.last_index()
     raft.raft.log.committed = old.index  # it has not heard yet that the last one is committed
-    assert raft.request_snapshot()
     assert not raft.raft.restore(old)
     assert raft.raft.log.last_index() == last

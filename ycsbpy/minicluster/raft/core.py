@@ -59,10 +59,6 @@ class Raft(Election):
         if self.role == Role.LEADER:
             return self._tick_leader()
         self.contact_elapsed += 1
-        if self.pending_request_snapshot:
-            self.request_elapsed += 1
-            if self.request_elapsed >= self.election_timeout:
-                self.pending_request_snapshot = 0
         if self.election_elapsed < self.randomized_timeout or not self.promotable:
             return False
         self.election_elapsed = 0

@@ -1,6 +1,6 @@
 """The data types of Raft: entries, messages, hard states, snapshots and configurations.
 
-They have the fields and numbers of ``eraftpb``, but do not depend on protobuf. Field names are the same, except that
+They follow the fields and numbers of ``eraftpb``, but do not depend on protobuf. Field names are the same, except that
 ``from`` is called ``sender`` because ``from`` is a Python keyword.
 
 Logs, messages and storage share ``Entry`` objects. Do not change an entry after it was created, except for
@@ -176,7 +176,6 @@ class Message:
     commit: int = 0
     commit_term: int = 0
     snapshot: Snapshot | None = None
-    request_snapshot: int = 0
     reject: bool = False
     reject_hint: int = 0
     context: bytes = b""

@@ -73,7 +73,6 @@ class Progress:
         "matched",
         "next_index",
         "paused",
-        "pending_request_snapshot",
         "pending_snapshot",
         "recent_active",
         "state",
@@ -86,7 +85,6 @@ class Progress:
         self.state: int = _PROBE
         self.paused = False
         self.pending_snapshot = 0
-        self.pending_request_snapshot = 0
         self.recent_active = False
         self.committed_index = 0
         self.acked_round = 0
@@ -101,7 +99,6 @@ class Progress:
         """Discard what was learned in an earlier term."""
         self.matched = 0
         self.next_index = next_index
-        self.pending_request_snapshot = 0
         self.recent_active = False
         self.committed_index = 0
         self.acked_round = 0
@@ -151,26 +148,19 @@ class Progress:
         else:
             self.paused = True
 
-    def maybe_decrease(self, rejected: int, hint: int, request_snapshot: int) -> bool:
-        """The node rejected the append after ``rejected``, or requested a snapshot. Returns False for an outdated
-        rejection.
+    def maybe_decrease(self, rejected: int, hint: int) -> bool:
+        """The node rejected the append after ``rejected``. Returns False for an outdated rejection.
 
         ``hint`` is the last index where the logs may match. A rejection is outdated if the node has acknowledged more
         since.
         """
         if self.state == _REPLICATE:
-            if rejected < self.matched or ((rejected == self.matched or hint < self.matched) and not request_snapshot):
+            if rejected <= self.matched or hint < self.matched:
                 return False
-            if request_snapshot:
-                self.pending_request_snapshot = request_snapshot
-            else:
-                self.next_index = self.matched + 1
+            self.next_index = self.matched + 1
             return True
-        if request_snapshot:
-            self.pending_request_snapshot = self.pending_request_snapshot or request_snapshot
-        elif self.next_index - 1 != rejected:
+        if self.next_index - 1 != rejected:
             return False
-        else:
-            self.next_index = max(min(rejected, hint + 1), self.matched + 1)
+        self.next_index = max(min(rejected, hint + 1), self.matched + 1)
         self.paused = False
         return True

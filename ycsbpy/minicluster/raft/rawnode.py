@@ -183,11 +183,6 @@ class RawNode:
         raft.hup(transfer=False)
         return True
 
-    def request_snapshot(self) -> bool:
-        """Ask the leader for a snapshot that replaces this follower's state. Returns False if that is not possible
-        now."""
-        return self.raft.request_snapshot()
-
     def report_unreachable(self, node_id: int) -> None:
         """Report that a message to this node was lost."""
         self.raft.step(Message(MessageType.UNREACHABLE, sender=node_id))

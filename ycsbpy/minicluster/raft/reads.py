@@ -55,7 +55,7 @@ class Reads(Replication):
         progress.committed_index = max(progress.committed_index, message.commit)
         if progress.state == _REPLICATE and progress.inflights.full():
             progress.inflights.free_first()
-        if progress.matched < self.log.last_index() or progress.pending_request_snapshot:
+        if progress.matched < self.log.last_index():
             self.maybe_send_append(progress, allow_empty=True)
         number = round_of(message.context)
         if progress.acked_round < number <= self.round_number:

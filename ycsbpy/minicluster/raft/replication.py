@@ -55,17 +55,11 @@ class Replication(RaftState):
             pass
 
     def maybe_send_append(self, progress: Progress, *, allow_empty: bool) -> bool:
-        """Send one append, or a snapshot if the entries are compacted. Returns whether a message was sent.
-
-        A node can request a snapshot, which can be made only once its index is committed. That may need this node's
-        vote, so it receives entries until then, in case it stopped waiting for the snapshot.
-        """
+        """Send one append, or a snapshot if the entries are compacted. Returns whether a message was sent."""
         if progress.is_paused():
             return False
         log = self.log
         previous = progress.next_index - 1
-        if 0 < progress.pending_request_snapshot <= log.committed:
-            return self._send_snapshot(progress)
         if previous + 1 < log.offset and previous + 1 < log.first_index():
             return self._send_snapshot(progress)
         try:
@@ -85,7 +79,7 @@ class Replication(RaftState):
         if not progress.recent_active:
             return False
         try:
-            snapshot = self._snapshot_for(progress)
+            snapshot = self.log.storage.snapshot(progress.id)
         except TemporarilyUnavailableError:
             return False
         if not snapshot.index:
@@ -93,9 +87,6 @@ class Replication(RaftState):
         self.send(Message(MessageType.SNAPSHOT, progress.id, snapshot=snapshot))
         progress.become_snapshot(snapshot.index)
         return True
-
-    def _snapshot_for(self, progress: Progress) -> Snapshot:
-        return self.log.storage.snapshot(progress.pending_request_snapshot, progress.id)
 
     # handling responses, as the leader
 
@@ -119,8 +110,6 @@ class Replication(RaftState):
             progress.become_replicate()
         elif progress.matched >= progress.pending_snapshot:
             progress.become_probe()
-        if index >= progress.pending_request_snapshot:
-            progress.pending_request_snapshot = 0
         if self.maybe_commit():
             self._announce_conf_commit()
         elif was_paused and progress.next_index > self.log.last_index():
@@ -136,7 +125,7 @@ class Replication(RaftState):
         hint = message.reject_hint
         if message.log_term > 0:
             hint = self.log.find_conflict_by_term(hint, message.log_term)[0]
-        if progress.maybe_decrease(message.index, hint, message.request_snapshot):
+        if progress.maybe_decrease(message.index, hint):
             if progress.state == _REPLICATE:
                 progress.become_probe()
             self.maybe_send_append(progress, allow_empty=True)
@@ -173,7 +162,6 @@ class Replication(RaftState):
             progress.pending_snapshot = 0
         progress.become_probe()
         progress.paused = True
-        progress.pending_request_snapshot = 0
 
     def handle_unreachable(self, message: Message) -> None:
         """The transport lost a message. Later ones are probably lost as well, so go back to probing."""
@@ -199,9 +187,6 @@ class Replication(RaftState):
         self.record_leader_contact(message.sender)
         if message.entries:
             self.idle_ticks = 0
-        if self.pending_request_snapshot:
-            self.send_request_snapshot()
-            return
         log = self.log
         answer = Message(_APPEND_RESPONSE, message.sender, self.id, self.term)
         if message.index < log.committed:
@@ -219,9 +204,6 @@ class Replication(RaftState):
         """Take over the commit index that the leader sent, and respond."""
         self.record_leader_contact(message.sender)
         self.log.commit_to(message.commit)
-        if self.pending_request_snapshot:
-            self.send_request_snapshot()
-            return
         self.messages.append(
             Message(
                 _HEARTBEAT_RESPONSE,
@@ -255,46 +237,11 @@ class Replication(RaftState):
             raise LogCorruptionError(f"the snapshot at {snapshot.index} has an impossible configuration") from error
         if self.id not in config.members():
             return False
-        wanted = 0 < self.pending_request_snapshot <= snapshot.index
-        if not wanted and log.matches(snapshot.index, snapshot.term):
-            # This node already has the entries. Keep the log: the leader may count later entries as acknowledged, even
-            # if this node requested a newer snapshot.
+        if log.matches(snapshot.index, snapshot.term):
+            # This node already has the entries. Keep the log: the leader may count later entries as acknowledged.
             log.commit_to(snapshot.index)
             return False
         log.restore(snapshot)
         self.tracker.switch(config, log.last_index())
         self.promotable = config.is_voter(self.id)
-        self.pending_request_snapshot = 0
         return True
-
-    def request_snapshot(self) -> bool:
-        """Ask the leader for a snapshot because this node's data is damaged. Returns False if that is not possible now.
-
-        The snapshot must also cover uncommitted entries, because this node acknowledged them and now discards them.
-        While it waits, the node accepts no entries. It stops waiting after an election timeout, since the group may
-        need it to commit.
-        """
-        log = self.log
-        if self.role == Role.LEADER or not self.leader_id or log.snapshot is not None or self.pending_request_snapshot:
-            return False
-        if log.last_term() != self.term:
-            return False
-        self.pending_request_snapshot = log.last_index()
-        self.request_elapsed = 0
-        self.send_request_snapshot()
-        return True
-
-    def send_request_snapshot(self) -> None:
-        """Send a rejection that contains the index the snapshot must cover."""
-        log = self.log
-        self.send(
-            Message(
-                _APPEND_RESPONSE,
-                self.leader_id,
-                index=log.committed,
-                reject=True,
-                reject_hint=log.last_index(),
-                log_term=log.last_term(),
-                request_snapshot=self.pending_request_snapshot,
-            )
-        )

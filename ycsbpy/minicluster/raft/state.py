@@ -67,14 +67,12 @@ class RaftState:
         "log",
         "messages",
         "pending_conf_index",
-        "pending_request_snapshot",
         "promises",
         "promotable",
         "random_tick",
         "randomized_timeout",
         "read_states",
         "reads",
-        "request_elapsed",
         "role",
         "round_due",
         "round_number",
@@ -122,8 +120,6 @@ class RaftState:
         self.pending_conf_index = 0
         """Upper bound for the index of the last configuration change. No other change is proposed until it is
         applied."""
-        self.pending_request_snapshot = 0
-        self.request_elapsed = 0
         self.term_start = 0
         """Index of the first entry that this node added as leader."""
         self.messages: list[Message] = []
@@ -183,7 +179,6 @@ class RaftState:
         self.lead_transferee = NO_NODE
         self.tracker.votes = {}
         self.pending_conf_index = 0
-        self.pending_request_snapshot = 0
         self.term_start = 0
         self.reads.clear()
         self.lease.reset()
@@ -198,9 +193,7 @@ class RaftState:
 
     def become_follower(self, term: int, leader_id: int) -> None:
         """Follow ``leader_id``; 0 if the leader is not known yet."""
-        pending_request_snapshot = self.pending_request_snapshot
         self.reset(term)
-        self.pending_request_snapshot = pending_request_snapshot
         self.leader_id = leader_id
         self.role = Role.FOLLOWER
 

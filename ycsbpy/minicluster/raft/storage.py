@@ -43,8 +43,8 @@ class Storage(Protocol):
         """
         ...
 
-    def snapshot(self, request_index: int, to: int) -> Snapshot:
-        """A snapshot for the node ``to`` that covers at least ``request_index``.
+    def snapshot(self, to: int) -> Snapshot:
+        """A snapshot for the node ``to``.
 
         Raises TemporarilyUnavailableError while the snapshot is being made; the node retries later.
         """

@@ -221,9 +221,9 @@ class MultiRaft:
                 self.replicas.remove(region.id)
         self.write(mutations)
 
-    def make_snapshot(self, peer: RaftPeer, request_index: int, to: int) -> Snapshot:
+    def make_snapshot(self, peer: RaftPeer, to: int) -> Snapshot:
         """See ``PeerHost``."""
-        return self.snapshots.make(peer, request_index, to)
+        return self.snapshots.make(peer, to)
 
     # ---- proposals ----
 

@@ -9,6 +9,7 @@ reads run).
 import asyncio
 import logging
 from collections import deque
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.clock import NS_PER_SECOND, Clock
@@ -112,7 +113,7 @@ class PeerHost(Protocol):
         """Send a message that is not part of Raft; ``kind`` names an ``ExtraMessageType``."""
         ...
 
-    def make_snapshot(self, peer: RaftPeer, request_index: int, to: int) -> Snapshot:
+    def make_snapshot(self, peer: RaftPeer, to: int) -> Snapshot:
         """Make a snapshot of the replica's data for the peer ``to``; see ``Storage.snapshot``."""
         ...
 
@@ -145,7 +146,7 @@ class RaftPeer:
         self.peer = peer
         self.storage = storage
         self.replica = Replica(region, peer, group=self)
-        storage.make_snapshot = self._make_snapshot
+        storage.make_snapshot = partial(host.make_snapshot, self)
         options = host.options
         config = Config(
             peer.id,
@@ -525,9 +526,6 @@ class RaftPeer:
         self.last_contact_ns = {peer.id: self.last_contact_ns.get(peer.id, now_ns) for peer in self.region.peers}
         self.raw.wake()  # the first heartbeat creates a new replica on its store
         self._lagging = len(self.pending_peers())
-
-    def _make_snapshot(self, request_index: int, to: int) -> Snapshot:
-        return self.host.make_snapshot(self, request_index, to)
 
     def finish_restore(self, region: Region) -> None:
         """The data of a snapshot is in place."""

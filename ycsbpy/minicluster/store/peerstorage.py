@@ -82,7 +82,7 @@ class PeerStorage:
     """The durable state of one replica. It implements ``Storage`` for the Raft package.
 
     Methods ending in ``_mutations`` return changes and assume that the caller writes them. ``make_snapshot`` is called
-    with the index that the snapshot must cover and the id of the recipient.
+    with the id of the recipient.
     """
 
     def __init__(self, engine: KvEngine, region_id: int) -> None:
@@ -92,7 +92,7 @@ class PeerStorage:
         self.truncated = (0, 0)
         self.last = 0
         self.applied = 0
-        self.make_snapshot: Callable[[int, int], Snapshot]
+        self.make_snapshot: Callable[[int], Snapshot]
         self._engine = engine
         self._prefix = b"log/" + region_id.to_bytes(8)
         self._state_key = _state_key(region_id)
@@ -227,6 +227,6 @@ class PeerStorage:
             )
         return entries
 
-    def snapshot(self, request_index: int, to: int) -> Snapshot:
+    def snapshot(self, to: int) -> Snapshot:
         """See ``Storage``."""
-        return self.make_snapshot(request_index, to)
+        return self.make_snapshot(to)

@@ -177,15 +177,13 @@ class Snapshots:
 
     # ---- sending ----
 
-    def make(self, peer: RaftPeer, request_index: int, to: int) -> Snapshot:
+    def make(self, peer: RaftPeer, to: int) -> Snapshot:
         """Make a snapshot of a replica's data; see ``Storage.snapshot``."""
         storage = peer.storage
         if self._host.applying or self.sending >= MAX_CONCURRENT:  # the data may be behind the applied index
             self._retry_after_pass(peer)
             raise TemporarilyUnavailableError("entries are being applied, or too many snapshots are being sent")
         index = storage.applied
-        if index < request_index:
-            raise TemporarilyUnavailableError(f"index {request_index} is not applied yet, only {index}")
         region = peer.region
         self._views[region.id, to] = {cf: self._host.engine.rows(cf, region.start, region.end) for cf in DATA_CFS}
         data = raft_serverpb.RaftSnapshotData(region=wire.region_to_pb(region), version=VERSION)
