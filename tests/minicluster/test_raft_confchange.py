@@ -12,7 +12,6 @@ from raft.network import changes
 from raft.tables import Row, rows
 
 from ycsbpy.minicluster.raft import (
-    ConfChange,
     ConfChangeError,
     ConfChangeSingle,
     ConfChangeTransition,
@@ -120,12 +119,6 @@ WAYS = {
 def test_which_way_a_change_goes(transition: str, text: str) -> None:
     change = ConfChangeV2(changes(text), ConfChangeTransition[transition])
     assert (change.enters_joint(), change.auto_leave(), change.leaves_joint()) == WAYS[transition, text]
-
-
-def test_the_older_form_is_a_simple_change() -> None:
-    old = ConfChange(ConfChangeType.ADD_LEARNER_NODE, 4, b"why")
-    assert old.as_v2() == ConfChangeV2((ConfChangeSingle(ConfChangeType.ADD_LEARNER_NODE, 4),), context=b"why")
-    assert str(after(parse("voters=(1)"), old.as_v2())) == "voters=(1) learners=(4)"
 
 
 STEPS = st.builds(ConfChangeSingle, st.sampled_from(ConfChangeType), st.integers(0, 5))

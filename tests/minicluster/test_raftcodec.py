@@ -13,7 +13,6 @@ from inmemory import MemoryEngine
 from ycsbpy.minicluster import wire
 from ycsbpy.minicluster.model import Epoch, Peer, Region
 from ycsbpy.minicluster.raft import (
-    ConfChange,
     ConfChangeSingle,
     ConfChangeTransition,
     ConfChangeType,
@@ -103,12 +102,7 @@ def test_messages(name: str) -> None:
     assert message_from_pb(eraftpb.Message.FromString(bytes.fromhex(golden))) == message
 
 
-CHANGES: dict[str, tuple[ConfChange | ConfChangeV2, EntryType, str]] = {
-    "one, in the old form": (
-        ConfChange(ConfChangeType.REMOVE_NODE, 4, b"k"),
-        EntryType.CONF_CHANGE,
-        "1001180422016b",
-    ),
+CHANGES: dict[str, tuple[ConfChangeV2, EntryType, str]] = {
     "two at once": (
         ConfChangeV2(
             (
@@ -131,7 +125,12 @@ def test_changes_of_the_configuration(name: str) -> None:
     codec = ProtobufConfChanges()
     assert codec.encode(change).hex() == golden
     decoded = codec.decode(kind, bytes.fromhex(golden))
-    assert decoded == (change.as_v2() if isinstance(change, ConfChange) else change)
+    assert decoded == change
+
+
+def test_a_change_in_the_older_form_is_decoded() -> None:
+    decoded = ProtobufConfChanges().decode(EntryType.CONF_CHANGE, bytes.fromhex("1001180422016b"))
+    assert decoded == ConfChangeV2((ConfChangeSingle(ConfChangeType.REMOVE_NODE, 4),), context=b"k")
 
 
 def test_a_hard_state() -> None:

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any
 from inmemory import MemoryStorage
 
 from ycsbpy.minicluster.raft import (
-    ConfChange,
     ConfChangeError,
     ConfChangeSingle,
     ConfChangeTransition,
@@ -62,9 +61,7 @@ def describe(change: ConfChangeV2) -> str:
 class TextCodec:
     """Configuration changes as a line of text: ``AUTO v1 l2``."""
 
-    def encode(self, change: ConfChange | ConfChangeV2) -> bytes:
-        if isinstance(change, ConfChange):
-            change = change.as_v2()
+    def encode(self, change: ConfChangeV2) -> bytes:
         return f"{ConfChangeTransition(change.transition).name} {describe(change)}".encode()
 
     def decode(self, entry_type: int, data: bytes) -> ConfChangeV2:

@@ -9,9 +9,7 @@ from inmemory import MemoryStorage
 from raft.network import Network
 
 from ycsbpy.minicluster.raft import (
-    ConfChange,
     ConfChangeTransition,
-    ConfChangeType,
     ProposalDroppedError,
     Role,
 )
@@ -50,13 +48,6 @@ def test_a_newcomer_catches_up_as_a_learner_and_is_promoted() -> None:
     network.isolate(2)
     network.propose(1, b"y")
     assert network[1].data == [b"x"]
-
-
-def test_the_older_form_of_a_change_works_too() -> None:
-    network = led(1)
-    network.raft(1).propose_conf_change(ConfChange(ConfChangeType.ADD_LEARNER_NODE, 2))
-    network.pump()
-    assert config(network, 1) == "voters=(1) learners=(2)"
 
 
 def test_one_change_at_a_time() -> None:

@@ -209,24 +209,11 @@ class ConfChangeV2:
         return self.transition != ConfChangeTransition.EXPLICIT
 
 
-@dataclass(frozen=True, slots=True)
-class ConfChange:
-    """The older, single-step form of a configuration change (``eraftpb.ConfChange``)."""
-
-    change_type: ConfChangeType
-    node_id: int
-    context: bytes = b""
-
-    def as_v2(self) -> ConfChangeV2:
-        return ConfChangeV2((ConfChangeSingle(self.change_type, self.node_id),), context=self.context)
-
-
 class ConfChangeCodec(Protocol):
     """Encodes configuration changes into ``Entry.data``. The store uses protobuf, like TiKV."""
 
-    def encode(self, change: ConfChange | ConfChangeV2) -> bytes:
-        """Encode a membership change for the data of a log entry. The entry's type must match: ``CONF_CHANGE`` for a
-        ``ConfChange``, ``CONF_CHANGE_V2`` for a ``ConfChangeV2``."""
+    def encode(self, change: ConfChangeV2) -> bytes:
+        """Encode a membership change for the data of a ``CONF_CHANGE_V2`` entry."""
         ...
 
     def decode(self, entry_type: int, data: bytes) -> ConfChangeV2:

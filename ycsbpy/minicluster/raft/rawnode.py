@@ -58,7 +58,6 @@ from typing import TYPE_CHECKING
 from ycsbpy.minicluster.raft.core import Raft
 from ycsbpy.minicluster.raft.messages import (
     NO_NODE,
-    ConfChange,
     Entry,
     EntryType,
     HardState,
@@ -154,12 +153,11 @@ class RawNode:
         appended or none."""
         return self.raft.propose(entries)
 
-    def propose_conf_change(self, change: ConfChange | ConfChangeV2, context: bytes = b"") -> int:
+    def propose_conf_change(self, change: ConfChangeV2) -> int:
         """Append a configuration change and return its index. Raises ProposalDroppedError also if the change is not
         allowed, or if an earlier change is not applied yet."""
-        kind = EntryType.CONF_CHANGE if isinstance(change, ConfChange) else EntryType.CONF_CHANGE_V2
         data = self.raft.codec.encode(change)
-        return self.raft.propose([Entry(entry_type=kind, data=data, context=context)])
+        return self.raft.propose([Entry(entry_type=EntryType.CONF_CHANGE_V2, data=data)])
 
     def read_index(self, context: bytes) -> bool:
         """Request the index that must be applied before a read. The answer is a ``ReadState`` with the same
@@ -267,9 +265,9 @@ class RawNode:
         else:
             raft.log.release(index)
 
-    def apply_conf_change(self, change: ConfChange | ConfChangeV2) -> ConfState:
+    def apply_conf_change(self, change: ConfChangeV2) -> ConfState:
         """Apply a committed configuration change. Raises ConfChangeError if it is not allowed."""
-        return self.raft.apply_conf_change(change.as_v2() if isinstance(change, ConfChange) else change)
+        return self.raft.apply_conf_change(change)
 
     # state
 

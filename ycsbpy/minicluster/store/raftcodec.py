@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from google.protobuf.message import DecodeError
 
 from ycsbpy.minicluster.raft import (
-    ConfChange,
     ConfChangeSingle,
     ConfChangeTransition,
     ConfChangeType,
@@ -128,16 +127,10 @@ def _snapshot_from_pb(snapshot: eraftpb.Snapshot) -> Snapshot:
 
 
 class ProtobufConfChanges:
-    """Encodes configuration changes as ``eraftpb.ConfChange`` and ``ConfChangeV2``."""
+    """Encodes configuration changes as ``eraftpb.ConfChangeV2``. Also decodes the older ``ConfChange``."""
 
-    def encode(self, change: ConfChange | ConfChangeV2) -> bytes:
+    def encode(self, change: ConfChangeV2) -> bytes:
         """See ``ConfChangeCodec``."""
-        if isinstance(change, ConfChange):
-            return eraftpb.ConfChange(
-                change_type=int(change.change_type),  # type: ignore[arg-type]
-                node_id=change.node_id,
-                context=change.context,
-            ).SerializeToString()
         message = eraftpb.ConfChangeV2(transition=int(change.transition), context=change.context)  # type: ignore[arg-type]
         for single in change.changes:
             message.changes.add(change_type=int(single.change_type), node_id=single.node_id)
@@ -148,7 +141,8 @@ class ProtobufConfChanges:
         try:
             if entry_type == EntryType.CONF_CHANGE:
                 old = eraftpb.ConfChange.FromString(data)
-                return ConfChange(ConfChangeType(old.change_type), old.node_id, old.context).as_v2()
+                single = ConfChangeSingle(ConfChangeType(old.change_type), old.node_id)
+                return ConfChangeV2((single,), context=old.context)
             message = eraftpb.ConfChangeV2.FromString(data)
         except DecodeError as error:
             raise ValueError("not a configuration change") from error
