@@ -36,7 +36,7 @@ def test_a_pipe_can_ask_for_the_summary():
     assert "ops/s" in result.stdout
     assert " \n" not in result.stdout
     assert "Takes(s)" not in result.stdout
-    assert result.output.count("there is no profiler") == 1
+    assert result.output.count("only a binding of go-ycsb has a profiler") == 1
     assert invoke(*RUN, "--summary", "--exporter", "json").exit_code == 2
 
 

@@ -302,7 +302,7 @@ def test_lenient_makes_unknown_properties_a_warning() -> None:
 @pytest.mark.parametrize(
     ("written", "why"),
     [
-        ("debug.pprof=:6060", "there is no profiler"),
+        ("debug.pprof=:6060", "only a binding of go-ycsb has a profiler"),
         ("silence=false", "the outcome of each operation is always counted and shown"),
         ("htrace.sampler.classes=AlwaysSampler", "there is no HTrace"),
         ("measurement.trackjvm=true", "there is no JVM"),

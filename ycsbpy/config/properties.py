@@ -813,7 +813,7 @@ _IGNORED_PROPERTIES = (
         affects_result=False,
         extensible=True,  # the link replaces this property for basic
     ),
-    _define_ignored_property("debug.pprof", "there is no profiler", _TOOLS_GO_YCSB),
+    _define_ignored_property("debug.pprof", "only a binding of go-ycsb has a profiler", _TOOLS_GO_YCSB),
     _define_ignored_property(
         "core_workload_insertion_keep_going_on_error",
         "a failed insert is counted and the load goes on; see allowerrors",

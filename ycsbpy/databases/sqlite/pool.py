@@ -31,7 +31,7 @@ PROPERTIES = (
         "private",
         "Whether the connections share a page cache.",
         choices=("private", "shared"),
-        differs="With go-ycsb's shared, concurrent connections fail instead of waiting for a lock.",
+        differs="With go-ycsb's shared, concurrent connections fail instead of waiting for a lock",
     ),
     _property(
         "sqlite.maxopenconns",
