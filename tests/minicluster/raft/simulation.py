@@ -32,6 +32,7 @@ from ycsbpy.minicluster.raft import (
     Message,
     MessageType,
     Role,
+    StorageError,
 )
 from ycsbpy.minicluster.raft.confchange import Configuration
 from ycsbpy.minicluster.raft.core import Raft
@@ -175,7 +176,7 @@ class World:
             self.now, _, function, arguments = heapq.heappop(events)
             try:
                 function(*arguments)
-            except LogCorruptionError as error:
+            except (LogCorruptionError, StorageError) as error:
                 raise Violation("corruption", str(error)) from error
         self.now = end
 
