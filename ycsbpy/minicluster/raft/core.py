@@ -19,9 +19,9 @@ _FOLLOWER: Final[dict[int, str]] = {
     MessageType.READ_INDEX_RESP: "handle_read_index_response",
 }
 _CANDIDATE: Final[dict[int, str]] = {
-    MessageType.APPEND: "follow_and_handle_append",
-    MessageType.HEARTBEAT: "follow_and_handle_heartbeat",
-    MessageType.SNAPSHOT: "follow_and_handle_snapshot",
+    MessageType.APPEND: "follow_and_handle",
+    MessageType.HEARTBEAT: "follow_and_handle",
+    MessageType.SNAPSHOT: "follow_and_handle",
     MessageType.REQUEST_VOTE_RESPONSE: "handle_vote_response",
     MessageType.REQUEST_PRE_VOTE_RESPONSE: "handle_vote_response",
 }
@@ -124,18 +124,10 @@ class Raft(Election):
             answer = ANSWER_TO[MessageType(msg_type)]
             self.send(Message(answer, message.sender, term=self.term, reject=True))
 
-    def follow_and_handle_append(self, message: Message) -> None:
-        """Become a follower of the sender, which leads this term, and handle its append."""
+    def follow_and_handle(self, message: Message) -> None:
+        """Become a follower of the sender, which leads this term, and handle its message as one."""
         self.become_follower(message.term, message.sender)
-        self.handle_append(message)
-
-    def follow_and_handle_heartbeat(self, message: Message) -> None:
-        self.become_follower(message.term, message.sender)
-        self.handle_heartbeat(message)
-
-    def follow_and_handle_snapshot(self, message: Message) -> None:
-        self.become_follower(message.term, message.sender)
-        self.handle_snapshot(message)
+        getattr(self, _FOLLOWER[message.msg_type])(message)
 
     # between messages and Ready
 

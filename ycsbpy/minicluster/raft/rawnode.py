@@ -149,8 +149,7 @@ class RawNode:
         return self.raft.propose([Entry(data=data)])
 
     def propose_entries(self, entries: list[Entry]) -> int:
-        """Append entries that have only data. Returns the index of the first one. Either all are
-        appended or none."""
+        """Append entries that have only data. Returns the index of the first one. All are appended or none."""
         return self.raft.propose(entries)
 
     def propose_conf_change(self, change: ConfChangeV2) -> int:
