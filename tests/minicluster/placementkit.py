@@ -246,7 +246,7 @@ class Simulation:
 
     def set_schedule(self, **changes: object) -> None:
         """Change some settings."""
-        self.pd.reconfigure(self.pd.schedule.with_(**changes))
+        self.pd.reconfigure(replace(self.pd.schedule, **changes))
 
     def settle(self, seconds: int = 2000, quiet: int = 60) -> int:
         """Simulate until nothing has changed for a while. Return how long it took."""

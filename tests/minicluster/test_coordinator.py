@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -95,7 +96,7 @@ def test_one_store_too_few_cannot_go() -> None:
 
 
 def test_a_limit_of_zero_stops_that_kind_of_operator() -> None:
-    sim = Simulation(3, stores=3, schedule=PLAYGROUND.with_(replica_schedule_limit=0))
+    sim = Simulation(3, stores=3, schedule=replace(PLAYGROUND, replica_schedule_limit=0))
     sim.settle(quiet=20)
     assert sim.counts() == {1: 1, 4: 0, 5: 0}
     sim.set_schedule(replica_schedule_limit=64, region_schedule_limit=0)

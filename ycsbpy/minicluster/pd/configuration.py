@@ -5,6 +5,7 @@ The fields of ``Schedule`` can be changed. Other settings are only shown, for to
 
 import math
 import re
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.minicluster.pd.httpjson import plain
@@ -172,7 +173,7 @@ class Configuration:
         ``ConfigurationError``."""
         schedule, changed = self.schedule, dict(self._changed)
         for name, value in _flattened(items, section):
-            schedule = schedule.with_(**self._read(name, value))
+            schedule = replace(schedule, **self._read(name, value))
             changed.pop(name, None)  # a setting has two names, so the order of the changes is stored too
             changed[name] = value
         self._storage.save("config", changed)

@@ -8,6 +8,7 @@ of a patrol grows with the number of Regions, so if nothing has changed, it runs
 import asyncio
 import logging
 import random
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -51,7 +52,7 @@ class Coordinator:
         rng: random.Random | None = None,
     ) -> None:
         self.state = state
-        self.schedule = schedule.with_(max_replicas=state.max_replicas)
+        self.schedule = replace(schedule, max_replicas=state.max_replicas)
         self.limits = StoreLimits(schedule.add_peer_limit, schedule.remove_peer_limit)
         self.operators = OperatorController(self._send, self.limits)
         self.paused_until_ns: dict[str, int] = {}

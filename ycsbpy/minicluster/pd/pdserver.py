@@ -5,7 +5,7 @@ import contextlib
 import os
 import secrets
 import socket
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -65,7 +65,7 @@ async def serve(options: PdOptions) -> AsyncIterator[dict[str, Any]]:
     storage = Storage(options.folder)
     cluster_id, member_id = _identity(storage, clock.wall_ns())
     schedule = Schedule() if options.faithful else PLAYGROUND
-    configuration = Configuration(storage, schedule.with_(max_replicas=options.max_replicas))
+    configuration = Configuration(storage, replace(schedule, max_replicas=options.max_replicas))
     state = ClusterState(
         cluster_id,
         clock,

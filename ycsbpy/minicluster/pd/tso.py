@@ -21,11 +21,6 @@ class Timestamp(NamedTuple):
     physical: int
     logical: int
 
-    @property
-    def number(self) -> int:
-        """The timestamp as one integer."""
-        return self.physical << LOGICAL_BITS | self.logical
-
 
 class TimestampOracle:
     """Allocates timestamps. ``save`` is called with an upper bound (in milliseconds) before any timestamp reaches

@@ -1,7 +1,7 @@
 """PD's scheduling settings, with the names from the sections ``[schedule]`` and ``[replication]`` of its
 configuration."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,10 +36,6 @@ class Schedule:
     enable_tikv_split_region: bool = True
     halt_scheduling: bool = False
     removed_schedulers: frozenset[str] = frozenset()
-
-    def with_(self, **changes: object) -> Schedule:
-        """A copy with some settings changed."""
-        return replace(self, **changes)  # type: ignore[arg-type]
 
 
 PLAYGROUND = Schedule(

@@ -181,8 +181,7 @@ class RawCalls:
 
     def put(self, request: storepb.PutRequest) -> PlannedWrite:
         key, value, ttl = request.key, request.value, request.ttl
-        if len(key) > MAX_KEY_BYTES:
-            raise _key_too_large(key)
+        _check_key_size(key)
         stored = self._kv.encode(value, ttl, self._kv.now_s() if ttl else 0)
         cf = column_family(request.cf)
         return self._plan_write(self._admit(request.context, "raw_put"), [(PUT, cf, key, stored)])
@@ -200,15 +199,13 @@ class RawCalls:
         now_s = self._kv.now_s() if any(ttls) else 0
         mutations: list[Mutation] = []
         for pair, ttl in zip(pairs, ttls, strict=True):
-            if len(pair.key) > MAX_KEY_BYTES:
-                raise _key_too_large(pair.key)
+            _check_key_size(pair.key)
             mutations.append((PUT, cf, pair.key, self._kv.encode(pair.value, ttl, now_s)))
         return self._plan_write(self._admit(request.context, "raw_batch_put"), mutations)
 
     def delete(self, request: storepb.DeleteRequest) -> PlannedWrite:
         key = request.key
-        if len(key) > MAX_KEY_BYTES:
-            raise _key_too_large(key)
+        _check_key_size(key)
         cf = column_family(request.cf)
         return self._plan_write(self._admit(request.context, "raw_delete"), [(DELETE, cf, key, b"")])
 
@@ -216,8 +213,7 @@ class RawCalls:
         cf = column_family(request.cf)
         mutations: list[Mutation] = []
         for key in request.keys:
-            if len(key) > MAX_KEY_BYTES:
-                raise _key_too_large(key)
+            _check_key_size(key)
             mutations.append((DELETE, cf, key, b""))
         return self._plan_write(self._admit(request.context, "raw_batch_delete"), mutations)
 
@@ -225,8 +221,7 @@ class RawCalls:
         """RawDeleteRange: ``[start, end)`` within one Region; an empty end is the end of all keys."""
         start, end = request.start_key, request.end_key
         for key in (start, end):
-            if len(key) > MAX_KEY_BYTES:
-                raise _key_too_large(key)
+            _check_key_size(key)
         cf = column_family(request.cf)
         admitted = self._admit(request.context, "raw_delete_range")
         if end and start >= end:
@@ -290,5 +285,6 @@ def error_response(command: str, error: RegionError | StorageError) -> bytes:
     return encoding.bytes_field(b"\x12", str(error).encode())
 
 
-def _key_too_large(key: bytes) -> StorageError:
-    return StorageError(f"max key size exceeded, size: {len(key)}, limit: {MAX_KEY_BYTES}")
+def _check_key_size(key: bytes) -> None:
+    if len(key) > MAX_KEY_BYTES:
+        raise StorageError(f"max key size exceeded, size: {len(key)}, limit: {MAX_KEY_BYTES}")

@@ -170,11 +170,6 @@ class Snapshots:
         """Number of snapshots that are being received."""
         return len(self._receiving)
 
-    @property
-    def ingesting(self) -> int:
-        """Number of snapshots that are replacing a replica's data."""
-        return len(self._ingesting)
-
     # ---- sending ----
 
     def make(self, peer: RaftPeer, to: int) -> Snapshot:

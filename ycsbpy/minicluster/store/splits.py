@@ -10,6 +10,7 @@ import asyncio
 import heapq
 import logging
 from dataclasses import dataclass
+from itertools import batched
 from operator import itemgetter
 from typing import TYPE_CHECKING
 
@@ -25,7 +26,7 @@ from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from ycsbpy.minicluster.model import Region
     from ycsbpy.minicluster.store.admission import Admissions
@@ -146,7 +147,7 @@ class Splitter:
         region = peer.region
         scan = SizeScan(self._options)
         before = peer.replica.stats.size
-        for rows in _slices(self._rows(region)):
+        for rows in batched(self._rows(region), SLICE_ROWS, strict=False):
             for key, size in rows:
                 scan.add(key, size)
             await asyncio.sleep(0)
@@ -170,7 +171,7 @@ class Splitter:
     async def find_middle_key(self, peer: RaftPeer) -> bytes:
         """The key in the middle of a Region's data; empty if there is none."""
         rows: list[tuple[bytes, int]] = []
-        for chunk in _slices(self._rows(peer.region)):
+        for chunk in batched(self._rows(peer.region), SLICE_ROWS, strict=False):
             rows += chunk
             await asyncio.sleep(0)
         return middle_key(rows)
@@ -231,13 +232,3 @@ class Splitter:
             response.left.CopyFrom(response.regions[0])
             response.right.CopyFrom(response.regions[1])
         return response.SerializeToString()
-
-
-def _slices(rows: Iterable[tuple[bytes, int]]) -> Iterator[list[tuple[bytes, int]]]:
-    chunk: list[tuple[bytes, int]] = []
-    for row in rows:
-        chunk.append(row)
-        if len(chunk) >= SLICE_ROWS:
-            yield chunk
-            chunk = []
-    yield chunk

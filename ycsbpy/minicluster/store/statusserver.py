@@ -45,14 +45,14 @@ def _metrics(node: StoreNode) -> Iterator[str]:
         yield from (f"{name}{series} {float(value)}\n" for series, value in samples.items())
 
 
-def handler(node: StoreNode, release: str, config: Mapping[str, Any] | None = None) -> Handler:
+def handler(node: StoreNode, release: str, config: Mapping[str, Any]) -> Handler:
     """The handler of all requests to a store."""
     identity = node.identity
     status = {"version": release, "store_id": identity.store_id, "cluster_id": identity.cluster_id, "status": "ok"}
     return page_router(
         {
             "/status": lambda _: json_response(status),
-            "/config": lambda _: json_response(config or {}),
+            "/config": lambda _: json_response(config),
             "/metrics": lambda _: Response("".join(_metrics(node)), "text/plain; version=0.0.4; charset=utf-8"),
         }
     )

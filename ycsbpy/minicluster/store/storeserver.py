@@ -48,7 +48,7 @@ STOP_GRACE_S = 0.2
 class StoreOptions:
     """``pd``: host:port of PD's members. ``split_keys``: split the Regions at these keys at the start, for tests.
 
-    ``status_port``: port of ``/status`` and ``/metrics``; ``None`` disables them. ``reserve_bytes``: disk space that
+    ``status_port``: port of ``/status`` and ``/metrics``. ``reserve_bytes``: disk space that
     writes must leave free. ``keep_versions_s``: how long transactions can read old versions.
     """
 
@@ -60,7 +60,7 @@ class StoreOptions:
     sync: bool = False
     split_keys: tuple[bytes, ...] = ()
     region_heartbeat_s: float = 60.0
-    status_port: int | None = 0
+    status_port: int = 0
     raft: RaftOptions = field(default_factory=RaftOptions)
     split: SplitOptions = field(default_factory=SplitOptions)
     keep_versions_s: float = 600.0
@@ -136,8 +136,6 @@ def _exit_after_engine_error(reason: str) -> None:
 
 
 async def _status(stack: contextlib.AsyncExitStack, node: StoreNode, options: StoreOptions) -> str:
-    if options.status_port is None:
-        return ""
     try:
         listener = socket.create_server((options.host, options.status_port), backlog=128)
     except OSError as error:
