@@ -10,7 +10,7 @@ from ycsbpy.cli.flags.cluster import playground_options
 from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.cli.flags.options import FILE_NAME_TYPE, BenchArguments, add_html_report_option, output_file_option
 from ycsbpy.cli.job_runner import run_and_report
-from ycsbpy.cli.subcommands.verify import verify_logged_writes
+from ycsbpy.cli.subcommands.verify import verify_and_print_data
 from ycsbpy.cli.terminal import echo
 from ycsbpy.commands.chaos_plan import ChaosPlan
 from ycsbpy.databases.tikv.playground.playground import playground_files
@@ -80,7 +80,7 @@ def chaos(
         raise UsageError("-p: only a scenario takes properties here")
     else:
         prepared = plan.set_up_builtin_chaos_test(
-            lambda config, logs: verify_logged_writes(config, BenchArguments(), logs), echo.notify, echo.print_result
+            lambda config, logs: verify_and_print_data(config, BenchArguments(), logs), echo.notify, echo.print_result
         )
     with prepared as run:
         run_and_report(run.job, outputs, executor=run.executor, add_checks=run.consistency_checker)

@@ -33,12 +33,10 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
         if not click.confirm(prompt, err=True):
             raise RunError("nothing was deleted")
 
-    def notify(line: str) -> None:
-        echo.notify(line)
-
     config = arguments.config()
     if not yes and not (sys.stdin and sys.stdin.isatty()):
         raise UsageError("drop cannot ask without a terminal; add --yes to delete the table")
     with sigterm_as_interrupt():
         ask = None if yes else confirm
-        echo.print_result(str(dropping.drop(arguments.database, config, all_keys=all_keys, notify=notify, confirm=ask)))
+        result = dropping.drop(arguments.database, config, all_keys=all_keys, notify=echo.notify, confirm=ask)
+        echo.print_result(str(result))

@@ -160,7 +160,7 @@ def verify_data_command(arguments: BenchArguments, workers: str | None, logs: tu
     is found. This command never starts a cluster.
     """
     with sigterm_as_interrupt():
-        echo.print_result(f"data: {_verify_and_print(arguments.config(), arguments, logs, workers)}")
+        echo.print_result(f"data: {verify_and_print_data(arguments.config(), arguments, logs, workers)}")
 
 
 remove_options(
@@ -169,17 +169,13 @@ remove_options(
 override_flag_help(verify_data_command, threads="Number of concurrent clients. [default: 16 on TiKV, else 1]")
 
 
-def verify_logged_writes(config: Config, arguments: BenchArguments, logs: Sequence[str]) -> str:
-    """Verify that a table contains all logged writes. Print any wrong records, and return a summary line.
+def verify_and_print_data(
+    config: Config, arguments: BenchArguments, logs: Sequence[str], workers: str | None = None
+) -> str:
+    """Verify a table's records, and all writes in ``logs``. Print any wrong records, and return a summary line.
 
     Raises ``DataIntegrityError`` if a record is wrong, and ``ClusterError`` if a record cannot be read.
     """
-    return _verify_and_print(config, arguments, logs)
-
-
-def _verify_and_print(
-    config: Config, arguments: BenchArguments, logs: Sequence[str], workers: str | None = None
-) -> str:
     from ycsbpy.commands.verify_data import verify_data
     from ycsbpy.fleet.launcher import make_worker_executor
     from ycsbpy.jobs.execute import run_job

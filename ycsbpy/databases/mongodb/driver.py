@@ -85,7 +85,8 @@ class MongoDriver(Driver):
         self._scenario_tables: Sequence[str] = ()
         self._layout = ""
         self._scenario_state = MongoPoolAndTimeouts(self._sessions, self._calls.timeout_s, self.expect_clients)
-        self._write_concern = _optional_command_field("writeConcern", self._client.write_concern.document)
+        concern = self._client.write_concern.document
+        self._write_concern: Document = {"writeConcern": concern} if concern else {}
         self._version = "unknown"
 
     @classmethod
@@ -400,10 +401,6 @@ def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
         size += more
     if part:
         yield part
-
-
-def _optional_command_field(name: str, value: Document) -> Document:
-    return {name: value} if value else {}
 
 
 def _record_id(key: bytes, fields: Iterable[str] = ()) -> str | None:

@@ -147,14 +147,13 @@ class Host:
             ProcessSupervisor(reaper_grace_s=REAPER_GRACE_S) as supervisor,
         ):
             self._supervisor = supervisor
-            with contextlib.suppress(FileNotFoundError):
-                self._home.socket_path.unlink()
+            self._home.socket_path.unlink(missing_ok=True)
             previous_topology, data_dir = self._prepare_data_dir(supervisor)
             async with ControlServer(self._home, self._handle_command):
                 if self._keeps_data:
                     supervisor.remove_on_exit(self._home.socket_path)
                 await self._run_cluster(supervisor, previous_topology, data_dir)
-            self._write_final_state(data_dir)
+            self._write_final_state()
 
     # ---- the stages ----
 
@@ -299,7 +298,7 @@ class Host:
         forced.cancel()
         await stopping
 
-    def _write_final_state(self, data_dir: Path) -> None:
+    def _write_final_state(self) -> None:
         """Save the stopped cluster's topology for a restart. If the cluster is temporary, remove its state folder
         instead."""
         if not self._keeps_data or not self._home.path.exists():
