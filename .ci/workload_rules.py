@@ -1,6 +1,7 @@
 """Keeps what differs between the kinds of workloads in ``WorkloadAdapter`` and its subclasses.
 
 Other code must not test a workload's class, and no code may hide a member behind the prefix ``_ycsbpy_``.
+``jobs/`` does not ask for TiKV or a scenario either.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ _MAY_TEST_CLASSES = (
     "ycsbpy/workload/core.py",  # its own class, for the layers below the adapters
 )
 _MAY_ASK_FOR_SCENARIO = ("ycsbpy/databases/", "ycsbpy/drivers/database.py")
+_UNKNOWN_TO_JOBS = ("needs_tikv", "is_from_scenario", "DataLoadingConfig")
 _HIDDEN_PREFIX = "_ycsbpy_"
 _HIDDEN_MEMBERS = {"_ycsbpy_given_table"}
 """The exception, which is stored in a user's object so that it passes to copies and to workers."""
@@ -35,6 +37,8 @@ def broken_workload_rules(path: str, tree: ast.Module) -> Iterator[tuple[int, st
         name = _name_of(node)
         if name == "is_scenario" and not path.startswith(_MAY_ASK_FOR_SCENARIO):
             yield node.lineno, "only a database's checks ask is_scenario; add a member to WorkloadAdapter"
+        if name in _UNKNOWN_TO_JOBS and path.startswith("ycsbpy/jobs/"):
+            yield node.lineno, f"a job does not ask for {name}; leave that to its database, its adapter or tables/"
         if name.startswith(_HIDDEN_PREFIX) and name not in _HIDDEN_MEMBERS:
             yield node.lineno, f"{name} is a hidden member; add one to WorkloadAdapter or Database"
 
