@@ -19,4 +19,4 @@ def test_a_plain_run_on_tikv_imports_only_what_it_needs_and_nothing_while_it_mea
         imported = imported_by("run", "--pd", cluster.endpoint, "-P", "workloadc", has_phases=True)
     assert imported.among(*NOT_IN_A_PLAIN_RUN) == []
     assert imported.in_phases == [[]]
-    assert len(imported.ours) <= 377
+    assert len(imported.ours) <= 360

@@ -19,6 +19,10 @@ NOT_IN_A_PLAIN_RUN = (
         "ycsbpy.jobs.baseline",
         "ycsbpy.experiment",
         "ycsbpy.drivers.memory",
+        "ycsbpy.runner.coroutines",
+        "ycsbpy.runner.threads",
+        "ycsbpy.databases.tikv.txn",
+        "ycsbpy.tables.progress.checkpointer",
     ),
     *(
         "ycsbpy.databases.sql.schema.scenario_tables",

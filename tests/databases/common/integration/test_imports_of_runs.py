@@ -12,4 +12,4 @@ def test_the_imports_of_a_plain_run(server, table):
     imported = imported_by(*words, has_phases=True)
     assert imported.among(*NOT_IN_A_PLAIN_RUN, "ycsbpy.databases.tikv") == []
     assert imported.in_phases == [[]]
-    assert len(imported.ours) <= 362
+    assert len(imported.ours) <= 350
