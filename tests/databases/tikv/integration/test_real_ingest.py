@@ -271,13 +271,17 @@ def test_a_client_that_is_interrupted_and_killed_among_constant_changes(table):
             output = process.communicate(timeout=60)[1]
         print(output)  # pytest shows it if the test fails
         assert "Traceback" not in output
-        return process.returncode
+        return process.returncode, output
 
     first = ("--ingest", f"-precordcount={records}", "-pdataintegrity=true", "--threads=2")
-    assert load(*first, stop_with=signal.SIGINT) == 130
-    assert load("--resume", "--threads=2", stop_with=signal.SIGKILL) == -signal.SIGKILL
+    assert load(*first, stop_with=signal.SIGINT)[0] == 130
+    assert load("--resume", "--threads=2", stop_with=signal.SIGKILL)[0] == -signal.SIGKILL
     assert 0 < finished_records(table) < records
-    assert load("--resume") == 0
+    for _ in range(3):  # on a busy machine, a Region can change during every upload of its file
+        exit_code, output = load("--resume")
+        if "uploads of one file failed" not in output:
+            break
+    assert exit_code == 0
     table.check_every_replica(records)
 
 
